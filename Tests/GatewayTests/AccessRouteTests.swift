@@ -8,7 +8,7 @@ import Testing
 
 /// Who read a patient's records, over HTTP.
 @Suite(.serialized, .sharedServer) struct AccessRouteTests {
-    private func patient(_ server: TestServer, of person: Identifier) async throws -> String {
+    func patient(_ server: TestServer, of person: Identifier) async throws -> String {
         let made = try await server.send(
             "POST", "/fhir/Patient",
             json: #"{"resourceType":"Patient","identifier":[{"system":"urn:cairn:person","#

@@ -1,5 +1,6 @@
 import CairnClient
 import Contracts
+import FHIR
 import Foundation
 import Identity
 import LedgerCore
@@ -91,11 +92,11 @@ import Testing
             nurses.append(try await Speaking(.nurse, at: hospital))
             try await hospital.put("Practitioner", "\(place)", nurses[place].identifier)
         }
+        let now = Instant.format(Int64(TestNode.clock()))
         for status in ["booked", "noshow"] {
             try await hospital.put(
                 "Appointment", "a",
-                #","status":"\#(status)","start":"2026-01-05T10:00:00Z","#
-                    + #""end":"2026-01-05T11:00:00Z","participant":["#
+                #","status":"\#(status)","start":"\#(now)","end":"\#(now)","participant":["#
                     + #"{"actor":{"reference":"Patient/41"},"status":"accepted"},"#
                     + #"{"actor":{"reference":"Practitioner/0"},"status":"accepted"}]"#)
         }
@@ -116,6 +117,42 @@ import Testing
         }
         let report = try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000)
         #expect(report.map(\.person) == [nurses[3].person])
+        try await test.stop()
+    }
+
+    /// One nurse left the care team years ago, another one's visit is as old, and a third one is in
+    /// the team.
+    @Test func whoChangesAnOldRecordExcusesNobody() async throws {
+        let folder = try TestFolder()
+        let test = try await TestNode(folder.path)
+        let hospital = try SharingParty(test.node, test.caller)
+        try await hospital.put("Patient", "41")
+        var nurses: [Speaking] = []
+        for place in 0..<3 {
+            nurses.append(try await Speaking(.nurse, at: hospital))
+            try await hospital.put("Practitioner", "\(place)", nurses[place].identifier)
+        }
+        let (past, about) = (#""period":{"end":"2020"}"#, #""subject":{"reference":"Patient/41"}"#)
+        for word in ["before", "after"] {
+            try await hospital.put(
+                "CareTeam", "t",
+                #","status":"active","name":"\#(word)",\#(about),"participant":["#
+                    + #"{"member":{"reference":"Practitioner/0"},\#(past)},"#
+                    + #"{"member":{"reference":"Practitioner/2"}}]"#)
+            try await hospital.put(
+                "Encounter", "e",
+                #","status":"finished","class":{"code":"\#(word)"},\#(about),\#(past),"#
+                    + #""participant":[{"individual":{"reference":"Practitioner/1"}}]"#)
+        }
+        for nurse in nurses {
+            var note = AccessNote(.opening, of: try test.node.subject(ofPatient: "41"), nil)
+            note.step = .ownCare
+            try await test.node.access.log.keep(
+                AccessRequest(try nurse.caller, purpose: .treat, workstation: "ward 3"),
+                Array(repeating: note, count: 3))
+        }
+        let report = try await test.node.insiderReport(sinceMs: TestNode.clock() - 3_600_000)
+        #expect(Set(report.map(\.person)) == [nurses[0].person, nurses[1].person])
         try await test.stop()
     }
 
@@ -263,135 +300,5 @@ import Testing
         #expect(ContinuousClock.now - start < .seconds(10))
         #expect(report.map(\.person) == [nurse.person])
         try await test.stop()
-    }
-}
-
-/// A day at a hospital of 240 sample patients, of whom 120 work there. Each of these treats six
-/// patients and opens three wrong records; the first twenty look at somebody out of curiosity, too.
-private struct HospitalDay {
-    static let snoopers = 20
-    private static let workers = 120
-    private static let patients = 240
-    /// Known to the public. One in thousands is: nobody opens this record by mistake.
-    private static let famous = 239
-
-    let staff: [Identifier]
-    private let subjects: [Identifier]
-    private let node: CairnNode
-
-    static func reason(_ place: Int) -> InsiderReport.Reason {
-        InsiderReport.Reason.allCases[place % InsiderReport.Reason.allCases.count]
-    }
-
-    init(_ node: TestNode) async throws {
-        var random = SystemRandomNumberGenerator()
-        let staff = (0..<HospitalDay.workers).map { _ in Identifier(using: &random) }
-        let authoring = try Authoring(node)
-        let enrolments = try staff.map { person in
-            try authoring.people {
-                $0.enrol.person.id = person.bytes.field
-                $0.enrol.person.member = node.node.identity.member.bytes.field
-                $0.enrol.person.roles = [Role.nurse.rawValue]
-            }
-        }
-        let refusals = await authoring.submit(enrolments)
-        #expect(refusals.allSatisfy { $0 == nil }, "\(refusals)")
-        let people = staff.enumerated().map { place, person in
-            HospitalDay.entry("Practitioner", place, HospitalDay.identifier(person))
-        }
-        let patients = (0..<HospitalDay.patients).map { place in
-            HospitalDay.patient(place, staff.indices.contains(place) ? staff[place] : nil)
-        }
-        let visits = (0..<HospitalDay.patients).map(HospitalDay.visit)
-        for entries in [people + patients, visits] {
-            let all = entries.joined(separator: ",")
-            let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(all)]}"#
-            _ = try await node.node.records.bundle(Array(bundle.utf8), node.request())
-        }
-        subjects = try (0..<HospitalDay.patients).map {
-            try node.node.subject(ofPatient: "\($0)")
-        }
-        self.staff = staff
-        self.node = node.node
-    }
-
-    private static func entry(_ type: String, _ place: Int, _ more: String) -> String {
-        #"{"resource":{"resourceType":"\#(type)","id":"\#(place)"\#(more)},"#
-            + #""request":{"method":"PUT","url":"\#(type)/\#(place)"}}"#
-    }
-
-    private static func identifier(_ person: Identifier) -> String {
-        #","identifier":[{"system":"urn:cairn:person","value":"\#(person)"}]"#
-    }
-
-    /// Somebody may have the name or the address of one who will look.
-    private static func patient(_ place: Int, _ person: Identifier?) -> String {
-        func sample(_ place: Int) -> SamplePerson {
-            SamplePerson(index: place, seed: 1, until: SamplePopulation.untilDefault)
-        }
-        let curious = (0..<snoopers).first { target($0) == place }
-        let isRelative = curious.map { reason($0) == .sameName } ?? false
-        let isNeighbour = curious.map { reason($0) == .sameAddress } ?? false
-        let family = sample(isRelative ? curious ?? place : place).family
-        let address = sample(isNeighbour ? curious ?? place : place).address
-        let label =
-            #","meta":{"security":[{"system":"http://terminology.hl7.org/CodeSystem/v3-ActCode","#
-            + #""code":"CEL"}]}"#
-        return entry(
-            "Patient", place,
-            #","name":[{"family":"\#(family)"}],"address":[{"line":["\#(address.line)"],"#
-                + #""postalCode":"\#(address.postalCode)"}]"#
-                + (person.map(identifier) ?? "") + (place == famous ? label : ""))
-    }
-
-    /// Three of the staff treat each patient: none of them themselves.
-    private static func visit(_ place: Int) -> String {
-        let participants = (1...3).map { next in
-            let worker = (place + next) % workers
-            return #"{"individual":{"reference":"Practitioner/\#(worker)"}}"#
-        }.joined(separator: ",")
-        return entry(
-            "Encounter", place,
-            #","status":"in-progress","class":{"code":"IMP"},"#
-                + #""subject":{"reference":"Patient/\#(place)"},"participant":[\#(participants)]"#)
-    }
-
-    /// At whom one of the curious looks.
-    private static func target(_ place: Int) -> Int {
-        switch reason(place) {
-        case .coWorker: place + 90
-        case .publicPerson: famous
-        case .noRelationship, .sameName, .sameAddress, .bulk: place + 200
-        }
-    }
-
-    /// All reads of the day.
-    func read() async throws {
-        for (place, person) in staff.enumerated() {
-            let treated = (0..<HospitalDay.patients).filter { patient in
-                (1...3).contains { (patient + $0) % HospitalDay.workers == place }
-            }
-            // Once, once, and twice.
-            let mistaken = [0, 20, 40, 40].map { 130 + (place + $0) % 60 }
-            var read = treated + treated + treated + mistaken
-            if place < HospitalDay.snoopers {
-                let target = HospitalDay.target(place)
-                switch HospitalDay.reason(place) {
-                case .publicPerson, .sameAddress: read.append(target)
-                case .noRelationship, .coWorker, .sameName: read += [target, target, target]
-                case .bulk: read += 195..<220
-                }
-            }
-            let caller = Caller(
-                person: person, member: node.identity.member, roles: [.nurse], tier: .ownKey,
-                key: nil, evidence: .zero)
-            let notes = read.map { patient in
-                var note = AccessNote(.opening, of: subjects[patient], nil)
-                note.step = .ownCare
-                return note
-            }
-            try await node.access.log.keep(
-                AccessRequest(caller, purpose: .treat, workstation: "ward 3"), notes)
-        }
     }
 }

@@ -57,13 +57,17 @@ extension Handlers {
         let count = try number("_count", parameters, atMost: UInt64(Handlers.countMax))
         let before = try number("_cursor", parameters, atMost: .max)
         let trace = try await trace(call, of: patient, .listing)
-        // One that shows later would tell by the link to the next page when it was.
-        let page = try node.access.log.receipts(
-            of: trace.subject, newest: count.map { Int($0) } ?? Handlers.countUsual, before: before,
-            where: { receipt in
-                try times.criteria.isEmpty
-                    || times.finds(dateMs: receipt.atMs) && !isWithheld(receipt, trace)
-            })
+        let newest = count.map { Int($0) } ?? Handlers.countUsual
+        let page: AccessLog.Page
+        if times.criteria.isEmpty {
+            page = try node.access.log.receipts(of: trace.subject, newest: newest, before: before)
+        } else {
+            // One that shows later would tell by the link to the next page when it was.
+            page = try await node.searchReceipts(of: trace.subject, newest: newest, before: before)
+            {
+                try times.finds(dateMs: $0.atMs) && !isWithheld($0, trace)
+            }
+        }
         let links = SearchLinks(base: "\(call.fhirBase)/AuditEvent", query: query)
         var bundle = BundleWriter(
             .searchset, total: times.criteria.isEmpty ? Int(clamping: page.total) : nil,

@@ -35,7 +35,20 @@ extension CairnNode {
 
     private static let listPauseMs = 50
     /// Where lists of many years are put together: no request waits for them.
-    private static let lists = SerialThread("cairn.lists")
+    static let lists = SerialThread("cairn.lists")
+
+    /// A page of those among a patient's receipts that are wanted, the newest first: all of them
+    /// may have to be read for it.
+    ///
+    /// - Parameter before: as the page before said it.
+    package func searchReceipts(
+        of subject: Identifier, newest count: Int, before: UInt64?,
+        where isWanted: (WireAccessReceipt) throws -> Bool
+    ) async throws -> AccessLog.Page {
+        try await withTaskExecutorPreference(CairnNode.lists) {
+            try access.log.receipts(of: subject, newest: count, before: before, where: isWanted)
+        }
+    }
 
     /// A file with everything that was read of a patient at this node up to now, that shows by
     /// itself that nothing is left out: docs/RECEIPTS.md.

@@ -40,7 +40,13 @@ package final class AccessLog: Sendable {
     private let trouble = Mutex<String?>(nil)
     private let allowance = Mutex(Allowance())
     /// What other members leave in each patient's list.
-    private let guests = Mutex<[Identifier: Allowance]>([:])
+    private let guests = Mutex<[Guest: Allowance]>([:])
+
+    /// Another member's people who ask here, or its node that tells of reads there.
+    private struct Guest: Hashable {
+        let member: Identifier
+        let isTelling: Bool
+    }
 
     /// What a receipt counts in a group, in bytes: with 64 records.
     private static let receiptBytes = 1_536
@@ -151,13 +157,16 @@ package final class AccessLog: Sendable {
     }
 
     /// Keeps other members from burying what was read of a patient under what they say, or ask in
-    /// vain: what one leaves beyond its room is kept, and stands in no patient's list.
+    /// vain: what one leaves beyond its room is kept, and stands in no patient's list. What this
+    /// node hands out always does.
     private func bounded(_ receipts: [WireAccessReceipt]) -> [WireAccessReceipt] {
         receipts.map { receipt in
             guard let member = Identifier(receipt.member), member != commits.identity.member,
-                let subject = Identifier(receipt.subject)
+                let subject = Identifier(receipt.subject),
+                receipt.hasTold || receipt.kind != AccessNote.Kind.export.rawValue
             else { return receipt }
-            let isRoom = guests.withLock { $0[member, default: .ofPatient].takes(1, of: subject) }
+            let guest = Guest(member: member, isTelling: receipt.hasTold)
+            let isRoom = guests.withLock { $0[guest, default: .ofPatient].takes(1, of: subject) }
             guard !isRoom else { return receipt }
             var receipt = receipt
             receipt.subject = [UInt8]().field

@@ -160,13 +160,13 @@ extension Records {
     private static let formerMax = 64
 
     /// Whom visits, appointments, teams and orders named in versions that others followed since a
-    /// time, with when it was said.
+    /// time, with when it was said. Whose part had ended before that time is left out.
     fileprivate func former(
         treating subject: Identifier, sinceMs: UInt64
     ) async throws -> [Treating: Int64] {
         var former: [Treating: Int64] = [:]
         for found in try index.found(ofSubject: subject) where found.data.share == nil {
-            guard let places = Treating.places[found.row.type] else { continue }
+            guard Treating.places[found.row.type] != nil else { continue }
             let versions = try index.history(record: found.row.record)
             let replaced = zip(versions, versions.dropFirst())
                 .filter { next, _ in UInt64(clamping: next.lastUpdatedMs) >= sinceMs }
@@ -177,7 +177,10 @@ extension Records {
                     stored.sidecar.patient == subject, let bytes = try? stored.served(),
                     let resource = try? JSONDocument(parsing: bytes).root
                 else { continue }
-                for who in Treating.all(in: resource, places).keys where who.isNamed {
+                let treating = TreatmentMark.treating(
+                    by: resource, subject, writtenMs: row.lastUpdatedMs,
+                    fromMs: Int64(clamping: sinceMs))
+                for who in treating where who.isNamed {
                     former[who] = max(former[who] ?? 0, row.lastUpdatedMs)
                 }
             }

@@ -50,6 +50,17 @@ enum TreatmentMark {
         }
     }
 
+    /// Whom a resource names as treating a patient at a moment or later.
+    static func treating(
+        by resource: JSONView, _ patient: Identifier, writtenMs: Int64, fromMs: Int64
+    ) -> [Treating] {
+        entries(of: resource, about: patient, writtenMs: writtenMs).compactMap { entry in
+            guard case .token(_, let code) = entry.value, let row = read(code), row.endMs >= fromMs
+            else { return nil }
+            return row.who
+        }
+    }
+
     /// Reads a row back: from when until when, and who.
     fileprivate static func read(
         _ code: String
