@@ -89,18 +89,6 @@ struct LaterConsentTests {
         }
     }
 
-    private static func erase(_ record: Identifier, at party: SharingParty) async throws {
-        let officer = PeopleCommand.grantRole(
-            person: party.wallet.person, role: Role.privacyOfficer.rawValue)
-        _ = try await party.stamp("people", officer.bytes)
-        let act = ErasureAct.request(records: [record], ground: "unlawful", reason: "checked")
-        let id = try await party.stamp("erasure", act.bytes)
-        let state = party.node.engine.state
-        try await TwoNodes.eventually("it is erased") {
-            try state.erasure(id)?.standing == .done
-        }
-    }
-
     /// Whether a node lets another one read again what rests there by an objection.
     private static func lifts(
         _ share: Digest, _ giver: SharingParty, for grantee: SharingParty
@@ -169,7 +157,7 @@ struct LaterConsentTests {
         // Who erases her Patient alone takes back nothing that she said.
         let last = try await Self.give(objection, ada)
         try await Self.wait("they read no more", for: [nurse, doctor], copies, areRead: false)
-        try await Self.erase(patient, at: hospital)
+        try await hospital.erase(patient)
         #expect(try await !Self.lifts(first, hospital, for: clinic))
 
         // Two of the staff can end it. Nor does the clinic keep what is deleted then.

@@ -34,6 +34,20 @@ struct MedicineTests {
             type: "Medication", id: medicine, body: Array(body.utf8), stage.node.request())
     }
 
+    /// What a pharmacy mixes has no code of its own.
+    @Test func aMedicineWithoutANameIsAsSensitiveAsWhatIsInIt() async throws {
+        try await ErasureStage.with { stage in
+            let patient = try await stage.create("Patient")
+            let medicine = try await stage.create(
+                "Medication",
+                #","ingredient":[{"itemCodeableConcept":{"coding":["#
+                    + #"{"system":"http://www.whocc.no/atc","code":"J05AE08"}]}}]"#)
+            let id = try await Self.prescribe(medicine, to: patient, stage)
+            let found = try stage.records.index.found(type: "MedicationRequest", fhirID: id)
+            #expect(found?.data.sensitivity.codes == ["hiv"])
+        }
+    }
+
     /// Whichever comes first, also in one transaction.
     @Test func aPrescriptionIsAsSensitiveAsTheMedicineThatItNames() async throws {
         try await ErasureStage.with { stage in

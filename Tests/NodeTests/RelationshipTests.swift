@@ -3,6 +3,7 @@ import Contracts
 import FHIR
 import Identity
 import LedgerCore
+import Synchronization
 import Testing
 import Vault
 
@@ -165,6 +166,57 @@ struct RelationshipTests {
         try await stage.nodes.stop()
     }
 
+    @Test func itEndsThoughThePatientsOwnRecordWasErased() async throws {
+        let stage = try await RelationshipStage()
+        let patient = try await stage.hospital.put("Patient", "41")
+        try await stage.visit("a", of: "41")
+        try await TwoNodes.eventually("it is opened") { try !stage.opened().isEmpty }
+        let share = try #require(try stage.opened().first)
+        try await stage.hospital.erase(patient)
+        _ = try await stage.hospital.records.delete(
+            type: "Encounter", id: "a", WriteRequest(caller: stage.hospital.caller))
+        try await stage.waitForPurge(of: share)
+        try await stage.nodes.stop()
+    }
+
+    /// The patient objected after the backup, and nobody knows any more which patient that was.
+    @Test func aRestoredNodeOpensNothingWhileAnObjectionIsLost() async throws {
+        var stage = try await RelationshipStage(hospitalFollows: true)
+        let nodes = stage.nodes
+        let ada = try await Speaking(.patient, at: stage.hospital)
+        try await stage.hospital.put("Patient", "41", ada.identifier)
+        try await stage.visit("a", of: "41")
+        try await TwoNodes.eventually("it is opened") { try !stage.opened().isEmpty }
+        let share = try #require(try stage.opened().first)
+        let (data, keys) = (nodes.folder.path + "/copy", nodes.folder.path + "/keys")
+        _ = try Backup(of: nodes.directory, to: data, keys: keys, clock: { TestNode.clock() })
+            .run(passphrase: "long", cost: .minimum)
+        var objection = ConsentDraft()
+        objection.forbids = true
+        objection.grantee = stage.clinic.member
+        let prepared = try await stage.hospital.node.access.consents.prepare(
+            objection, of: "41", by: ada.person)
+        let refused = try await ada.give(.open(prepared.command))
+        try await stage.waitForPurge(of: share)
+        try await nodes.stopSecond()
+
+        let directory = DataDirectory(nodes.folder.path + "/restored")
+        _ = try Restore(from: data, keys: keys, to: directory).run(passphrase: "long")
+        let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
+        nodes.second.withLock { $0 = restored }
+        try await TwoNodes.eventually("it has caught up") {
+            restored.node.sealedRecords == nil && restored.node.access.shares.lost == [refused]
+        }
+        stage.hospital = try SharingParty(restored.node, stage.hospital.caller)
+        try await stage.visit("b", of: "41")
+        // That nothing happens is no event.
+        try await Task.sleep(for: .seconds(2))
+        #expect(try stage.opened() == [share])
+        _ = try await Speaking(ada, at: stage.hospital).give(.end(refused, reason: "withdrawn"))
+        try await TwoNodes.eventually("it is opened anew") { try stage.opened().count == 2 }
+        try await nodes.stop()
+    }
+
     private static let referral =
         #""status":"active","performer":[{"reference":"Organization/clinic"}],"intent""#
 
@@ -267,83 +319,5 @@ struct RelationshipTests {
         try await stage.hospital.node.sharing.relationships.carry()
         #expect(try stage.opened().isEmpty)
         try await stage.nodes.stop()
-    }
-}
-
-/// A hospital whose records name a doctor at a clinic.
-private struct RelationshipStage {
-    let nodes: TwoNodes
-    var hospital: SharingParty
-    let clinic: SharingParty
-    let doctor: Speaking
-
-    /// - Parameter hospitalFollows: whether the hospital's node is the one that can be restarted.
-    init(
-        sharing: AccessHouse.Model = .relationship, hospitalFollows: Bool = false
-    ) async throws {
-        nodes = try await TwoNodes(sharing: sharing)
-        let (first, second) = try await nodes.parties()
-        (hospital, clinic) = hospitalFollows ? (second, first) : (first, second)
-        doctor = try await Speaking(.practitioner, at: clinic)
-        try await nodes.agree()
-        try await hospital.put("Practitioner", "d", doctor.identifier)
-        try await hospital.put(
-            "Organization", "clinic",
-            #","identifier":[{"system":"urn:cairn:member","value":"\#(clinic.member)"}]"#)
-    }
-
-    /// Writes a visit, by default one at which the doctor takes part.
-    func visit(
-        _ id: String, of patient: String, status: String = "in-progress",
-        by who: String = #"{"individual":{"reference":"Practitioner/d"}}"#, _ more: String = ""
-    ) async throws {
-        try await hospital.put(
-            "Encounter", id,
-            #","status":"\#(status)","class":{"code":"IMP"},"participant":[\#(who)],"#
-                + #""subject":{"reference":"Patient/\#(patient)"}\#(more)"#)
-    }
-
-    /// Relationships that the hospital's node ever opened, the oldest first.
-    func opened() throws -> [Digest] {
-        let state = hospital.node.engine.state
-        return try state.shares(of: clinic.member).map(\.id).filter {
-            try state.basis($0)?.opened.kind == AccessRule.Kind.relationship.rawValue
-        }
-    }
-
-    /// What the doctor hears of that came from the hospital.
-    func told() async throws -> [String] {
-        let request = AccessRequest(try doctor.caller, purpose: .treat, workstation: "ward 3")
-        return try await clinic.node.access.notices(for: request, sinceMs: nil)
-            .filter { $0.kind == .arrived }.map(\.about)
-    }
-
-    /// Waits until all was looked at that was written: two more patients come after it, one after
-    /// the other.
-    func settle() async throws {
-        for _ in 0..<2 {
-            let patient = try await hospital.create("Patient")
-            try await visit("of-\(patient)", of: "\(patient)")
-            let consents = hospital.node.access.consents
-            try await TwoNodes.eventually("that is opened") {
-                !consents.given(about: patient).isEmpty
-            }
-        }
-    }
-
-    func wait(
-        _ what: String, for viewer: Viewer, _ reference: String, isRead: Bool
-    ) async throws {
-        let end = ContinuousClock.now + .seconds(20)
-        while try await (viewer.refusal(reference) == nil) != isRead {
-            guard ContinuousClock.now < end else { throw TwoNodes.Late(what: what) }
-            try await Task.sleep(for: .milliseconds(5))
-        }
-    }
-
-    func waitForPurge(of share: Digest) async throws {
-        try await TwoNodes.eventually("the copies are purged") {
-            try clinic.node.engine.state.share(share)?.receipt.isEmpty == false
-        }
     }
 }

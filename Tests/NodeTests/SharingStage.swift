@@ -157,6 +157,19 @@ extension TwoNodes {
 }
 
 extension SharingParty {
+    /// Erases one record, as a privacy officer, and waits until it is gone.
+    func erase(_ record: Identifier) async throws {
+        let officer = PeopleCommand.grantRole(
+            person: wallet.person, role: Role.privacyOfficer.rawValue)
+        _ = try await stamp("people", officer.bytes)
+        let act = ErasureAct.request(records: [record], ground: "unlawful", reason: "checked")
+        let id = try await stamp("erasure", act.bytes)
+        let state = node.engine.state
+        try await TwoNodes.eventually("it is erased") {
+            try state.erasure(id)?.standing == .done
+        }
+    }
+
     /// What another member's node asks for under a share, from the beginning, and who that is.
     func question(
         _ share: Digest, by grantee: SharingParty

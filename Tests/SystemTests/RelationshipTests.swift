@@ -71,6 +71,12 @@ struct RelationshipTests {
         try await Self.waits(for: 200, of: finding, at: doctor)
         #expect(try await colleague.get(finding).status == 404)
         #expect(try await colleague.count("Patient") == 0)
+        try await Network.eventually("the doctor hears of it") {
+            let inbox = try await doctor.get("/api/v1/inbox")
+            return (inbox.text.contains(#""arrived""#), "\(inbox)")
+        }
+        let silent = try await colleague.get("/api/v1/inbox")
+        #expect(silent.status == 200 && !silent.text.contains(#""arrived""#), "\(silent)")
 
         let refused = try await hospital.run([
             "consent", "refuse", "41", "--for", "Clinic", "--wallet", wallet,

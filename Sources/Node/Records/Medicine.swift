@@ -118,7 +118,8 @@ extension Records {
         return classes
     }
 
-    /// A Medication by its id; `nil` where there is none here, or it has no name.
+    /// A Medication by its id; `nil` where there is none here, or it neither has a name nor is
+    /// sensitive.
     func medicine(_ id: String) async throws -> Medicine.Found? {
         guard let row = try index.current(type: "Medication", fhirID: id), !row.deleted,
             // One that is damaged keeps no prescription back.
@@ -130,8 +131,9 @@ extension Records {
         let names =
             [code?["text"]?.string] + codings.map { $0["display"]?.string }
             + codings.map { $0["code"]?.string }
-        guard let name = names.compactMap({ $0 }).first else { return nil }
-        let label = SensitivityLabel(of: medicine, by: sensitivity)
-        return Medicine.Found(row.record, name, Choice(names: label.codes))
+        let name = names.compactMap { $0 }.first
+        let classes = SensitivityLabel(of: medicine, by: sensitivity).codes
+        guard name != nil || !classes.isEmpty else { return nil }
+        return Medicine.Found(row.record, name ?? row.reference, Choice(names: classes))
     }
 }

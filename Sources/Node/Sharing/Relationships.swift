@@ -31,6 +31,9 @@ final class Relationships: Sendable {
     private let clock: @Sendable () -> UInt64
     /// When patients are looked at next; `nil` until somebody looks.
     private let due = Mutex<[Identifier: UInt64]?>(nil)
+    /// The Patient records under which others may have something, by subject: the index does not
+    /// know one that was erased alone.
+    private let named = Mutex<[Identifier: Set<Identifier>]>([:])
     private let startMs: Int64
 
     /// Who is in a care team, and how long a treatment counts, changes without news of a patient.
@@ -92,7 +95,9 @@ final class Relationships: Sendable {
                 if try ledger.basis(id).map(isOpened) == true { lost.append(id) }
                 return
             }
-            if let subject = try records.subject(ofPatient: patient) { patients.insert(subject) }
+            guard let subject = try records.subject(ofPatient: patient) else { return }
+            patients.insert(subject)
+            named.withLock { _ = $0[subject, default: []].insert(patient) }
         }
         for id in lost { try await eraser.end(id, because: "terms-lost") }
         for type in Treating.places.keys {
@@ -120,8 +125,9 @@ final class Relationships: Sendable {
         }
         // Of somebody on a monitor there are a million others.
         let patients = try records.index.records(ofSubject: subject, type: "Patient")
+        let names = named.withLock { $0[subject] ?? [] }.union(patients.map(\.record))
         var known: Set<Party> = []
-        for id in patients.flatMap({ access.consents.given(about: $0.record) }) {
+        for id in names.sorted().flatMap({ access.consents.given(about: $0) }) {
             guard let party = try inForce(id)?.party else { continue }
             if permitted[party] == nil {
                 try await eraser.end(id, because: "treatment-over")
@@ -129,6 +135,7 @@ final class Relationships: Sendable {
                 known.insert(party)
             }
         }
+        named.withLock { $0[subject] = permitted.isEmpty ? nil : names }
         let patient = try patients.first { row in
             try !row.deleted && ledger.isOwn(row.record, eraser.identity.member)
         }
@@ -136,10 +143,26 @@ final class Relationships: Sendable {
             // All who work there have it already, or get it now.
             let all = Party(member: party.member, who: .anybody)
             guard let patient, party == all || permitted[all] == nil else { continue }
+            try requireAllObjections(atMs: now)
             try await open(patient.record, to: party, since: ground.records)
         }
         guard let endMs = treating.values.map(\.untilMs).min() else { return nil }
         return min(endMs + 1, now + Relationships.dayMs)
+    }
+
+    /// An objection that was lost with a backup may be any patient's.
+    ///
+    /// - Throws: `NodeError.unavailable` while one is in force.
+    private func requireAllObjections(atMs now: UInt64) throws {
+        for id in access.shares.lost {
+            guard let basis = try ledger.basis(id), !basis.isOver(atMs: now),
+                basis.opened.kind == AccessRule.Kind.objection.rawValue
+            else { continue }
+            throw NodeError(
+                .unavailable,
+                "no treatment opens records to another member while an objection is lost with a "
+                    + "backup. Have it said anew, then end this one: \(id)")
+        }
     }
 
     private func open(
