@@ -78,4 +78,38 @@ extension SubscriptionTests {
         }
         try await test.stop()
     }
+
+    /// The glass can be broken while the disk takes nothing that is to be sent.
+    @Test func aMailOfAnEmergencyIsTriedAgain() async throws {
+        let folder = try TestFolder()
+        let mails = Mutex([String]())
+        let aheadMs = Mutex(UInt64(0))
+        var outside = Line().transport
+        outside.notices?.mail = { address in mails.withLock { $0.append(address) } }
+        var test = try await TestNode(folder.path)
+        let hospital = try SharingParty(test.node, test.caller)
+        let ada = try await Speaking(.patient, at: hospital)
+        let patient = try await hospital.put(
+            "Patient", "41",
+            ada.identifier + #","telecom":[{"system":"email","value":"ada@home.example"}]"#)
+        try await test.stop()
+        test = try await TestNode(
+            folder.path, clock: { TestNode.clock() + aheadMs.withLock { $0 } }, outside: outside)
+        let (files, notices) = (FileManager.default, test.directory.notices)
+        try await TwoNodes.eventually("the ledger was looked through") {
+            files.fileExists(atPath: notices + "/people")
+        }
+        try files.removeItem(atPath: notices)
+        try Data().write(to: URL(filePath: notices))
+        test.node.access.emergencies.note(opened: patient)
+        // Nothing shows that an attempt has failed.
+        try await Task.sleep(for: .seconds(2))
+        #expect(mails.withLock { $0 } == [])
+        try files.removeItem(atPath: notices)
+        try await TwoNodes.eventually("she is written to") {
+            aheadMs.withLock { $0 += 1_000 }
+            return mails.withLock { $0 } == ["ada@home.example"]
+        }
+        try await test.stop()
+    }
 }

@@ -231,6 +231,59 @@ struct ToldReadTests {
         try await test.stop()
     }
 
+    /// Somebody at another member asks in vain until there is no room, and then takes a file.
+    @Test func refusalsTakeNoRoomOfWhatWasGiven() async throws {
+        let folder = try TestFolder()
+        let test = try await TestNode(folder.path, configure: { $0.accessCommitMs = nil })
+        let log = test.node.access.log
+        var random = SystemRandomNumberGenerator()
+        let (subject, member) = (Identifier(using: &random), Identifier(using: &random))
+        let guest = Caller(
+            person: Identifier(using: &random), member: member, roles: [.nurse], tier: .ownKey,
+            key: nil, evidence: .zero)
+        let request = AccessRequest(guest, purpose: .treat, workstation: "test")
+        try await log.keep(
+            request, Array(repeating: AccessNote(.refusal, of: subject, nil), count: 5_000))
+        try await log.keep(request, [AccessNote(.export, of: subject, nil)])
+        var told = WireAccessReceipt()
+        told.member = member.bytes.field
+        told.kind = AccessNote.Kind.opening.rawValue
+        told.subject = subject.bytes.field
+        told.told.node = Data(repeating: 8, count: Identifier.size)
+        try await log.keep(told: [told])
+        let page = try log.receipts(of: subject, newest: 3)
+        #expect(page.total == 4_098)
+        #expect(page.receipts.map(\.kind) == ["opening", "export", "refusal"])
+        try await test.stop()
+    }
+
+    /// As when an emergency set was opened, and this node came back too late to hand anything over.
+    @Test func whatWasReadElsewhereInAnEmergencyIsWrittenAbout() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let patient = try await hospital.create("Patient")
+        let other = try await hospital.create("Patient")
+        let share = try await hospital.share("\(other)", with: clinic.member)
+        try await nodes.agree()
+        var (list, peer) = try hospital.question(share, by: clinic)
+        list.shares = []
+        for (record, step) in [(patient, AccessStep.emergency), (other, .consent)] {
+            var read = WireToldRead()
+            read.place.ordinal = UInt64(list.reads.count + 1)
+            read.place.digest = Digest.zero.bytes.field
+            read.kind = AccessNote.Kind.opening.rawValue
+            read.purpose = PurposeOfUse.etreat.rawValue
+            read.rule = step.rawValue
+            read.records = [record.bytes.field]
+            list.reads.append(
+                try WireSignedToldRead(
+                    read, node: peer.id, signingWith: clinic.records.committer.engine.stampKey))
+        }
+        _ = try await hospital.node.share(Wire.encode(list), with: peer)
+        #expect(hospital.node.access.emergencies.takeOpened() == [patient])
+        try await nodes.stop()
+    }
+
     /// Each once, also over a restart, and with as much of who read as that member shows.
     @Test func aPatientHearsOfReadsAtTheOtherMember() async throws {
         let nodes = try await TwoNodes()

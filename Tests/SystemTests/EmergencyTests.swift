@@ -58,6 +58,11 @@ struct EmergencyTests {
         let first = try await Self.open(network.second(), "4711")
         #expect(first["patients"] as? [String] == ["Patient/\(records[0])"], "\(first)")
         #expect(try await clinic.get("/fhir/Patient/\(records[0])").status == 200)
+        let event = try #require(first["id"] as? String)
+        try await Network.eventually("whoever looks after the records there hears of it") {
+            let inbox = try await laboratory.run(["inbox", "--json"])
+            return (inbox.stdout.contains(event), "\(inbox)")
+        }
 
         // The other way as well, with a key that the connection does not know yet.
         let rotated = try await laboratory.run(["secrets", "rotate", "stamp", "--data", data])

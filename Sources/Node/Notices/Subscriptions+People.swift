@@ -29,6 +29,9 @@ extension Subscriptions {
         var waiting: [Identifier: UInt64] = [:]
         /// When these are tried again.
         var nextMs: UInt64 = 0
+        /// Patient records that were opened in an emergency, and about which no mail is under way
+        /// yet: when each is tried next, and when it is given up.
+        var opened: [Identifier: (nextMs: UInt64, untilMs: UInt64)] = [:]
     }
 
     /// Looks through what is new on the ledger.
@@ -86,19 +89,27 @@ extension Subscriptions {
     /// they are.
     func writeAboutErasure(_ erasure: WireErasureState) async {
         for record in erasure.records.compactMap({ Identifier($0) }) {
-            await write(toPatient: record)
+            // No erasure waits for a record that does not open.
+            try? await write(toPatient: record)
         }
     }
 
     /// Writes to those whose records were opened in an emergency.
-    func writeAboutEmergencies() async {
-        for record in access.emergencies.takeOpened() { await write(toPatient: record) }
+    func writeAboutEmergencies(_ progress: inout PeopleProgress) async {
+        let now = access.clock()
+        for record in access.emergencies.takeOpened() {
+            progress.opened[record] = (now, now + Subscriptions.givenUpMs)
+        }
+        for (record, times) in progress.opened where times.nextMs <= now {
+            // The disk may be full, or the record's bytes with a provider that is away.
+            let isDone = (try? await write(toPatient: record)) != nil || now >= times.untilMs
+            progress.opened[record] = isDone ? nil : (now + Subscriptions.againMs, times.untilMs)
+        }
     }
 
-    private func write(toPatient record: Identifier) async {
-        // Nothing waits for a record that does not open.
-        guard let found = try? await access.records.person(ofPatient: record) else { return }
-        try? writeOnce(
+    private func write(toPatient record: Identifier) async throws {
+        guard let found = try await access.records.person(ofPatient: record) else { return }
+        try writeOnce(
             to: found.person, at: found.address,
             untilMs: access.clock() + Subscriptions.givenUpMs)
     }

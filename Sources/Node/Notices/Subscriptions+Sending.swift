@@ -29,7 +29,7 @@ extension Subscriptions {
                 if isCurrent() {
                     if transport.mail != nil {
                         try? await writeAboutPeople(&people)
-                        await writeAboutEmergencies()
+                        await writeAboutEmergencies(&people)
                     }
                     await look()
                     for id in due() { group.addTask { [self] in await send(id, transport) } }

@@ -162,6 +162,20 @@ final class ToldReads: Sendable {
         }
         try await log.keep(told: receipts)
         known.withLock { [last] in $0[peer.id] = last }
+        for receipt in receipts { try noteEmergency(receipt) }
+    }
+
+    /// Has a patient told whose emergency set was read, where this node handed nothing over: it may
+    /// have been away until the emergency was over.
+    private func noteEmergency(_ receipt: WireAccessReceipt) throws {
+        guard receipt.rule == AccessStep.emergency.rawValue,
+            let subject = Identifier(receipt.subject)
+        else { return }
+        let share = try Digest(receipt.basis).flatMap { try access.state.share($0) }
+        guard try share.flatMap({ try access.subject(of: $0) }) == nil else { return }
+        for row in try access.records.index.records(ofSubject: subject, type: "Patient") {
+            access.emergencies.note(opened: row.record)
+        }
     }
 
     private func receipt(
