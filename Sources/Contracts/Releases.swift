@@ -121,10 +121,14 @@ enum Releases {
         // Any patient counts here for the one concerned, and the holder's node counts again: until
         // it hands the file out, others can still answer, and so can those whose answer ended with
         // its key.
+        func hasAnswered() throws -> Bool {
+            try ContractVersions.isStrict(state)
+                ? ballot(entry, state).approved.contains { $0.person == author }
+                : entry.stamps.contains { Identifier($0.person) == author }
+        }
         let isLate =
             try entry.standing == .run && entry.givenMs == 0
-            && entry.stamps.count < SignaturePolicy.Limit.nodes
-            && !ballot(entry, state).approved.contains { $0.person == author }
+            && entry.stamps.count < SignaturePolicy.Limit.nodes && !hasAnswered()
         guard entry.standing == .pending || isLate else { throw Refusal(.releaseClosed) }
         guard context.timeMs <= entry.asked.untilMs else { throw Refusal(.releaseExpired) }
         guard try isWithdrawn || admits(authority, answer.approved, entry, context, state) else {

@@ -16,7 +16,7 @@ package struct GatewayServer: Service {
     private let configuration: GatewayConfiguration
     private let logger: Logger
     private let onReady: @Sendable (Int) async -> Void
-    private let responder: GatewayResponder
+    let responder: GatewayResponder
     private let lifecycle: GatewayLifecycle
     private let clock: @Sendable () -> UInt64
     private let replays: ReplayGuard

@@ -42,6 +42,9 @@ final class PeopleCache: Sendable {
         }
     }
 
+    /// How often people or keys have changed.
+    var changes: Int { state.withLock { $0.changes } }
+
     /// All of a group; `load` is asked for them once.
     func all(
         _ group: Group, load: () throws -> Set<Identifier>

@@ -61,6 +61,9 @@ package struct PeopleDirectory: Sendable {
         try state.people.person(id) { try read(id) }
     }
 
+    /// A number that is another one once anybody's roles or keys have changed.
+    package var changes: Int { state.people.changes }
+
     private func read(_ id: Identifier) throws -> Person? {
         guard let found = try state.person(id), let member = Identifier(found.member) else {
             return nil

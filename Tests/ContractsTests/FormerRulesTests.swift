@@ -46,6 +46,23 @@ import Testing
         try stage.accept(stage.act(.erasure, request, by: home.doctor, nurse))
     }
 
+    @Test func whoAgreedToAReleaseDoesNotAgreeByAnotherKey() throws {
+        let (asker, other) = (stage.home.administrator, try stage.enrol("administrator", 120))
+        let both = ReleaseCommands.policy(
+            .outOf(2, [.role(.administrator), .role(.administrator)]))
+        try stage.accept(stage.act(.release, both, by: asker))
+        let ask = ReleaseCommands.ask(stage.home.member, untilMs: stage.ledger.tip.timeMs + 600_000)
+        let id = try stage.acceptedID(stage.act(.release, ask, by: asker))
+        try stage.accept(stage.act(.release, ReleaseCommands.answer(id), by: other))
+        let key = try signingKey(130)
+        try stage.add(key, to: other)
+        try stage.accept(stage.people(PeopleCommands.revokeKey(other.key, of: other.id), by: asker))
+        let anew = try stage.transaction(
+            stage.intent(other.id, "release", Wire.encode(ReleaseCommands.answer(id))),
+            stamps: [(.author, key)])
+        #expect(try stage.submit(anew) == .releaseClosed)
+    }
+
     @Test func whatWasAcceptedIsADuplicateFirst() throws {
         let administrator = stage.home.administrator
         let intent = stage.waiting(

@@ -4,6 +4,8 @@ import LedgerCore
 import Node
 import Testing
 
+@testable import Gateway
+
 /// Applications that go on while the person who let them in is away.
 extension ApplicationTests {
     private static let offline = ["scope": "user/*.read offline_access"]
@@ -113,5 +115,24 @@ extension ApplicationTests {
         let listed = try await stage.server.send(
             "GET", "/api/v1/people/\(stage.person)/applications")
         #expect((listed.json["applications"] as? [Any])?.isEmpty == true, "\(listed.text)")
+    }
+
+    /// Though the application asked for nothing in between.
+    @Test func whatEndedWithTheLastRoleDoesNotComeBackWithTheNext() async throws {
+        let stage = try await Stage.make()
+        try stage.register([Self.application])
+        let tokens = try await stage.exchange(try await stage.code(Self.offline))
+        var command = WirePeopleCommand()
+        command.revokeRole.person = stage.person.bytes.field
+        command.revokeRole.role = Role.nurse.rawValue
+        try await stage.server.govern(command)
+        let applications = stage.server.gateway.responder.authenticator.applications
+        for _ in 0..<200 where !applications.lasting(of: stage.person).isEmpty {
+            try await Task.sleep(for: .milliseconds(50))
+        }
+        command.grantRole.person = stage.person.bytes.field
+        command.grantRole.role = Role.nurse.rawValue
+        try await stage.server.govern(command)
+        try await Self.expectOver(stage, tokens)
     }
 }

@@ -180,6 +180,19 @@ import Testing
         #expect(answer.receipt.refused == "unknown-proposal", "\(answer)")
     }
 
+    /// A policy may name somebody in person, who keeps their key when their last role goes.
+    @Test func whoHoldsNoRoleAgreesToNoRelease() async throws {
+        let server = try SharedServer.server
+        let key = WalletKey.generate()
+        let former = try await server.enrol(key, roles: [])
+        var command = WireReleaseCommand()
+        command.answer.release = Digest.zero.bytes.field
+        command.answer.approved = true
+        let item = try server.stamped(Wire.encode(command), of: "release", by: former, key)
+        let answer = try await server.submit(item, as: .wallet(key))
+        #expect(answer.error.hasPrefix("forbidden"), "\(answer)")
+    }
+
     /// The ledger takes each that is well formed, from whoever it is.
     @Test func nobodyHandsInAnEmergencyOfTheirOwn() async throws {
         let server = try SharedServer.server

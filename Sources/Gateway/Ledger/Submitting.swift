@@ -118,6 +118,12 @@ enum SubmissionReader {
         }
         let isStamped = item.stamps.contains { $0.purpose == .author }
         if isStamped, intent.author == caller.person, isAboutKeys(intent) { return nil }
+        // Without a role one helps a friend to a new key, and no more: a policy that names somebody
+        // in person would count them for as long as they have a key.
+        guard !caller.roles.isEmpty || intent.contract == LedgerContract.approvals else {
+            return NodeError(
+                .forbidden, "you hold no role at this member", hint: "ask an administrator")
+        }
         if isGlass(intent) {
             return NodeError(
                 .forbidden, "an emergency begins with this node, which notes it first",

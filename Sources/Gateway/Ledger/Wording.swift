@@ -38,6 +38,7 @@ enum Wording {
 enum LedgerContract {
     static let records = "records"
     static let people = "people"
+    static let approvals = "approvals"
     static let emergency = "emergency"
     /// Contracts that change who may do what.
     static let governing: Set<String> = ["members", people]
@@ -45,7 +46,7 @@ enum LedgerContract {
     /// acts wait for stamps, where anybody may ask for an erasure, where members share, where
     /// patients permit, where officers review emergencies, where those whom a policy names agree.
     static let byAuthors: Set<String> = [
-        "approvals", "basis", "emergency", "erasure", "release", "sharing",
+        approvals, "basis", emergency, "erasure", "release", "sharing",
     ]
     /// Those of them for which a node looks up whether records are the author's, before anybody has
     /// checked the stamps: whoever hands them in has to be the author.

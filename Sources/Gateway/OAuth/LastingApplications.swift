@@ -82,20 +82,24 @@ extension Handlers {
         return id
     }
 
-    /// Ten minutes.
-    private static let tendingPause = Duration.seconds(600)
+    /// Between two looks at all of them, where nobody's roles or keys change: ten minutes.
+    private static let tendingSeconds = 600
 
     /// Ends what is over, until it is cancelled: what ended with somebody's last role does not go
     /// on with their next one. What fails is tried again.
     func tendApplications() async {
         let applications = authenticator.applications
         while !Task.isCancelled {
+            let changes = node.people.changes
             for one in applications.lasting() {
                 let isOver = (try? authenticator.isOver(one.grant)) ?? false
                 if isOver || one.endsMs <= clock() { try? applications.end(one.name) }
                 await Task.yield()
             }
-            try? await Task.sleep(for: Self.tendingPause)
+            for _ in 0..<Self.tendingSeconds {
+                try? await Task.sleep(for: .seconds(1))
+                if Task.isCancelled || node.people.changes != changes { break }
+            }
         }
     }
 }
