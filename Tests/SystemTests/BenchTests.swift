@@ -27,7 +27,8 @@ import Testing
         ["read"]: [
             "cpu_us", "receipt_us", "cpu_cost", "kept", "kept_low", "kept_high", "unkept",
             "unkept_low", "unkept_high", "cost", "cost_low", "cost_high", "added_ms",
-            "added_ms_low", "added_ms_high", "write_ms",
+            "added_ms_low", "added_ms_high", "commit_ms", "commit_ms_low", "commit_ms_high",
+            "write_ms",
         ],
         ["timing"]: [
             "read", "read_low", "read_high", "search", "search_low", "search_high", "seen",

@@ -16,9 +16,18 @@ enum ReceiptCost {
     /// What one receipt takes in the journal.
     private static let receiptBytes = 256
 
-    /// Whether reads leave receipts at the moment.
+    /// Whether reads leave receipts at the moment, and how long that takes.
     private final class Keeping: Sendable {
         let isOn = Atomic<Bool>(true)
+        /// Of the group commits of reads that are alone; `nil` while there are many.
+        let commits = Mutex<Latencies?>(nil)
+
+        func keep(_ request: AccessRequest, _ notes: [AccessNote], in log: AccessLog) async throws {
+            guard isOn.load(ordering: .relaxed) else { return }
+            let start = ContinuousClock.now
+            try await log.keep(request, notes)
+            commits.withLock { $0?.add(.now - start) }
+        }
     }
 
     /// - Parameter seconds: for reads on all connections; a quarter more goes to reads on one.
@@ -33,10 +42,7 @@ enum ReceiptCost {
         let server = GatewayServer(
             node: node, configuration: GatewayConfiguration(port: 0, version: Cairn.release),
             logger: logger, clock: ServeCommand.clock, onReady: { found.yield($0) },
-            trail: {
-                if keeping.isOn.load(ordering: .relaxed) { return node.access.trail() }
-                return AccessTrail { _, _ in }
-            })
+            trail: { AccessTrail { try await keeping.keep($0, $1, in: node.access.log) } })
         let group = ServiceGroup(configuration: .init(services: [server], logger: logger))
         let details = try await withThrowingTaskGroup(of: Void.self) { tasks in
             tasks.addTask { try await node.run() }
@@ -77,7 +83,7 @@ enum ReceiptCost {
         let slice = Duration.milliseconds(seconds * 1_000 / (2 * rounds))
         // The first ones find nothing in memory.
         _ = try await ReadBench.get(targets, for: slice, requests)
-        var (all, alone) = (Turns(), Turns())
+        var (all, alone, commits) = (Turns(), Turns(), [Double]())
         let clock = ContinuousClock()
         for round in 0..<rounds {
             // Each comes first as often, for the machine may become busier.
@@ -90,14 +96,19 @@ enum ReceiptCost {
                 _ = try node.access.log.receipts(of: node.identity.node, newest: 0)
                 measured.seconds = (clock.now - start).inSeconds
                 all.add(measured, isKept)
+                keeping.commits.withLock { $0 = Latencies() }
                 alone.add(
                     try await ReadBench.get(targets, on: 1, for: slice / 4, requests), isKept)
+                let took = keeping.commits.withLock { $0.take() }
+                if isKept, let took { commits.append(took.percentile(0.5)) }
             }
         }
         let writes = Machine.fsync(folder: folder.path, bytes: receiptBytes)
-        return details(all, alone) + [
+        let committed = spread(
+            "commit_ms", "the group commit of such a read takes: p50", commits, "ms")
+        return details(all, alone) + committed + [
             BenchResult.Detail(
-                name: "write_ms", words: "one write to the disk takes: p50",
+                name: "write_ms", words: "one write to a disk that never rests takes: p50",
                 value: writes.percentile(0.5), unit: "ms")
         ]
     }
