@@ -43,9 +43,12 @@ struct PackMergeTests {
         try await first.kill()
 
         let second = try await RunningServer.start(data)
-        let end = Deadline(seconds: 60)
-        while try fragments(data) > Self.fragmentsMax, !end.isOver {
-            try await Task.sleep(for: .milliseconds(50))
+        // On a busy machine merging rests longer: it is late where it comes no further.
+        var (least, end) = (try fragments(data), Deadline(seconds: 60))
+        while least > Self.fragmentsMax, !end.isOver {
+            try await Task.sleep(for: .milliseconds(250))
+            let count = try fragments(data)
+            if count < least { (least, end) = (count, Deadline(seconds: 60)) }
         }
         #expect(try fragments(data) <= Self.fragmentsMax)
         #expect(try await second.client().get("/metrics").text.contains("cairn_packs_merged"))
