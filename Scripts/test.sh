@@ -78,8 +78,8 @@ end_fuzzing() {
     return "$code"
 }
 
-# Tests with nodes in this process, or with providers that must answer in time.
-timed='(Node|Gateway)Tests\.(?!OrphanModel)|VaultTests\.'
+# Tests with nodes in this process, or with providers or servers that must answer in time.
+timed='(Node|Gateway)Tests\.(?!OrphanModel)|VaultTests\.|CairnHTTPClientTests'
 
 step "test"
 if [ -n "${TEST_FILTER:-}" ]; then
