@@ -302,7 +302,12 @@ package final class CairnNode: Sendable {
     package func submit(
         _ items: [SubmittedItem], caller: Caller, reader: RecordReader? = nil
     ) async -> [Result<SubmittedOutcome, NodeError>] {
-        await records.submit(items, caller: caller, reader: reader)
+        await records.submit(items, caller: caller, reader: reader) { [records] intent, stamps in
+            try await records.requireAllowed(intent, reader)
+            try await records.requireSpeaker(intent, stamps)
+            try reader?.requireMayShare(intent)
+            try await reader?.access.releases.requireAsked(intent)
+        }
     }
 }
 

@@ -2,7 +2,7 @@ import LedgerCore
 import Storage
 
 /// The newest version of a record, with what decides who may know of it.
-struct FoundRecord: Sendable {
+package struct FoundRecord: Sendable {
     let row: VersionRow
     let data: AccessedData
 }

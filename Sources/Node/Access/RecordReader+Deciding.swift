@@ -2,11 +2,11 @@ import Contracts
 import FHIR
 import Identity
 import LedgerCore
-import Storage
+package import Storage
 
 extension RecordReader {
     /// What of the index the caller may know of.
-    var scope: IndexScope {
+    package var scope: IndexScope {
         guard !seesAll else { return .whole }
         return IndexScope { row in
             try judge(try records.index.found(row), .read).decision.isPermitted
@@ -95,7 +95,7 @@ extension RecordReader {
 
     /// Takes note that something was not there, where that could also mean hidden: both leave a
     /// receipt, which takes longer than all the rest.
-    func noteAbsence() {
+    package func noteAbsence() {
         if !seesAll { trail.add(AccessNote(.refusal, of: nil, nil)) }
     }
 

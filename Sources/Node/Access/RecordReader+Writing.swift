@@ -1,10 +1,25 @@
 import Contracts
-import FHIR
-import Identity
-import LedgerCore
+package import FHIR
+package import Identity
+package import LedgerCore
 
 /// What a write may come to know of records that are there already.
-extension RecordReader {
+extension RecordReader: WriteAuthorizer {
+    /// Whoever is suspended writes nothing, by FHIR or otherwise, except in another emergency.
+    package func requireNotSuspended(_ author: Identifier) throws {
+        if let hold = access.emergencies.hold(on: author), !access.emergencies.opens(to: author) {
+            throw hold
+        }
+    }
+
+    package func requireRoom(forQuestionOf caller: Caller) throws {
+        try access.requireRoom(forQuestionOf: caller)
+    }
+
+    package func requireRoom(for intent: Intent, _ stamps: [EStamp], by caller: Caller) throws {
+        try access.requireRoom(for: intent, stamps, by: caller)
+    }
+
     /// The version of which a write's answer tells: its own, or the one that was there and made it
     /// needless, which the author may know of or not.
     package func stored(by outcome: WriteOutcome, _ row: VersionRow) async throws -> StoredVersion {
@@ -16,7 +31,7 @@ extension RecordReader {
     ///
     /// - Parameter interaction: `update` or `delete`.
     /// - Throws: `forbidden` where they may read it, and not change it.
-    func hides(_ row: VersionRow, for interaction: TokenScope.Interactions) throws -> Bool {
+    package func hides(_ row: VersionRow, for interaction: TokenScope.Interactions) throws -> Bool {
         guard !seesAll, let found = try records.index.found(record: row.record),
             try !doing(interaction).judge(found, .write).decision.isPermitted
         else { return false }
@@ -29,7 +44,7 @@ extension RecordReader {
     /// Whether the author of a write may know of a record that it refers to. An application writes
     /// for its person: what that one may read counts, though the token may only write, but for
     /// records of others than the patient for whom it was opened.
-    func knows(_ found: FoundRecord) throws -> Bool {
+    package func knows(_ found: FoundRecord) throws -> Bool {
         var person = self
         if request.caller.scope?.patient == nil || found.data.subject == request.only {
             person.steps.removeAll { $0 == .scope }
@@ -42,7 +57,7 @@ extension RecordReader {
     /// - Parameters:
     ///   - interaction: `create` or `update`.
     ///   - patient: as `Sidecar.patient` names whom it is about; `nil`: nobody.
-    func requireScope(
+    package func requireScope(
         to interaction: TokenScope.Interactions, _ type: String, about patient: Identifier?
     ) throws {
         guard let scope = request.caller.scope,
@@ -57,7 +72,7 @@ extension RecordReader {
 
     /// Refuses to answer a condition with a record that its author may not know of. That there is
     /// one cannot be kept from them: another one may not be made.
-    func requireKnown(_ row: VersionRow) throws {
+    package func requireKnown(_ row: VersionRow) throws {
         guard let found = try records.index.found(record: row.record),
             !seesAll || found.data.subject != nil, try !note(.listing, found)
         else { return }
@@ -68,7 +83,7 @@ extension RecordReader {
 
     /// Takes note of what a reference by a search found: its author learns from the answer what
     /// there is, also where nothing is written in the end.
-    func noteNamed(_ rows: [VersionRow]) throws {
+    package func noteNamed(_ rows: [VersionRow]) throws {
         if rows.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
         for row in rows {
             // Imports name the same wards and colleagues in every line.
@@ -82,7 +97,7 @@ extension RecordReader {
     /// Refuses a resource by which its author would be a patient, or act for one: what these see,
     /// no objection keeps from them. Others write it; then the patient's record may be changed. An
     /// application that somebody let in for some hours makes nobody one: that would stay.
-    func requireOthersWord(on write: PlannedWrite, _ resource: JSONView) throws {
+    package func requireOthersWord(on write: PlannedWrite, _ resource: JSONView) throws {
         let author = write.sidecar.author
         let isLetIn = request.caller.scope?.grants.contains { $0.context != "system" } ?? false
         let named = resource["identifier"]?.elements.compactMap { identifier in
@@ -107,7 +122,7 @@ extension RecordReader {
 
     /// Refuses to change or delete what makes its author a guardian: that may also say what is kept
     /// from them, as staff, too.
-    func requireOthersWord(toChange write: PlannedWrite) throws {
+    package func requireOthersWord(toChange write: PlannedWrite) throws {
         guard write.previous > 0, write.sidecar.type == GuardianMark.type,
             try records.index.isGuardian(write.sidecar.author, by: write.record)
         else { return }
@@ -118,7 +133,7 @@ extension RecordReader {
 
     /// Refuses a resource that names a file which its author may not read: whoever reads the
     /// resource would read the file.
-    func requireFiles(namedIn resource: JSONView) throws {
+    package func requireFiles(namedIn resource: JSONView) throws {
         guard !seesAll else { return }
         for id in Attachments.ids(in: resource) {
             guard let file = try records.index.found(type: "Binary", fhirID: id),

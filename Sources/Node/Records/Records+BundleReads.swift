@@ -1,3 +1,4 @@
+import Contracts
 import FHIR
 
 /// What bundles ask for and do not write, and how entries come about side by side.
@@ -79,15 +80,17 @@ extension Records {
     }
 
     private func read(
-        _ type: String, _ id: String, _ version: String?, _ reader: RecordReader?
+        _ type: String, _ id: String, _ version: String?, _ reader: (any WriteAuthorizer)?
     ) async throws -> StoredVersion {
-        if let reader { return try await reader.read(type: type, id: id, version: version) }
+        if let reader {
+            return try await reader.read(type: type, id: id, version: version, to: .read)
+        }
         guard let version else { return try await read(type: type, id: id) }
         return try await read(type: type, id: id, version: version)
     }
 
     private func history(
-        _ type: String, _ id: String, _ query: String?, _ reader: RecordReader?
+        _ type: String, _ id: String, _ query: String?, _ reader: (any WriteAuthorizer)?
     ) async throws -> HistoryPage {
         let asked = try HistoryQuery(query: query)
         if let reader {

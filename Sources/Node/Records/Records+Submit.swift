@@ -8,21 +8,25 @@ extension Records {
     /// Longest media type that is kept.
     private static let mediaTypeBytesMax = 255
 
+    typealias Validation = @Sendable (Intent, [EStamp]) async throws -> Void
     private typealias Outcome = Result<SubmittedOutcome, NodeError>
 
     /// Commits items; each stands alone. Those that come together are sealed, stamped and ordered
     /// together.
     ///
-    /// - Parameter reader: what the caller may know of records that are there; `nil` hides nothing.
+    /// - Parameters:
+    ///   - reader: what the caller may know of records that are there; `nil` hides nothing.
+    ///   - validate: refuses intents of other contracts by what only this node knows.
     func submit(
-        _ items: [SubmittedItem], caller: Caller, reader: RecordReader?
+        _ items: [SubmittedItem], caller: Caller, reader: (any WriteAuthorizer)?,
+        validate: @escaping Validation
     ) async -> [Result<SubmittedOutcome, NodeError>] {
         let groups = SubmittedGroup.cut(items)
-        if groups.count == 1 { return await submit(items[...], caller, reader) }
+        if groups.count == 1 { return await submit(items[...], caller, reader, validate) }
         return await withTaskGroup(of: (Int, [Outcome]).self) { tasks in
             for group in groups {
                 tasks.addTask {
-                    (group.lowerBound, await self.submit(items[group], caller, reader))
+                    (group.lowerBound, await self.submit(items[group], caller, reader, validate))
                 }
             }
             var parts = [(Int, [Outcome])]()
@@ -33,14 +37,15 @@ extension Records {
 
     /// Commits a group of one kind.
     private func submit(
-        _ items: ArraySlice<SubmittedItem>, _ caller: Caller, _ reader: RecordReader?
+        _ items: ArraySlice<SubmittedItem>, _ caller: Caller, _ reader: (any WriteAuthorizer)?,
+        _ validate: Validation
     ) async -> [Outcome] {
         var outcomes = [Outcome?](repeating: nil, count: items.count)
         var places = [Int]()
         var ready = [PreparedWrites]()
         for (place, item) in items.enumerated() {
             do {
-                ready.append(try await prepare(item, caller, reader))
+                ready.append(try await prepare(item, caller, reader, validate))
                 places.append(place)
             } catch { outcomes[place] = .failure(Records.problem(error)) }
         }
@@ -64,7 +69,8 @@ extension Records {
 
     /// Checks an item and plans what it writes.
     private func prepare(
-        _ item: SubmittedItem, _ caller: Caller, _ reader: RecordReader?
+        _ item: SubmittedItem, _ caller: Caller, _ reader: (any WriteAuthorizer)?,
+        _ validate: Validation
     ) async throws -> PreparedWrites {
         let received = try item.intent.get()
         let intent = received.intent
@@ -78,21 +84,13 @@ extension Records {
                 throw NodeError(.badRequest, "only records commands carry content")
             }
             guard !item.stamps.isEmpty else { throw MalformedBytes("transaction", .tooMany) }
-            try reader?.access.requireRoom(forQuestionOf: caller)
-            try await requireAllowed(intent, reader)
-            try await requireSpeaker(intent, item.stamps)
-            try reader?.requireMayShare(intent)
-            try await reader?.access.releases.requireAsked(intent)
+            try reader?.requireRoom(forQuestionOf: caller)
+            try await validate(intent, item.stamps)
             try committer.timestamps.requireInTime()
-            try reader?.access.requireRoom(for: intent, item.stamps, by: caller)
+            try reader?.requireRoom(for: intent, item.stamps, by: caller)
             return PreparedWrites(intent: received, stamps: item.stamps)
         }
-        // By FHIR they write nothing either, but in another emergency.
-        if let emergencies = reader?.access.emergencies,
-            let hold = emergencies.hold(on: intent.author), !emergencies.opens(to: intent.author)
-        {
-            throw hold
-        }
+        try reader?.requireNotSuspended(intent.author)
         let writes = try RecordsCommand.writes(intent.command)
         guard writes.count == item.contents.count else {
             throw NodeError(

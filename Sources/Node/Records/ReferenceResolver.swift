@@ -7,7 +7,7 @@ import Storage
 final class ReferenceResolver {
     private let index: RecordIndex
     private let scope: IndexScope
-    private let reader: RecordReader?
+    private let reader: (any WriteAuthorizer)?
     private let base: ServerBase?
     private let isTransaction: Bool
     /// By the `fullUrl` of the entry.

@@ -5,7 +5,7 @@ package import LedgerCore
 import Vault
 
 /// One write on its way: decided, validated, not yet sealed.
-struct PlannedWrite: Sendable {
+package struct PlannedWrite: Sendable {
     let record: Identifier
     /// The version it follows; 0 creates.
     let previous: UInt32
@@ -51,11 +51,11 @@ package struct WriteRequest: Sendable {
     /// The server's own address, as the request names it: what tells references to its resources.
     package let base: ServerBase?
     /// What the caller may know of records that are there; `nil` hides nothing.
-    package private(set) var reader: RecordReader?
+    package private(set) var reader: (any WriteAuthorizer)?
 
     package init(
         caller: Caller, stamp: StampedRequest? = nil, idempotencyKey: String? = nil,
-        base: ServerBase? = nil, reader: RecordReader? = nil
+        base: ServerBase? = nil, reader: (any WriteAuthorizer)? = nil
     ) {
         self.reader = reader
         self.caller = caller
