@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Makes the README's pictures, docs/console-light.png and docs/console-dark.png.
+"""Makes the README's pictures, docs/images/console-light.png and docs/images/console-dark.png.
 
 Starts a sample network as `make run` does, in a folder of its own, logs the clinic's doctor in with
 headless Chromium, and takes the main patient's page. Needs .build/release/cairn (`make build`),
@@ -63,8 +63,8 @@ def main():
                 browser.run("document.querySelector('main a[href*=\"/patients/\"]').click()")
                 browser.wait("document.querySelector('#list li')")
                 browser.wait("/2 of 2/.test(document.querySelector('.head').textContent)")
-                browser.picture(f"{ROOT}/docs/console-{theme}.png")
-                print(f"docs/console-{theme}.png")
+                browser.picture(f"{ROOT}/docs/images/console-{theme}.png")
+                print(f"docs/images/console-{theme}.png")
                 browser.quit()
         finally:
             program.terminate()

@@ -124,7 +124,7 @@ import Testing
     @Test func everyReasonIsInThePage() throws {
         let page = try String(
             contentsOf: SecondVerifier.testsFolder.deletingLastPathComponent()
-                .appending(path: "docs/PROOFS.md"), encoding: .utf8)
+                .appending(path: "docs/reference/proof-format.md"), encoding: .utf8)
         for reason in DisclosureRefusal.Reason.allCases {
             #expect(page.contains("| `\(reason.rawValue)` |"), "\(reason.rawValue)")
         }

@@ -57,7 +57,7 @@ struct MaliciousServerTests {
     @Test func thePageHasEachAttackOnALine() throws {
         let page = try String(
             contentsOf: SecondVerifier.testsFolder.deletingLastPathComponent()
-                .appending(path: "docs/PROOFS.md"), encoding: .utf8)
+                .appending(path: "docs/reference/proof-format.md"), encoding: .utf8)
         let start = try #require(page.range(of: "### What a malicious server can try"))
         let table = page[start.upperBound...].split(separator: "\n")
             .drop { !$0.hasPrefix("| ---") }.dropFirst().prefix { $0.hasPrefix("| ") }

@@ -3,7 +3,7 @@ import Testing
 
 @testable import SampleData
 
-/// Compares what is drawn with the tables of docs/SAMPLE.md, read from the page itself.
+/// Compares what is drawn with the tables that it reads from docs/guides/sample-data.md.
 @Suite("The population is as documented")
 struct DistributionTests {
     private static let count = 2_000
@@ -18,7 +18,8 @@ struct DistributionTests {
     private func table(_ head: String) throws -> [[String]] {
         var place = URL(filePath: #filePath).resolvingSymlinksInPath()
         for _ in 0..<3 { place.deleteLastPathComponent() }
-        let page = try String(contentsOf: place.appending(path: "docs/SAMPLE.md"), encoding: .utf8)
+        let page = try String(
+            contentsOf: place.appending(path: "docs/guides/sample-data.md"), encoding: .utf8)
         let lines = page.components(separatedBy: "\n")
         let start = try #require(lines.firstIndex { $0.hasPrefix("| \(head) |") })
         return lines[(start + 2)...].prefix { $0.hasPrefix("| ") }.map { line in

@@ -121,7 +121,7 @@ struct CommandServeTests {
         let list = result.stderr.components(separatedBy: "any of: ").last ?? ""
         let names = list.split { ", \n".contains($0) }
         #expect(names.count > 30 && names.contains("reserveMiB"), "\(result)")
-        let page = CairnBinary.repository.appending(path: "docs/RUNNING.md")
+        let page = CairnBinary.repository.appending(path: "docs/reference/configuration.md")
         let text = try String(contentsOf: page, encoding: .utf8)
         #expect(names.filter { !text.contains("`\($0)`") } == [])
     }

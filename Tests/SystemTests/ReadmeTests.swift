@@ -86,7 +86,12 @@ struct ReadmeTests {
     /// Runs each command in order and compares. Whole data directories are checked with the node
     /// stopped, as the text says.
     @Test func everyCommandPrintsWhatStandsBelowIt() async throws {
-        let steps = ConsoleStep.all(in: try ReadmeTests.readme())
+        // The guide's tour goes on where the README's ends.
+        let tour = try String(
+            contentsOf: CairnBinary.repository.appending(path: "docs/guides/tour.md"),
+            encoding: .utf8)
+        let readme = try ReadmeTests.readme()
+        let steps = ConsoleStep.all(in: readme) + ConsoleStep.all(in: tour)
         #expect(steps.count > 8)
         let newcomer = try Newcomer()
         let network = try await SampleNetwork.start(
@@ -106,13 +111,13 @@ struct ReadmeTests {
         }
     }
 
-    @Test func opensWithOneSentenceAndTwoCommands() throws {
+    @Test func opensWithOneSentenceAndThreeCommands() throws {
         let paragraphs = try ReadmeTests.readme().components(separatedBy: "\n\n")
         #expect(paragraphs[0] == "# Cairn")
         #expect(paragraphs[1].count { $0 == "." } == 1 && paragraphs[1].hasSuffix("."))
         let commands = try #require(paragraphs.first { $0.hasPrefix("```sh") })
             .split(separator: "\n").filter { $0.hasPrefix("make ") }
-        #expect(commands.map { $0.split(separator: " ")[1] } == ["run", "test"])
+        #expect(commands.map { $0.split(separator: " ")[1] } == ["run", "install", "test"])
     }
 
     /// What the server itself says to try at its first start works as it stands there.

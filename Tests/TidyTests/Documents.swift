@@ -2,7 +2,7 @@ import Foundation
 
 /// What documents promise about files.
 enum Documents {
-    static let entrances = ["README.md", "docs/ARCHITECTURE.md"]
+    static let entrances = ["README.md", "docs/design/architecture.md"]
     private static let roots = [
         "Sources/", "Tests/", "docs/", "Scripts/", "proto/", "Benchmarks/", ".ci/",
     ]

@@ -15,7 +15,7 @@ struct RepositoryTests {
 
     @Test func pagesOfDocsNameOnlyWhatExists() {
         let pages = Repository.paths.filter { $0.hasPrefix("docs/") && $0.hasSuffix(".md") }
-        #expect(pages.contains("docs/ARCHITECTURE.md"))
+        #expect(pages.contains("docs/design/architecture.md"))
         let found = pages.flatMap { Documents.missing(in: $0, text: Repository.text($0)) }
         expectNone(found)
     }
@@ -51,7 +51,7 @@ struct RepositoryTests {
     }
 
     @Test func everyDependencyIsExplained() {
-        let page = Repository.text("docs/decisions/0001-dependencies.md")
+        let page = Repository.text("docs/design/dependencies.md")
         let manifest = Repository.text("Package.swift")
         let names = Documents.dependencies(in: manifest)
         #expect(names.count > 5)

@@ -120,7 +120,8 @@ import Testing
     @Test func thePageHasTheStepsInTheirOrder() throws {
         let root = URL(filePath: #filePath).resolvingSymlinksInPath().deletingLastPathComponent()
             .appending(path: "../../..").standardizedFileURL
-        let page = try String(contentsOf: root.appending(path: "docs/ACCESS.md"), encoding: .utf8)
+        let page = try String(
+            contentsOf: root.appending(path: "docs/reference/access-rules.md"), encoding: .utf8)
         let section = try #require(
             page.split(separator: "\n## ").first { $0.hasPrefix("The steps") })
         let steps = section.split(separator: "\n").compactMap { line -> String? in
