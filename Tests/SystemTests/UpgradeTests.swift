@@ -30,12 +30,12 @@ struct UpgradeTests {
     }
 
     /// Unpacks a fixture into a folder of its own.
-    static func unpack(_ version: String, _ name: String = "data") async throws -> TempFolder {
+    static func unpack(_ version: String) async throws -> TempFolder {
         let folder = try TempFolder("upgrade")
         let tar = try ChildProcess(
             "/usr/bin/env",
             [
-                "tar", "xzf", fixture(version).appending(path: "\(name).tar.gz").path, "-C",
+                "tar", "xzf", fixture(version).appending(path: "data.tar.gz").path, "-C",
                 folder.path,
             ])
         let result = try await tar.result(timeoutSeconds: 60)
@@ -177,30 +177,5 @@ struct UpgradeTests {
             ])
             #expect(result.exit == 0 && result.stdout.hasSuffix("the proof holds\n"), "\(result)")
         }
-    }
-
-    /// The nodes of two members: the one that ordered, and the one that follows it.
-    @Test(arguments: versions.filter(hasNetwork))
-    func aFollowerGoesOnToo(_ version: String) async throws {
-        let folder = try await Self.unpack(version, "network")
-        let network = try await Network(clinicData: folder.path + "/clinic") { data in
-            try FileManager.default.copyItem(atPath: folder.path + "/hospital", toPath: data)
-        }
-        try await network.startClinic(
-            arguments: ["--leader", "https://127.0.0.1:\(network.peerPort)"])
-        try await network.agree()
-        let clinic = try await network.second().client()
-        #expect(try await clinic.get("/fhir/Patient/clinic-19").status == 200)
-        let writers = [Writer("hospital", seed: 1), Writer("clinic", seed: 2)]
-        try await writers[0].write(try await network.hospital.client(), limit: 5)
-        try await writers[1].write(clinic, limit: 5)
-        try await network.agree()
-        #expect(try await writers[1].acknowledged.problems(clinic) == [])
-        for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
-    }
-
-    private static func hasNetwork(_ version: String) -> Bool {
-        let file = fixture(version).appending(path: "network.tar.gz")
-        return FileManager.default.fileExists(atPath: file.path)
     }
 }

@@ -1,0 +1,163 @@
+import Foundation
+import Testing
+
+/// Whatever a release stored, signed or offered must keep working (`Tests/Fixtures/README.md`).
+@Suite("A release's data and interface keep working", .serialized)
+struct ReleasePromiseTests {
+    static let releases = ["v0.4.0"]
+
+    /// `expected.json`: paths below `/fhir`, each with the digest of its resource.
+    private struct Expected: Decodable {
+        let hospital: [String: String]
+        let clinic: [String: String]
+        let erased: String
+    }
+
+    /// `surface.json`: long flags by command, and routes as "method path".
+    private struct Surface: Decodable {
+        let commands: [String: [String]]
+        let routes: [String]
+    }
+
+    @Test(arguments: releases)
+    func bothMembersReadTheirRecordsAndAcceptWrites(_ release: String) async throws {
+        let fixture = try await ReleaseFixture(release)
+        let expected = try fixture.decode(Expected.self, from: "expected.json")
+        let network = try await Network(clinicData: fixture.path("clinic")) { data in
+            try FileManager.default.moveItem(atPath: fixture.path("hospital"), toPath: data)
+        }
+        try await network.startClinic(
+            arguments: ["--leader", "https://127.0.0.1:\(network.peerPort)"])
+        try await network.agree()
+        let members = [
+            (network.hospital, expected.hospital), (try network.second(), expected.clinic),
+        ]
+        for (server, records) in members {
+            let client = try await server.client()
+            try await expectRecords(records, at: client)
+            #expect(try await client.get("/fhir/\(expected.erased)").status == 410)
+            let body = Data(Sample.patient(family: "Later").utf8)
+            let written = try await client.send("POST", "/fhir/Patient", body)
+            try #require(written.status == 201, "\(written)")
+            let id = try #require(written.object["id"] as? String)
+            #expect(try await client.get("/fhir/Patient/\(id)").text.contains("Later"))
+        }
+        try await network.agree()
+        let verified = try await network.stopAndVerify()
+        #expect(verified.map(\.exit) == [0, 0], "\(verified)")
+        withExtendedLifetime(fixture) {}
+    }
+
+    @Test(arguments: releases)
+    func theProofAndTheErasureCertificateVerify(_ release: String) async throws {
+        let fixture = try await ReleaseFixture(release)
+        for command in [
+            ["verify", "--proof", fixture.path("record.proof")],
+            ["audit", "erasure", fixture.path("erasure.cert")],
+        ] {
+            let result = try await CairnBinary.run(
+                command + ["--trust", fixture.path("members.keys")])
+            #expect(result.exit == 0 && result.stdout.contains(" holds"), "\(result)")
+        }
+        withExtendedLifetime(fixture) {}
+    }
+
+    @Test(arguments: releases)
+    func everyCommandAndFlagStillExists(_ release: String) async throws {
+        let surface = try await ReleaseFixture(release).decode(Surface.self, from: "surface.json")
+        let dump = try await CairnBinary.run(["--experimental-dump-help"])
+        let current = try JSONDecoder().decode(HelpDump.self, from: Data(dump.stdout.utf8))
+            .command.flagsByCommand()
+        #expect(!surface.commands.isEmpty)
+        for (command, flags) in surface.commands {
+            let found = current[command]
+            #expect(found != nil, "`cairn \(command)` is gone")
+            #expect(Set(flags).subtracting(found ?? []) == [], "flags of `cairn \(command)`")
+        }
+    }
+
+    @Test(arguments: releases)
+    func everyRouteStillExists(_ release: String) async throws {
+        let fixture = try await ReleaseFixture(release)
+        let surface = try fixture.decode(Surface.self, from: "surface.json")
+        let server = try await RunningServer.start(fixture.path("hospital"))
+        let document = try await server.client().get("/api/v1/openapi.json").object
+        let paths = try #require(document["paths"] as? [String: [String: Any]])
+        let routes = paths.flatMap { path, methods in methods.keys.map { "\($0) \(path)" } }
+        #expect(!surface.routes.isEmpty)
+        #expect(Set(surface.routes).subtracting(routes) == [])
+        _ = try await server.stop()
+        withExtendedLifetime(fixture) {}
+    }
+
+    /// Reads every record and compares its digest, which is defined by Python's JSON encoding.
+    private func expectRecords(_ records: [String: String], at client: HTTPClient) async throws {
+        try #require(!records.isEmpty)
+        var members: [String] = []
+        for path in records.keys {
+            let answer = try await client.get("/fhir/\(path)")
+            try #require(answer.status == 200, "\(path): \(answer)")
+            members.append("\"\(path)\":\(answer.text)")
+        }
+        let script = CairnBinary.repository.appending(path: "Tests/Fixtures/digest.py").path
+        let python = try ChildProcess(
+            "/usr/bin/env", ["python3", script], input: "{\(members.joined(separator: ","))}")
+        let result = try await python.result(timeoutSeconds: 60)
+        try #require(result.exit == 0, "\(result)")
+        let digests = try JSONDecoder().decode(
+            [String: String].self, from: Data(result.stdout.utf8))
+        #expect(records.filter { digests[$0.key] != $0.value }.keys.sorted() == [])
+    }
+}
+
+/// A release's archive, unpacked into a folder that is removed with this value.
+private struct ReleaseFixture {
+    private let folder: TempFolder
+
+    init(_ release: String) async throws {
+        folder = try TempFolder("release")
+        let archive = CairnBinary.repository
+            .appending(path: "Tests/Fixtures/\(release)/release.tar.xz")
+        let tar = try ChildProcess("/usr/bin/env", ["tar", "xJf", archive.path, "-C", folder.path])
+        let result = try await tar.result(timeoutSeconds: 60)
+        try #require(result.exit == 0, "\(result)")
+    }
+
+    func path(_ name: String) -> String { "\(folder.path)/release/\(name)" }
+
+    func decode<Value: Decodable>(_ type: Value.Type, from name: String) throws -> Value {
+        try JSONDecoder().decode(type, from: try Data(contentsOf: URL(filePath: path(name))))
+    }
+}
+
+/// The command tree as ArgumentParser describes it.
+private struct HelpDump: Decodable {
+    struct Name: Decodable {
+        let kind: String
+        let name: String
+    }
+
+    struct Argument: Decodable {
+        let names: [Name]?
+    }
+
+    struct Command: Decodable {
+        let commandName: String
+        let arguments: [Argument]?
+        let subcommands: [Command]?
+
+        /// Long flags of this command and all below it, keyed like "wallet new".
+        func flagsByCommand(path: [String] = []) -> [String: [String]] {
+            let names = (arguments ?? []).flatMap { $0.names ?? [] }
+            var flags = [
+                path.joined(separator: " "): names.filter { $0.kind == "long" }.map(\.name)
+            ]
+            for command in subcommands ?? [] {
+                flags.merge(command.flagsByCommand(path: path + [command.commandName])) { $0 + $1 }
+            }
+            return flags
+        }
+    }
+
+    let command: Command
+}
