@@ -35,10 +35,9 @@ def link(folder, port):
 
 def start(folder, port):
     """Starts both members, and waits until they are loaded."""
-    environment = dict(os.environ, CAIRN_DATA=folder, CAIRN_PORT=str(port),
-                       CAIRN_BINARY=f"{ROOT}/.build/release/cairn")
-    network = subprocess.Popen([f"{ROOT}/Scripts/run.sh"], env=environment, text=True,
-                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    command = [f"{ROOT}/.build/release/cairn", "demo", "--data", folder, "--port", str(port)]
+    network = subprocess.Popen(command, text=True, stdout=subprocess.PIPE,
+                               stderr=subprocess.STDOUT)
     said = ""
     for line in network.stdout:
         said += line

@@ -28,7 +28,7 @@ struct Cairn: AsyncParsableCommand {
 
     /// In the order of the help: records, proofs, people, the ledger, a node's care.
     static let commands: [any ParsableCommand.Type] = [
-        ServeCommand.self,
+        DemoCommand.self, ServeCommand.self,
         LoadCommand.self, PutCommand.self, GetCommand.self, SearchCommand.self,
         SealCommand.self, OpenCommand.self, ShareCommand.self, ConsentCommand.self,
         DirectoryCommand.self, DutyCommand.self, LabelCommand.self, EmergencyCommand.self,

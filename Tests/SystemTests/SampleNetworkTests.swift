@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// `make run` on ports of its own: both members as processes, loaded, with a link for each person.
+/// `cairn demo` on its own ports: both members as processes, loaded, with a link for each person.
 final class SampleNetwork: Sendable {
     /// First of three ports, and where the data lies.
     let port: Int
@@ -9,24 +9,16 @@ final class SampleNetwork: Sendable {
     private let script: ChildProcess
 
     static func start(_ folder: String, port: Int) async throws -> SampleNetwork {
-        // Foundation blocks signals in what it starts, and a shell leaves that as it is.
         let script = try ChildProcess(
-            "/usr/bin/env",
-            [
-                "--default-signal",
-                CairnBinary.repository.appending(path: "Scripts/run.sh").path,
-            ],
-            environment: [
-                "CAIRN_DATA": folder, "CAIRN_PORT": "\(port)",
-                "CAIRN_BINARY": try CairnBinary.path(),
-            ])
+            try CairnBinary.path(), ["demo"],
+            environment: ["CAIRN_DATA": folder, "CAIRN_PORT": "\(port)"])
         let network = SampleNetwork(port: port, folder: folder, script: script)
         let end = Deadline(seconds: 120)
         while !script.stdout.contains("Ctrl-C stops both") {
             guard script.isRunning, !end.isOver else {
                 script.signal(SIGTERM)
                 throw RunningServer.NotReady(
-                    description: "make run did not get there: \(script.stdout)\(script.stderr)")
+                    description: "the demo did not start: \(script.stdout)\(script.stderr)")
             }
             try await Task.sleep(for: .milliseconds(20))
         }

@@ -1,0 +1,133 @@
+import Foundation
+import Testing
+
+/// `cairn demo --json`, run outside the checkout. `SampleNetworkTests` covers the text output.
+@Suite("cairn demo", .serialized)
+struct DemoTests {
+    @Test func servesItsPatientsSurvivesAMemberAndRestarts() async throws {
+        let folder = try TempFolder("demo")
+        let first = try await RunningDemo(in: folder)
+        #expect(first.report.members.map(\.kind) == ["hospital", "clinic"])
+        #expect(first.report.members.map(\.name) == ["City Hospital", "Harbour Clinic"])
+        try await expectPeopleCanSignIn(first.report)
+        let patients = try await patientCounts(first.report)
+        #expect(patients.allSatisfy { $0 > 0 } && patients.reduce(0, +) >= 60, "\(patients)")
+
+        let (hospital, clinic) = (first.report.members[0], first.report.members[1])
+        try #require(kill(clinic.pid, SIGKILL) == 0)
+        try await Network.eventually("the demo reports the clinic's death") {
+            let errors = first.process.stderr
+            return (errors.contains("Harbour Clinic was killed by signal 9"), errors)
+        }
+        #expect(first.process.isRunning)
+        #expect(try await client(hospital.url, hospital.wallet).count("Patient") == patients[0])
+        let stopped = try await first.stop()
+        #expect(stopped.exit == 0 && stopped.stdout.count { $0 == "\n" } == 1, "\(stopped)")
+        #expect(kill(hospital.pid, 0) != 0, "the hospital outlived the demo")
+
+        let second = try await RunningDemo(in: folder)
+        #expect(try await patientCounts(second.report) == patients)
+        #expect(second.report.people.map(\.patient) == first.report.people.map(\.patient))
+        try await expectPeopleCanSignIn(second.report)
+        for member in second.report.members { kill(member.pid, SIGKILL) }
+        let ended = try await second.process.result(timeoutSeconds: 60)
+        #expect(ended.exit == 4 && ended.stderr.contains("members-exited"), "\(ended)")
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test func aTakenPortStopsTheMembersThatStarted() async throws {
+        let folder = try TempFolder("demo")
+        let port = try SampleNetwork.freePorts()
+        let other = try await RunningServer.start(
+            folder.path + "/other", listen: "localhost:\(port + 1)")
+        let result = try await CairnBinary.run(
+            ["demo", "--data", folder.path + "/data", "--port", "\(port)"])
+        #expect(result.exit == 4 && result.stderr.contains("\(port + 1)"), "\(result)")
+        await #expect(throws: (any Error).self) {
+            try await HTTPClient(url: "http://localhost:\(port)").get("/livez")
+        }
+        _ = try await other.stop()
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test(arguments: ["0", "65534", "many"])
+    func anInvalidPortIsWrongUsage(_ port: String) async throws {
+        let result = try await CairnBinary.run(["demo"], environment: ["CAIRN_PORT": port])
+        #expect(result.exit == 2 && result.stderr.contains("CAIRN_PORT is \(port)"), "\(result)")
+    }
+
+    /// Every wallet works at its member, and the patient can read their own Patient resource.
+    private func expectPeopleCanSignIn(_ report: RunningDemo.Report) async throws {
+        #expect(
+            report.people.map(\.role) == [
+                "patient", "practitioner", "practitioner", "laboratory-technician",
+                "privacy-officer", "administrator",
+            ])
+        for person in report.people {
+            #expect(report.members.first { $0.name == person.member }?.url == person.url)
+            #expect(person.link.hasPrefix(person.url + "/#login="))
+            #expect((person.patient != nil) == (person.role == "patient"))
+            let client = try await client(person.url, person.wallet)
+            guard let patient = person.patient else { continue }
+            let answer = try await client.get("/fhir/Patient/\(patient)")
+            #expect(answer.status == 200 && answer.text.contains("Castellanos"), "\(answer)")
+        }
+    }
+
+    private func patientCounts(_ report: RunningDemo.Report) async throws -> [Int] {
+        var counts: [Int] = []
+        for member in report.members {
+            counts.append(try await client(member.url, member.wallet).count("Patient"))
+        }
+        return counts
+    }
+
+    private func client(_ url: String, _ wallet: String) async throws -> HTTPClient {
+        let token = try await CairnBinary.run(["token", "--server", url, "--wallet", wallet])
+        try #require(token.exit == 0, "\(token)")
+        return HTTPClient(
+            url: url, token: token.stdout.trimmingCharacters(in: .whitespacesAndNewlines))
+    }
+}
+
+/// A demo on free ports that has printed its JSON line.
+private struct RunningDemo {
+    struct Member: Decodable {
+        let name, kind, url, wallet: String
+        let pid: Int32
+    }
+
+    struct Person: Decodable {
+        let name, role, member, url, wallet, link: String
+        let patient: String?
+    }
+
+    struct Report: Decodable {
+        let members: [Member]
+        let people: [Person]
+    }
+
+    let process: ChildProcess
+    let report: Report
+
+    /// Runs in `folder` with a relative `--data`, which the report must turn into absolute paths.
+    init(in folder: TempFolder) async throws {
+        let port = try SampleNetwork.freePorts()
+        process = try ChildProcess(
+            try CairnBinary.path(), ["demo", "--data", "demo", "--port", "\(port)", "--json"],
+            folder: folder.path)
+        let end = Deadline(seconds: 180)
+        while !process.stdout.hasSuffix("\n") {
+            guard process.isRunning, !end.isOver else {
+                throw RunningServer.NotReady(description: "no JSON line: \(process.stderr)")
+            }
+            try await Task.sleep(for: .milliseconds(20))
+        }
+        report = try JSONDecoder().decode(Report.self, from: Data(process.stdout.utf8))
+    }
+
+    func stop() async throws -> CommandResult {
+        process.signal(SIGTERM)
+        return try await process.result(timeoutSeconds: 60)
+    }
+}
