@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Installs the system packages that are missing (Debian, Ubuntu). Says nothing when all are there.
 #
-# usage: Scripts/install-packages.sh [--tests | --ceph]
-#   --tests  also what only the tests use
-#   --ceph   also Ceph, a second S3 service for them: 70 MB
+# usage: Scripts/install-packages.sh [--tests | --ceph | --packaging]
+#   --tests      also what only the tests use
+#   --ceph       also Ceph, a second S3 service for them: 70 MB
+#   --packaging  also what make install and make package use
 set -euo pipefail
 
 # package:file that it brings. The file is looked for, so that other systems pass, too.
@@ -20,7 +21,7 @@ needed=(
 if [ "${1:-}" = --tests ]; then
     needed+=(
         curl:bin/curl openssl:bin/openssl chromium:bin/chromium chromium-driver:bin/chromedriver
-        zbar-tools:bin/zbarimg golang-go:bin/go softhsm2:bin/softhsm2-util
+        zbar-tools:bin/zbarimg golang-go:bin/go softhsm2:bin/softhsm2-util xz-utils:bin/xz
         python3-aiosmtpd:lib/python3/dist-packages/aiosmtpd/smtp.py
         golang-golang-x-mod-dev:share/gocode/src/golang.org/x/mod/sumdb/note/note.go
     )
@@ -28,6 +29,30 @@ fi
 [ "${1:-}" != --ceph ] || needed+=(
     ceph-mon:bin/ceph-mon ceph-osd:bin/ceph-osd radosgw:bin/radosgw
 )
+[ "${1:-}" != --packaging ] || needed+=(binutils:bin/strip patchelf:bin/patchelf)
+
+fail() {
+    echo "error: $1" >&2
+    echo "hint: $2" >&2
+    exit 1
+}
+
+# Refuses a RocksDB that is too old, before the compiler fails on it with a less helpful message.
+check_rocksdb() {
+    local oldest=7 prefix header major minor
+    # In the order in which the compiler searches.
+    for prefix in /usr/local /usr; do
+        header=$prefix/include/rocksdb/version.h
+        [ -e "$header" ] || continue
+        major=$(awk '$1 == "#define" && $2 == "ROCKSDB_MAJOR" { print $3 }' "$header")
+        minor=$(awk '$1 == "#define" && $2 == "ROCKSDB_MINOR" { print $3 }' "$header")
+        [ "${major:-$oldest}" -ge "$oldest" ] || fail \
+            "Cairn needs RocksDB $oldest or newer, but $header is version $major.$minor" \
+            "use Debian 12 or 13, or install RocksDB 7, 8 or 9 under /usr/local"
+        return
+    done
+}
+check_rocksdb
 
 missing=()
 for entry in "${needed[@]}"; do
@@ -37,12 +62,6 @@ done
 # For Python's packages that tests install below .build; where it lies depends on Python's version.
 [ "${1:-}" != --tests ] || python3 -c 'import ensurepip, venv' 2>/dev/null || missing+=(python3-venv)
 [ ${#missing[@]} -gt 0 ] || exit 0
-
-fail() {
-    echo "error: $1" >&2
-    echo "hint: $2" >&2
-    exit 1
-}
 
 command -v apt-get >/dev/null || fail \
     "these libraries are missing and there is no apt-get to install them: ${missing[*]}" \
@@ -78,3 +97,4 @@ if ! install; then
             "see its words above; once they are installed, run make again"
     }
 fi
+check_rocksdb

@@ -24,7 +24,7 @@ struct ManyReads {
     /// The values in the order of the keys. The connection MUST be in use.
     func run(_ connection: Connection) throws -> [[UInt8]?] {
         var values = [[UInt8]?](repeating: nil, count: keys.count)
-        if let (family, _) = groups.first, groups.count == 1 {
+        if let (family, _) = groups.first, groups.count == 1, cairn_rocksdb_multi_get_is_atomic() {
             try read(keys, family, connection.read, connection) { values[$0] = $1 }
             return values
         }
@@ -60,9 +60,8 @@ struct ManyReads {
                     bytes.baseAddress?.advanced(by: next).assumingMemoryBound(to: CChar.self))
                 next += size
             }
-            rocksdb_batched_multi_get_cf(
-                connection.database, options, family, keys.count, starts, sizes, &slices, &messages,
-                false)
+            cairn_rocksdb_multi_get(
+                connection.database, options, family, keys.count, starts, sizes, &slices, &messages)
         }
         defer { for slice in slices { if let slice { rocksdb_pinnableslice_destroy(slice) } } }
         var problem: String?

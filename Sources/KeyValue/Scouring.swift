@@ -55,7 +55,7 @@ extension KeyValueStore {
         try connection.use {
             var message: UnsafeMutablePointer<CChar>?
             rocksdb_disable_file_deletions(connection.database, &message)
-            rocksdb_enable_file_deletions(connection.database, 1, &message)
+            cairn_rocksdb_enable_file_deletions(connection.database, &message)
             if let text = takeMessage(&message) { throw KeyValueError(message: text, path: path) }
         }
     }
