@@ -1,8 +1,7 @@
 #!/usr/bin/env python3
 """Makes the data directory of an earlier version of Cairn, for the upgrade test.
 
-usage: make.py CAIRN FOLDER            CAIRN: that version's program; FOLDER: new
-       make.py --network CAIRN FOLDER  adds FOLDER/network.tar.gz, the data of two members' nodes
+usage: make.py CAIRN FOLDER  CAIRN: that version's program; FOLDER: new
 
 Writes FOLDER/data.tar.gz, the stopped node's data directory; FOLDER/proofs, proofs that the node
 exported; FOLDER/expected.json, what the node said while it ran. Needs Python 3.10 and
@@ -16,11 +15,9 @@ import json
 import os
 import re
 import secrets
-import socket
 import subprocess
 import sys
 import tarfile
-import tempfile
 import time
 import urllib.error
 import urllib.request
@@ -305,60 +302,7 @@ def main(cairn, folder):
         check=True)  # fmt: skip
 
 
-def network(cairn, folder):
-    """A hospital and a clinic that follows it; both write, and both stop."""
-    with tempfile.TemporaryDirectory() as place:
-        with socket.socket() as free:
-            free.bind(("127.0.0.1", 0))
-            port = free.getsockname()[1]
-
-        def serve(name, *options):
-            process = subprocess.Popen(
-                [cairn, "serve", "--data", f"{place}/{name}", "--listen", "127.0.0.1:0", "--member",
-                 name.title(), *options],
-                stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)  # fmt: skip
-            return process
-
-        def run(name, url, *arguments):
-            wallet = f"{place}/{name}/wallets/administrator.wallet"
-            environment = dict(os.environ, CAIRN_SERVER=url, CAIRN_WALLET=wallet)
-            done = subprocess.run(
-                [cairn, *arguments], env=environment, capture_output=True, text=True, check=True)
-            return done.stdout.strip()
-
-        def write(name, url):
-            path = f"{place}/patient.json"
-            for number in range(20):
-                with open(path, "w") as file:
-                    json.dump({"resourceType": "Patient", "id": f"{name}-{number}"}, file)
-                run(name, url, "load", path)
-
-        hospital = serve("hospital", "--peer-listen", f"127.0.0.1:{port}")
-        first = hospital.stdout.readline().split()[1]
-        clinic = serve("clinic", "--join", run("hospital", first, "network", "invite"))
-        while not (waiting := run("hospital", first, "network", "requests").split()):
-            time.sleep(0.1)
-        run("hospital", first, "network", "admit", waiting[0], "--yes")
-        second = clinic.stdout.readline().split()[1]
-        write("hospital", first)
-        write("clinic", second)
-        while len({
-            json.loads(run(name, url, "head", "--json"))["hash"]
-            for name, url in (("hospital", first), ("clinic", second))
-        }) > 1:  # fmt: skip
-            time.sleep(0.1)
-        for process in (clinic, hospital):
-            process.terminate()
-            assert process.wait(60) == 0
-        with tarfile.open(os.path.join(folder, "network.tar.gz"), "w:gz") as tar:
-            for name in ("hospital", "clinic"):
-                tar.add(f"{place}/{name}", name)
-
-
 if __name__ == "__main__":
-    if len(sys.argv) == 4 and sys.argv[1] == "--network":
-        network(os.path.abspath(sys.argv[2]), os.path.abspath(sys.argv[3]))
-        sys.exit()
     if len(sys.argv) != 3:
         sys.exit(__doc__)
     main(os.path.abspath(sys.argv[1]), os.path.abspath(sys.argv[2]))
