@@ -1,20 +1,25 @@
 # What a newcomer needs. The work itself is in Scripts.
-.PHONY: help run build test soak lint format clean
+.PHONY: help run check test soak build install package lint format clean
 .NOTPARALLEL:
 
+PREFIX ?= /usr/local
+
 help:
-	@echo "make run     start a hospital and a clinic with invented patients, their data under ./data"
-	@echo "make build   leave the program at .build/release/cairn"
-	@echo "make test    check the format, build everything, run all tests"
-	@echo "make soak    run the long versions of the tests; SOAK_PART=i/n runs a part"
-	@echo "make format  put all Swift files into the house's format"
-	@echo "make clean   remove what was built; ./data stays"
+	@echo "make run      start a demo hospital and clinic with synthetic patients, data in ./data"
+	@echo "make check    build incrementally and run the tests that match TEST_FILTER=REGEX"
+	@echo "make test     check the format, build everything, run all tests"
+	@echo "make soak     run the long versions of the tests; SOAK_PART=i/n runs a part"
+	@echo "make build    leave the optimised program at .build/release/cairn"
+	@echo "make install  install it under PREFIX (default /usr/local)"
+	@echo "make package  build a Debian package in dist/"
+	@echo "make format   format all Swift files"
+	@echo "make clean    remove what was built; ./data stays"
 
 run:
 	@Scripts/run.sh
 
-build:
-	@Scripts/build.sh
+check:
+	@Scripts/check.sh
 
 test:
 	@Scripts/test.sh
@@ -22,12 +27,21 @@ test:
 soak:
 	@Scripts/soak.sh
 
+build:
+	@Scripts/build.sh
+
+install: build
+	@Scripts/install.sh "$(PREFIX)"
+
+package: build
+	@Scripts/package.sh
+
 lint:
 	@Scripts/lint.sh
 
 format:
-	@swift format format --in-place --recursive --parallel Sources Tests
+	@swift format format --in-place --recursive --parallel Package.swift Sources Tests Benchmarks Examples
 	@Scripts/wrap-comments.py Sources Tests
 
 clean:
-	@rm -rf .build .build-protoc
+	@rm -rf .build .build-debug .build-protoc dist

@@ -9,7 +9,7 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("InternalImportsByDefault"),
-    // Tests build in release too (docs/decisions/0002), and look inside.
+    // `make test` builds in release, and tests look inside.
     .unsafeFlags(["-enable-testing"]),
     // Swift 6.3.1 checks its own optimiser and stops at sound classes with a Mutex in them.
     .unsafeFlags(["-Xfrontend", "-disable-sil-ownership-verifier"]),
@@ -34,7 +34,6 @@ let lifecycle: Target.Dependency = .product(
     name: "ServiceLifecycle", package: "swift-service-lifecycle")
 let signals: Target.Dependency = .product(name: "UnixSignals", package: "swift-service-lifecycle")
 let logging: Target.Dependency = .product(name: "Logging", package: "swift-log")
-let metrics: Target.Dependency = .product(name: "Metrics", package: "swift-metrics")
 let coreMetrics: Target.Dependency = .product(name: "CoreMetrics", package: "swift-metrics")
 let arguments: Target.Dependency = .product(
     name: "ArgumentParser", package: "swift-argument-parser")
@@ -42,24 +41,216 @@ let arguments: Target.Dependency = .product(
 let nioHTTPTypes: Target.Dependency = .product(
     name: "NIOHTTPTypes", package: "swift-nio-extras")
 
-/// A target of the house. Arrows point only downwards: see docs/ARCHITECTURE.md.
-func room(
-    _ name: String, _ dependencies: [Target.Dependency], resources: [Resource]? = nil
-) -> Target {
-    .target(
-        name: name, dependencies: dependencies, resources: resources, swiftSettings: strict)
+/// The folders under Sources, from the bottom up. Imports point down only.
+enum Layer: String {
+    case core = "Core"
+    case services = "Services"
+    case api = "API"
+    case app = "App"
 }
 
-/// The tests of one target. What they test is optimised; they themselves are compiled far sooner
-/// without.
-func tests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-    .testTarget(
-        name: name, dependencies: dependencies,
-        swiftSettings: strict + [.unsafeFlags(["-Onone"])])
+/// A target in a layer. It may also import what its dependencies depend on.
+func target(
+    _ layer: Layer, _ name: String, _ dependencies: [Target.Dependency],
+    resources: [Resource]? = nil
+) -> Target {
+    .target(
+        name: name, dependencies: dependencies, path: "Sources/\(layer.rawValue)/\(name)",
+        resources: resources, swiftSettings: strict)
 }
+
+/// The tests of a target, in the same layer's folder under Tests. They compile far sooner without
+/// optimisation.
+func tests(_ folder: String, _ name: String, _ dependencies: [Target.Dependency]) -> Target {
+    .testTarget(
+        name: name, dependencies: dependencies, path: "Tests/\(folder)/\(name)",
+        swiftSettings: unoptimised)
+}
+
+let unoptimised = strict + [.unsafeFlags(["-Onone"])]
+
+/// A folder under Sources/Features.
+struct Feature {
+    /// What it may have beside its code.
+    enum Part {
+        /// `Contract`: a pure target of its own, which offline verifiers link.
+        case contract
+        /// `Assets`: scripts and styles, embedded in the program.
+        case assets
+        /// `Tests/Features/NAMETests`.
+        case tests
+    }
+
+    let name: String
+    /// The features that it imports.
+    let uses: [String]
+    let parts: Set<Part>
+
+    init(_ name: String, uses: [String] = [], _ parts: Set<Part> = []) {
+        (self.name, self.uses, self.parts) = (name, uses, parts)
+    }
+
+    var contract: String? { parts.contains(.contract) ? name + "Contract" : nil }
+
+    var targets: [Target] {
+        let path = "Sources/Features/\(name)"
+        let imports = ["SignIn", "LedgerAPI", "PeerAPI", "CLIKit"] + uses
+        var targets: [Target] = [
+            .target(
+                name: name, dependencies: imports.map { .target(name: $0) }, path: path,
+                exclude: contract == nil ? [] : ["Contract"],
+                resources: parts.contains(.assets) ? [.embedInCode("Assets")] : nil,
+                swiftSettings: strict)
+        ]
+        if let contract {
+            targets.append(
+                .target(
+                    name: contract, dependencies: ["Contracts"], path: path + "/Contract",
+                    swiftSettings: strict))
+        }
+        if parts.contains(.tests) {
+            targets.append(tests("Features", name + "Tests", ["NodeTestSupport"]))
+        }
+        return targets
+    }
+}
+
+let features = [
+    Feature("Backup", [.tests]),
+    Feature("Directory", [.tests]),
+    Feature("Erasure", [.tests]),
+    Feature("Releases", [.contract, .assets, .tests]),
+    Feature("BreakGlass", [.assets, .tests]),
+    Feature("Consent", uses: ["Directory"], [.assets, .tests]),
+    Feature("AuditReports", uses: ["Consent", "Directory"], [.tests]),
+    Feature("Notifications", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
+    Feature("Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
+    Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests]),
+]
+
+let system: [Target] = [
+    .systemLibrary(name: "CRocksDB", path: "Sources/System/CRocksDB"),
+    .systemLibrary(name: "CISAL", path: "Sources/System/CISAL"),
+    .systemLibrary(name: "CGFShare", path: "Sources/System/CGFShare"),
+    .systemLibrary(name: "CQREncode", path: "Sources/System/CQREncode"),
+    .target(
+        name: "CMalloc", path: "Sources/System/CMalloc",
+        linkerSettings: [.linkedLibrary("jemalloc")]),
+    .target(
+        name: "CSealedVFS", path: "Sources/System/CSealedVFS",
+        linkerSettings: [.linkedLibrary("sqlite3")]),
+    .target(name: "CPKCS11", path: "Sources/System/CPKCS11"),
+]
+
+let core: [Target] = [
+    target(.core, "FHIR", []),
+    target(.core, "KeyValue", ["CRocksDB"]),
+    target(.core, "LedgerCore", [crypto, protobuf]),
+    target(.core, "Ordering", []),
+    target(.core, "SampleData", []),
+    target(.core, "ChainStore", ["KeyValue", "LedgerCore"]),
+    target(.core, "Contracts", ["LedgerCore"]),
+    target(.core, "Identity", ["CPKCS11", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
+    target(.core, "Vault", ["CISAL", "KeyValue", "LedgerCore", nioCore, nioPosix]),
+    target(.core, "S3Backend", ["Vault", httpClient, nioHTTP1]),
+    target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", grdb]),
+    target(.core, "VaultSharing", ["CGFShare", "Vault"]),
+    target(
+        .core, "StandardContracts",
+        ["Contracts"] + features.compactMap(\.contract).map { .target(name: $0) }),
+    target(
+        .core, "CairnClient",
+        ["FHIR", "Identity", "StandardContracts", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+]
+
+let services: [Target] = [
+    target(
+        .services, "NodeSupport",
+        ["FHIR", "Identity", "Ordering", "S3Backend", "StandardContracts"]),
+    target(.services, "LedgerRuntime", ["ChainStore", "NodeSupport"]),
+    target(.services, "Replication", ["LedgerRuntime"]),
+    target(.services, "RecordStore", ["Replication", "SearchIndex", "VaultSharing"]),
+    target(.services, "AccessAudit", ["RecordStore"]),
+    target(.services, "AccessPolicy", ["AccessAudit"]),
+    target(.services, "Proofs", ["AccessAudit"]),
+    target(.services, "FeatureKit", ["AccessPolicy", "Proofs"]),
+]
+
+let api: [Target] = [
+    target(
+        .api, "ConsoleAssets", ["LedgerCore", httpTypes, hummingbird],
+        resources: [.embedInCode("Assets")]),
+    target(.api, "CLIKit", ["CairnClient", "FeatureKit", arguments]),
+    target(.api, "HTTPKit", ["FeatureKit", coreMetrics, hummingbird, logging, nioHTTPTypes]),
+    target(.api, "ConsoleKit", ["ConsoleAssets", "HTTPKit"]),
+    target(.api, "FHIRAPI", ["HTTPKit"]),
+    target(.api, "LedgerAPI", ["HTTPKit"]),
+    target(.api, "PeerAPI", ["HTTPKit", hummingbirdTLS, lifecycle, nioSSL]),
+    target(.api, "RecordsCLI", ["CLIKit"]),
+    target(.api, "AdminCLI", ["CQREncode", "RecordsCLI"]),
+    target(.api, "SignIn", ["ConsoleKit", "FHIRAPI"]),
+    target(.api, "Console", ["LedgerAPI", "SignIn"]),
+    target(.api, "Gateway", ["Console", lifecycle]),
+]
+
+let app: [Target] = [
+    target(.app, "Demo", ["CLIKit", "SampleData", signals]),
+    target(
+        .app, "CairnServer",
+        ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),
+    target(.app, "Bench", ["CairnServer"]),
+    .executableTarget(
+        name: "cairn", dependencies: ["AdminCLI", "Bench", "Demo"], path: "Sources/App/cairn",
+        swiftSettings: strict),
+]
+
+let testing: [Target] = [
+    // Seeds, long versions, shared data, an authenticator: what tests have in common.
+    .target(
+        name: "TestSupport", dependencies: ["LedgerCore"], path: "Tests/TestSupport",
+        swiftSettings: strict),
+    // Nodes in the tests' own process, with all features.
+    .target(
+        name: "NodeTestSupport", dependencies: ["TestSupport", "CairnServer", "SampleData"],
+        path: "Tests/NodeTestSupport", swiftSettings: unoptimised),
+    // Chain, state and pipeline on simulated machines: a program, for it runs a million seeds.
+    .executableTarget(
+        name: "cairn-sim", dependencies: ["RecordStore", "TestSupport"], path: "Tests/Simulation",
+        swiftSettings: strict),
+    // What the fuzzers call: Tests/Fuzzing is a package that builds these with libFuzzer.
+    .target(
+        name: "FuzzEntries", dependencies: ["CairnClient"], path: "Tests/Fuzzing/Entries",
+        swiftSettings: strict),
+
+    tests("Core", "CairnClientTests", ["TestSupport", "cairn"]),
+    tests("Core", "ContractsTests", ["StandardContracts", "TestSupport"]),
+    tests("Core", "FHIRTests", ["FHIR", "TestSupport"]),
+    tests("Core", "IdentityTests", ["Identity", "TestSupport"]),
+    tests("Core", "KeyValueTests", ["KeyValue", "TestSupport"]),
+    tests("Core", "LedgerCoreTests", ["TestSupport"]),
+    tests("Core", "OrderingTests", ["Ordering"]),
+    tests("Core", "SampleDataTests", ["FHIR", "SampleData", "TestSupport"]),
+    tests("Core", "StorageTests", ["SearchIndex", "TestSupport"]),
+    tests("Core", "VaultTests", ["S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
+    tests("Services", "NodeTests", ["NodeTestSupport"]),
+    tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),
+    tests("App", "SystemTests", ["CairnServer", "TestSupport"]),
+    // Run cairn-sim, which lies beside them.
+    .testTarget(name: "SimulationTests", dependencies: ["TestSupport"], swiftSettings: unoptimised),
+    .testTarget(
+        name: "FuzzingTests", dependencies: ["TestSupport", "FuzzEntries"],
+        swiftSettings: unoptimised),
+    // Optimised: it looks at each byte of the sources.
+    .testTarget(name: "TidyTests", swiftSettings: strict),
+]
 
 let package = Package(
     name: "cairn",
+    products: [
+        .executable(name: "cairn", targets: ["cairn"]),
+        .library(name: "CairnClient", targets: ["CairnClient"]),
+        .library(name: "FHIR", targets: ["FHIR"]),
+    ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-crypto", from: "4.5.0"),
         .package(url: "https://github.com/apple/swift-certificates", from: "1.21.0"),
@@ -78,133 +269,5 @@ let package = Package(
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
     ],
-    targets: [
-        // C libraries of the system.
-        .systemLibrary(name: "CRocksDB"),
-        .systemLibrary(name: "CISAL"),
-        .systemLibrary(name: "CGFShare"),
-        .systemLibrary(name: "CQREncode"),
-        .target(name: "CMalloc", linkerSettings: [.linkedLibrary("jemalloc")]),
-        .target(name: "CSealedVFS", linkerSettings: [.linkedLibrary("sqlite3")]),
-        .target(name: "CPKCS11"),
-
-        // Pure: no clock, no randomness, no I/O.
-        room("LedgerCore", [crypto, protobuf]),
-        room("Contracts", ["LedgerCore", protobuf]),
-        room("FHIR", []),
-        room("SampleData", []),
-
-        // One heavy dependency each.
-        room("KeyValue", ["CRocksDB"]),
-        room("Storage", ["LedgerCore", "KeyValue", "CSealedVFS", crypto, grdb]),
-        room(
-            "Vault",
-            [
-                "LedgerCore", "KeyValue", "CISAL", crypto, protobuf, httpClient, nioCore, nioPosix,
-                nioHTTP1, "CGFShare",
-            ]),
-        room(
-            "Identity",
-            ["LedgerCore", "CPKCS11", crypto, cryptoExtras, x509, asn1, jwt, httpTypes]),
-        room("Ordering", []),
-
-        // Assemblies.
-        room(
-            "Node",
-            [
-                "LedgerCore", "Contracts", "FHIR", "KeyValue", "Storage", "Vault", "Identity",
-                "Ordering", crypto, protobuf,
-            ]),
-        room(
-            "Gateway",
-            [
-                "Node", "FHIR", "Identity", "LedgerCore", "Contracts", hummingbird, hummingbirdTLS,
-                nioCore, nioPosix, nioSSL, nioHTTPTypes, httpTypes, lifecycle, logging, coreMetrics,
-            ],
-            // In the program itself: docs/decisions/0009.
-            resources: [.embedInCode("Console/Assets")]),
-        room(
-            "CairnClient",
-            [
-                "LedgerCore", "Contracts", "Identity", "FHIR", crypto, protobuf, httpClient,
-                nioCore, nioPosix, nioHTTP1, nioSSL,
-            ]),
-        .executableTarget(
-            name: "cairn",
-            dependencies: [
-                "Gateway", "Node", "Vault", "Ordering", "CairnClient", "Identity", "LedgerCore",
-                "Contracts", "FHIR", "SampleData", "CMalloc", "CQREncode", arguments, lifecycle,
-                signals, logging, nioCore, protobuf, crypto,
-            ],
-            swiftSettings: strict),
-
-        // Seeds, long versions, shared data, an authenticator: what tests have in common.
-        .target(
-            name: "TestSupport", dependencies: ["LedgerCore", crypto], path: "Tests/TestSupport",
-            swiftSettings: strict),
-
-        // Chain, state and pipeline on simulated machines: a program, for it runs a million seeds.
-        .executableTarget(
-            name: "cairn-sim",
-            dependencies: [
-                "TestSupport", "Node", "Storage", "Contracts", "LedgerCore", "Ordering",
-                "Identity", "KeyValue", crypto, protobuf,
-            ],
-            path: "Tests/Simulation", swiftSettings: strict),
-        // What the fuzzers call: Tests/Fuzzing is a package that builds these with libFuzzer.
-        .target(
-            name: "FuzzEntries",
-            dependencies: ["LedgerCore", "Contracts", "Identity", "CairnClient", "FHIR", protobuf],
-            path: "Tests/Fuzzing/Entries", swiftSettings: strict),
-
-        tests("LedgerCoreTests", ["TestSupport", "LedgerCore", crypto, protobuf]),
-        tests("ContractsTests", ["TestSupport", "Contracts", "LedgerCore", crypto, protobuf]),
-        tests("FHIRTests", ["TestSupport", "FHIR"]),
-        tests("SampleDataTests", ["TestSupport", "SampleData", "FHIR"]),
-        tests("KeyValueTests", ["TestSupport", "KeyValue"]),
-        tests(
-            "StorageTests", ["TestSupport", "Storage", "KeyValue", "LedgerCore", crypto, grdb]),
-        tests(
-            "VaultTests",
-            [
-                "TestSupport", "Vault", "KeyValue", "LedgerCore", crypto, cryptoExtras, httpClient,
-                nioCore, nioHTTP1,
-            ]),
-        tests(
-            "IdentityTests",
-            ["TestSupport", "Identity", "LedgerCore", crypto, x509, httpTypes, jwt]),
-        tests(
-            "NodeTests",
-            [
-                "TestSupport", "Node", "LedgerCore", "Contracts", "FHIR", "Identity", "KeyValue",
-                "Ordering", "Storage", "Vault", "CairnClient", "SampleData", crypto,
-            ]),
-        tests(
-            "CairnClientTests",
-            [
-                "TestSupport", "CairnClient", "cairn", "LedgerCore", "Contracts", "Identity",
-                "FHIR", crypto, protobuf, arguments,
-            ]),
-        tests("OrderingTests", ["Ordering"]),
-        tests(
-            "GatewayTests",
-            [
-                "TestSupport", "Gateway", "Node", "FHIR", "Identity", "LedgerCore", "Contracts",
-                "CairnClient", crypto, httpClient, nioCore, nioPosix, nioHTTP1, nioSSL, logging,
-                lifecycle,
-            ]),
-        // What lies on disk and in proofs is altered on purpose, and checked here where that is
-        // done by the hundred.
-        tests(
-            "SystemTests",
-            [
-                "TestSupport", "KeyValue", "LedgerCore", "Identity", "Storage", "Node", "Vault",
-                "CairnClient", grdb,
-            ]),
-        // Run cairn-sim, which lies beside them.
-        tests("SimulationTests", ["TestSupport"]),
-        tests("FuzzingTests", ["TestSupport", "FuzzEntries"]),
-        // Optimised: it looks at each byte of the sources.
-        .testTarget(name: "TidyTests", swiftSettings: strict),
-    ]
+    targets: [system, core, services, api, features.flatMap(\.targets), app, testing].flatMap { $0 }
 )

@@ -30,7 +30,7 @@ let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio
 /// A target of the house, with the settings that it has there.
 func room(_ name: String, _ dependencies: [Target.Dependency], path: String? = nil) -> Target {
     .target(
-        name: name, dependencies: dependencies, path: rooms + (path ?? name),
+        name: name, dependencies: dependencies, path: rooms + (path ?? "Core/\(name)"),
         swiftSettings: strict)
 }
 
@@ -47,14 +47,18 @@ let package = Package(
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
     ],
     targets: [
-        .systemLibrary(name: "CRocksDB", path: rooms + "CRocksDB"),
-        .systemLibrary(name: "CISAL", path: rooms + "CISAL"),
-        .systemLibrary(name: "CGFShare", path: rooms + "CGFShare"),
+        .systemLibrary(name: "CRocksDB", path: rooms + "System/CRocksDB"),
+        .systemLibrary(name: "CISAL", path: rooms + "System/CISAL"),
+        .systemLibrary(name: "CGFShare", path: rooms + "System/CGFShare"),
         .target(
-            name: "CMalloc", path: rooms + "CMalloc",
+            name: "CMalloc", path: rooms + "System/CMalloc",
             linkerSettings: [.linkedLibrary("jemalloc")]),
         room("LedgerCore", [crypto, protobuf]),
         room("Contracts", ["LedgerCore", protobuf]),
+        room(
+            "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
+            path: "Features/Releases/Contract"),
+        room("StandardContracts", ["LedgerCore", "Contracts", "ReleasesContract", protobuf]),
         room("FHIR", []),
         room("KeyValue", ["CRocksDB"]),
         room(
@@ -63,18 +67,20 @@ let package = Package(
                 "LedgerCore", "KeyValue", "CISAL", crypto, protobuf, httpClient, nioCore, nioPosix,
                 nioHTTP1, "CGFShare",
             ]),
-        .target(name: "CPKCS11", path: rooms + "CPKCS11"),
+        .target(name: "CPKCS11", path: rooms + "System/CPKCS11"),
         room(
             "Identity",
             ["LedgerCore", "CPKCS11", crypto, cryptoExtras, x509, asn1, jwt, httpTypes]),
         // The verifier of proofs alone: the rest of that room speaks HTTP.
         room(
-            "CairnClient", ["LedgerCore", "Contracts", "Identity", "FHIR", crypto],
-            path: "CairnClient/Proof"),
+            "CairnClient",
+            ["LedgerCore", "Contracts", "StandardContracts", "Identity", "FHIR", crypto],
+            path: "Core/CairnClient/Proof"),
         .executableTarget(
             name: "Micro",
             dependencies: [
-                "LedgerCore", "Contracts", "FHIR", "Vault", "Identity", "CairnClient", "CMalloc",
+                "LedgerCore", "Contracts", "StandardContracts", "FHIR", "Vault", "Identity",
+                "CairnClient", "CMalloc",
                 crypto, protobuf,
             ],
             path: "Micro", swiftSettings: strict),

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Write the FHIR R4 tables that Sources/FHIR embeds.
+"""Write the FHIR R4 tables that Sources/Core/FHIR embeds.
 
 Reads the HL7 FHIR R4 (4.0.1) definitions, CC0-1.0, and writes line-based tables as Swift source
-under Sources/FHIR/Generated. The tables are static strings and not array literals: the compiler
+under Sources/Core/FHIR/Generated. The tables are static strings and not array literals: the compiler
 passes over them in no time, and they are parsed once at first use.
 
 usage: Scripts/generate-fhir-definitions.py [definitions folder]
@@ -15,7 +15,7 @@ import sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 SOURCE = os.path.join(os.path.dirname(ROOT), "shared", "data", "fhir-r4-definitions")
-TARGET = os.path.join(ROOT, "Sources", "FHIR", "Generated")
+TARGET = os.path.join(ROOT, "Sources", "Core", "FHIR", "Generated")
 
 # The search parameters that the server indexes. A new one needs an extraction rule for its type.
 SEARCH_CODES = [

@@ -23,10 +23,10 @@ generate() {
 }
 
 mapfile -t ledger < <(ls proto/cairn/v1/*.proto | grep -vE '/(vault|sidecar|notice|directory)\.proto$')
-generate Sources/LedgerCore/Generated "${ledger[@]}"
-generate Sources/Vault/Generated proto/cairn/v1/vault.proto
-generate Sources/Node/Generated proto/cairn/v1/sidecar.proto proto/cairn/v1/notice.proto \
+generate Sources/Core/LedgerCore/Generated "${ledger[@]}"
+generate Sources/Core/Vault/Generated proto/cairn/v1/vault.proto
+generate Sources/Services/NodeSupport/Generated proto/cairn/v1/sidecar.proto proto/cairn/v1/notice.proto \
     proto/cairn/v1/directory.proto
 
 # The tests compare schemas and generated files with this, so that neither changes alone.
-cksum proto/cairn/v1/*.proto Sources/*/Generated/*.pb.swift >Scripts/generated-proto.cksum
+cksum proto/cairn/v1/*.proto Sources/*/*/Generated/*.pb.swift >Scripts/generated-proto.cksum

@@ -19,7 +19,7 @@ step "format"
 Scripts/lint.sh || exit 1
 
 step "build"
-swift build "${build_flags[@]}" --build-tests || exit 1
+swift build "${build_flags[@]}" --build-tests --disable-xctest || exit 1
 
 # Runs tests and says what came of it. Their own exit code decides; no report, or an empty one, is a
 # failure as well.
@@ -51,7 +51,7 @@ run_timed_tests() {
 # named as its file; Tests/TidyTests sees to that.
 divided() {
     grep -rlE '\bSoak\.(cases|takes)\(' "$1" --include='*Tests.swift' --exclude-dir=TidyTests |
-        sed -E 's|^Tests/([^/]+)/(.*/)?([^/]+)\.swift$|\1\\.\3|' | paste -sd '|'
+        sed -E 's|^Tests/([^/]+/)?([^/]+Tests)/(.*/)?([^/]+)\.swift$|\2\\.\4|' | paste -sd '|'
 }
 
 # Builds the fuzzers behind the calculations, and fuzzes for ten minutes behind the tests with
@@ -79,7 +79,8 @@ end_fuzzing() {
 }
 
 # Tests with nodes in this process, or with providers or servers that must answer in time.
-timed='(Node|Gateway)Tests\.(?!OrphanModel)|VaultTests\.|CairnHTTPClientTests'
+features=$(ls Tests/Features | paste -sd '|')
+timed="^(NodeTests|GatewayTests|$features)\.(?!OrphanModel)|VaultTests\.|CairnHTTPClientTests"
 
 step "test"
 if [ -n "${TEST_FILTER:-}" ]; then
@@ -95,7 +96,7 @@ else
         processes=SystemTests
     else
         run_tests --filter "($(divided Tests))/" --skip SystemTests || failed=1
-        processes="($(divided Tests/SystemTests))/"
+        processes="($(divided Tests/App/SystemTests))/"
     fi
     if [ -n "${CAIRN_SOAK:-}" ]; then
         end_fuzzing "build the fuzzers" || failed=1

@@ -1,6 +1,7 @@
 import Contracts
 import Crypto
 import LedgerCore
+import StandardContracts
 
 /// A network of one member with its genesis applied, in memory.
 struct Founded {
@@ -19,7 +20,8 @@ struct Founded {
             node: node, nodeKey: nodeKey, author: author, authorKey: authorKey)
         network = genesis.digest
         let empty = Execution(
-            network: genesis.digest, channel: "main", ordering: .local, entry: { _ in nil },
+            contracts: .standard, network: genesis.digest, channel: "main", ordering: .local,
+            entry: { _ in nil },
             page: { _ in nil }, isAccepted: { _ in false }, members: { [] })
         let block = try empty.genesis(genesis)
         var entries: [[UInt8]: [UInt8]] = [:]
@@ -27,7 +29,7 @@ struct Founded {
         var pages: [[UInt8]: [UInt8]] = [:]
         for page in block.pages { pages[page.name] = page.bytes }
         execution = Execution(
-            network: genesis.digest, channel: "main", ordering: .local,
+            contracts: .standard, network: genesis.digest, channel: "main", ordering: .local,
             entry: { [entries] in entries[$0] }, page: { [pages] in pages[$0] },
             isAccepted: { _ in false },
             members: { [entries] in entries.keys.compactMap { StateKey.memberID(inKey: $0) } })

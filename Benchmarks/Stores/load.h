@@ -1,4 +1,4 @@
-// The ledger's load as its state store sees it: see Sources/Storage/Ledger/LedgerEntry.swift for the rows.
+// The ledger's load as its state store sees it: see Sources/Core/ChainStore/Ledger/LedgerEntry.swift for the rows.
 #pragma once
 
 #include <cstring>

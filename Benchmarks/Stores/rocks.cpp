@@ -1,4 +1,4 @@
-// RocksDB by its C API, with the settings of Sources/KeyValue and Sources/Storage/Ledger.
+// RocksDB by its C API, with the settings of Sources/Core/KeyValue and Sources/Core/ChainStore/Ledger.
 #include <rocksdb/c.h>
 
 #include <atomic>
@@ -10,7 +10,7 @@ namespace {
 
 std::atomic<uint64_t> floorHeight{0};
 
-// As Sources/KeyValue/VersionPruning.swift: of the versions of a page at or below the floor only the
+// As Sources/Core/KeyValue/VersionPruning.swift: of the versions of a page at or below the floor only the
 // newest stays. Their numbers count down, so that the newest comes first.
 struct Pruning {
     uint64_t floor = floorHeight.load();

@@ -27,7 +27,7 @@ let httpTypes: Target.Dependency = .product(name: "HTTPTypes", package: "swift-h
 /// A target of the house, with the settings that it has there.
 func room(_ name: String, _ dependencies: [Target.Dependency], path: String? = nil) -> Target {
     .target(
-        name: name, dependencies: dependencies, path: rooms + (path ?? name),
+        name: name, dependencies: dependencies, path: rooms + (path ?? "Core/\(name)"),
         swiftSettings: strict)
 }
 
@@ -51,18 +51,26 @@ let package = Package(
     targets: [
         room("LedgerCore", [crypto, protobuf]),
         room("Contracts", ["LedgerCore", protobuf]),
+        room(
+            "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
+            path: "Features/Releases/Contract"),
+        room("StandardContracts", ["LedgerCore", "Contracts", "ReleasesContract", protobuf]),
         room("FHIR", []),
-        .target(name: "CPKCS11", path: rooms + "CPKCS11"),
+        .target(name: "CPKCS11", path: rooms + "System/CPKCS11"),
         room(
             "Identity",
             ["LedgerCore", "CPKCS11", crypto, cryptoExtras, x509, asn1, jwt, httpTypes]),
         // The verifier of proofs alone: the rest of that room speaks HTTP.
         room(
-            "CairnClient", ["LedgerCore", "Contracts", "Identity", "FHIR", crypto],
-            path: "CairnClient/Proof"),
+            "CairnClient",
+            ["LedgerCore", "Contracts", "StandardContracts", "Identity", "FHIR", crypto],
+            path: "Core/CairnClient/Proof"),
         .target(
             name: "FuzzEntries",
-            dependencies: ["LedgerCore", "Contracts", "Identity", "CairnClient", "FHIR", protobuf],
+            dependencies: [
+                "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
+                protobuf,
+            ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
         fuzzer("transaction"),

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Seals files to people and opens them, written from docs/SEALING.md: another device than Cairn's.
+"""Seals files to people and opens them, written from docs/reference/file-formats.md: another device than Cairn's.
 
 usage: envelope.py card WALLET OUT x-wing|x25519
        envelope.py seal FILE OUT CARD...

@@ -140,7 +140,7 @@ func fields(data []byte) ([]field, error) {
 	return all, nil
 }
 
-// tagged is docs/PROOFS.md's H.
+// tagged is docs/reference/proof-format.md's H.
 func tagged(domain string, data []byte) []byte {
 	sum := sha256.Sum256(append([]byte("cairn/v1/"+domain+"\x00"), data...))
 	return sum[:]

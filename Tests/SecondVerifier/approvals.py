@@ -1,4 +1,4 @@
-"""Acts that wait for stamps: docs/PROOFS.md, "Approvals"."""
+"""Acts that wait for stamps: docs/reference/proof-format.md, "Approvals"."""
 
 from types import SimpleNamespace
 

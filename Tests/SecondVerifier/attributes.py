@@ -1,4 +1,4 @@
-"""Who vouches for attributes of people: docs/PROOFS.md, "Attributes"."""
+"""Who vouches for attributes of people: docs/reference/proof-format.md, "Attributes"."""
 
 from messages import new
 from policies import administrator, admits, is_name

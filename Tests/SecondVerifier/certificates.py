@@ -1,4 +1,4 @@
-"""Certificates of nodes and of people's keys: docs/PROOFS.md, "Certificates"."""
+"""Certificates of nodes and of people's keys: docs/reference/proof-format.md, "Certificates"."""
 
 from cryptography import x509
 from cryptography.exceptions import InvalidSignature

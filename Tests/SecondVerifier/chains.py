@@ -1,4 +1,4 @@
-"""Chains of hand-overs: docs/PROOFS.md, "Hand-overs"."""
+"""Chains of hand-overs: docs/reference/proof-format.md, "Hand-overs"."""
 
 import keys
 from messages import encode

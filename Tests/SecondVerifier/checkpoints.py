@@ -1,4 +1,4 @@
-"""What was said of the log: docs/PROOFS.md, "Quorum", "Witnesses" and "Known checkpoint"."""
+"""What was said of the log: docs/reference/proof-format.md, "Quorum", "Witnesses" and "Known checkpoint"."""
 
 import keys
 from messages import embedded

@@ -1,4 +1,4 @@
-"""Parts of resources with their proof: docs/PROOFS.md, "Disclosures"."""
+"""Parts of resources with their proof: docs/reference/proof-format.md, "Disclosures"."""
 
 import re
 from types import SimpleNamespace

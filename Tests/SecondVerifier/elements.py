@@ -1,4 +1,4 @@
-"""Elements of resources and commitments to them: docs/PROOFS.md, "Disclosures"."""
+"""Elements of resources and commitments to them: docs/reference/proof-format.md, "Disclosures"."""
 
 import hmac
 import json

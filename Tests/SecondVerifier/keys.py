@@ -1,4 +1,4 @@
-"""Keys, stamps and checkpoints of docs/PROOFS.md."""
+"""Keys, stamps and checkpoints of docs/reference/proof-format.md."""
 
 import base64
 import binascii
@@ -109,7 +109,7 @@ def check_stamp(stamp):
 
 
 class StampFault(Exception):
-    """A stamp does not hold; the reason is one of docs/PROOFS.md's."""
+    """A stamp does not hold; the reason is one of docs/reference/proof-format.md's."""
 
     def __init__(self, reason):
         super().__init__(reason)

@@ -1,4 +1,4 @@
-"""Keys that a node, or its member, was given in place of others: docs/PROOFS.md, "Replaced keys"."""
+"""Keys that a node, or its member, was given in place of others: docs/reference/proof-format.md, "Replaced keys"."""
 
 import keys
 from messages import Malformed, embedded, new

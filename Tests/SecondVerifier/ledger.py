@@ -1,4 +1,4 @@
-"""The rules of docs/PROOFS.md: "Genesis and block 0", "Membership and subject"."""
+"""The rules of docs/reference/proof-format.md: "Genesis and block 0", "Membership and subject"."""
 
 import re
 from types import SimpleNamespace

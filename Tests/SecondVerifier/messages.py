@@ -1,4 +1,4 @@
-"""The messages of docs/PROOFS.md, "Encoding": one valid encoding each, anything else is malformed."""
+"""The messages of docs/reference/proof-format.md, "Encoding": one valid encoding each, anything else is malformed."""
 
 from types import SimpleNamespace
 

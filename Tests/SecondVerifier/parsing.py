@@ -1,4 +1,4 @@
-"""Well-formed transactions, commands and genesis files of docs/PROOFS.md."""
+"""Well-formed transactions, commands and genesis files of docs/reference/proof-format.md."""
 
 from types import SimpleNamespace
 

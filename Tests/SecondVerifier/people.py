@@ -1,4 +1,4 @@
-"""Commands about people: docs/PROOFS.md, "Membership and subject"."""
+"""Commands about people: docs/reference/proof-format.md, "Membership and subject"."""
 
 from types import SimpleNamespace
 

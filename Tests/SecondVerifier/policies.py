@@ -1,4 +1,4 @@
-"""Signature policies of docs/PROOFS.md, "Policies": whose stamps an act needs."""
+"""Signature policies of docs/reference/proof-format.md, "Policies": whose stamps an act needs."""
 
 import re
 from types import SimpleNamespace

@@ -4,7 +4,7 @@ from messages import Malformed
 
 
 class Refusal(Exception):
-    """A proof does not hold; the reason is one of docs/PROOFS.md's."""
+    """A proof does not hold; the reason is one of docs/reference/proof-format.md's."""
 
     def __init__(self, reason):
         super().__init__(reason)

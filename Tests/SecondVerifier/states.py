@@ -1,4 +1,4 @@
-"""What the state held: docs/PROOFS.md, "State"."""
+"""What the state held: docs/reference/proof-format.md, "State"."""
 
 from trees import tagged
 

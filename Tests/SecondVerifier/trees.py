@@ -1,4 +1,4 @@
-"""Hashes and trees of docs/PROOFS.md, "Hashes and trees" and "Genesis and block 0"."""
+"""Hashes and trees of docs/reference/proof-format.md, "Hashes and trees" and "Genesis and block 0"."""
 
 import hashlib
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A second verifier of Cairn's proofs, written from docs/PROOFS.md; no code of the first one in it.
+"""A second verifier of Cairn's proofs, written from docs/reference/proof-format.md; no code of the first one in it.
 
 usage: verify_proof.py PROOF TRUST [MS [NOTE [WITNESSES]]]
                                      exit 0: it holds; 1: refused, and the reason is printed;

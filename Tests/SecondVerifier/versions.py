@@ -1,4 +1,4 @@
-"""Contract versions of docs/PROOFS.md, "Versions"."""
+"""Contract versions of docs/reference/proof-format.md, "Versions"."""
 
 import re
 from types import SimpleNamespace

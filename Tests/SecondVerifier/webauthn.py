@@ -1,4 +1,4 @@
-"""What an authenticator and a browser say: docs/PROOFS.md, "Passkeys"."""
+"""What an authenticator and a browser say: docs/reference/proof-format.md, "Passkeys"."""
 
 import base64
 import re

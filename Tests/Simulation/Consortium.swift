@@ -1,9 +1,10 @@
 import Contracts
 import Crypto
 import LedgerCore
+import ReleasesContract
+import StandardContracts
 import SwiftProtobuf
 import TestSupport
-
 import struct LedgerCore.Attachment
 import struct LedgerCore.Digest
 
@@ -139,7 +140,7 @@ extension Consortium {
         let administrators = houses.map(\.administrator)
         for height in [2, 4, 6] as [UInt64] {
             var begin = WireMembersCommand()
-            begin.activate.versions = ContractVersions.present.map { version in
+            begin.activate.versions = ContractRegistry.standard.versions.map { version in
                 var version = version
                 version.oldest = 0
                 return version
@@ -148,7 +149,9 @@ extension Consortium {
             begin.activate.release = "0.4.0"
             var end = begin
             end.activate.height = height + 1
-            end.activate.versions = ContractVersions.present.filter { $0.contract == "people" }
+            end.activate.versions = ContractRegistry.standard.versions.filter {
+                $0.contract == "people"
+            }
             end.activate.versions[0].oldest = 2
             for command in [begin, end] {
                 try act(0, .members, 2, command, by: administrators[0], administrators[1])

@@ -1,5 +1,5 @@
+import ChainStore
 import LedgerCore
-import Storage
 
 /// Content of versions, one file each: what stands for the vault here. It keeps the vault's promise
 /// (`put` returns once the content is durable) by the calls of `Disk` alone; packs, fragments and

@@ -1,6 +1,6 @@
+import ChainStore
 import KeyValue
 import LedgerCore
-import Storage
 import Synchronization
 import TestSupport
 

@@ -1,13 +1,12 @@
+import ChainStore
 import Contracts
 import Crypto
 import Foundation
 import KeyValue
 import LedgerCore
-import Storage
+@testable import LedgerRuntime
+import StandardContracts
 import TestSupport
-
-@testable import Node
-
 import struct LedgerCore.Digest
 
 /// The same batches for several nodes, which differ in all that may differ between two machines and
@@ -24,7 +23,7 @@ struct Determinism: Sendable {
     /// - Parameter folder: where another run left its transactions, or will look for these.
     init(_ world: World, sharing folder: String?) throws {
         stories = [
-            try Story(world), try Consortium.story(contracts: ContractVersions.present),
+            try Story(world), try Consortium.story(contracts: ContractRegistry.standard.versions),
             try Consortium.story(contracts: []),
         ]
         guard let folder else { return }

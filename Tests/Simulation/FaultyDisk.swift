@@ -1,4 +1,4 @@
-import Storage
+import ChainStore
 
 /// A simulated disk on a machine that may lose power with any call.
 final class FaultyDisk: Disk {

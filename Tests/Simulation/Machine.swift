@@ -1,10 +1,9 @@
+import ChainStore
 import Contracts
 import LedgerCore
-import Storage
+import LedgerRuntime
+@testable import RecordStore
 import TestSupport
-
-@testable import Node
-
 import struct LedgerCore.Digest
 
 /// A machine with a disk, and the ledger's code that runs on it: the real chain log, recovery,
@@ -102,7 +101,7 @@ struct Machine {
             return
         }
         var done = try begun.sealed(page: { [store] in try store.stateNode($0) })
-        // As `SealWork` does: its pages are stored before a block names them.
+        // As `StateRootWorker` does: its pages are stored before a block names them.
         try store.store(
             nodes: done.pages.compactMap { page in page.bytes.map { (page.name, $0) } })
         done.pages = []

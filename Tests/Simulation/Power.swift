@@ -1,4 +1,4 @@
-import Storage
+import ChainStore
 import Synchronization
 
 /// Whether a simulated machine runs, and how many calls of disk or store it still makes until it

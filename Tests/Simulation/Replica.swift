@@ -1,10 +1,8 @@
+import ChainStore
 import Contracts
 import KeyValue
 import LedgerCore
-import Storage
-
-@testable import Node
-
+import LedgerRuntime
 import struct LedgerCore.Digest
 
 /// The chain run again from genesis, block by block as they become durable, on a machine that never

@@ -1,7 +1,7 @@
+import ChainStore
 import Contracts
 import LedgerCore
-import Node
-import Storage
+import LedgerRuntime
 
 /// What must hold after every step.
 extension Run {

@@ -1,9 +1,7 @@
+import ChainStore
 import Contracts
 import LedgerCore
-import Storage
 import TestSupport
-
-@testable import Node
 
 /// What goes wrong with the machines.
 extension Run {

@@ -1,11 +1,10 @@
+import ChainStore
 import Contracts
 import LedgerCore
-import Storage
-import TestSupport
-
-@testable import Node
+@testable import LedgerRuntime
+import NodeSupport
 @testable import Ordering
-
+import TestSupport
 import struct LedgerCore.Digest
 
 /// The way of a transaction from its client to the answer: what `LedgerEngine` does with threads

@@ -1,11 +1,9 @@
+import ChainStore
 import Contracts
 import LedgerCore
-import Storage
-import TestSupport
-
-@testable import Node
 @testable import Ordering
-
+import RecordStore
+import TestSupport
 import struct LedgerCore.Digest
 
 /// One seed: an ordering node and, in some seeds, one that follows it, clients, a clock, and

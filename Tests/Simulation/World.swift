@@ -2,11 +2,9 @@ import Contracts
 import Crypto
 import Identity
 import LedgerCore
+@testable import NodeSupport
 import SwiftProtobuf
 import TestSupport
-
-@testable import Node
-
 import struct LedgerCore.Attachment
 import struct LedgerCore.Digest
 

@@ -2,7 +2,7 @@
 struct BannedConstruct: Sendable {
     let token: String
     let why: String
-    /// `nil`: every target.
+    /// Targets or layers; `nil`: all.
     var targets: Set<String>?
     var except: Set<String> = []
 
@@ -16,7 +16,7 @@ struct BannedConstruct: Sendable {
         BannedConstruct(token: "try!", why: "handle the error or pass it on"),
         BannedConstruct(token: "as!", why: "use a conditional cast"),
         BannedConstruct(token: "fatalError(", why: "throw, or use a precondition that says why"),
-        BannedConstruct(token: "print(", why: "log, or answer", except: ["cairn"]),
+        BannedConstruct(token: "print(", why: "log, or answer", except: ["CLIKit"]),
         BannedConstruct(token: "debugPrint(", why: "log, or answer"),
         BannedConstruct(token: "Task {", why: "use a task group"),
         BannedConstruct(token: "Task(", why: "use a task group"),
@@ -35,27 +35,34 @@ struct BannedConstruct: Sendable {
         "getrandom", "SymmetricKey(size", "PrivateKey()", "UUID()",
     ].map { BannedConstruct(token: $0, why: "pure targets draw no randomness", targets: pure) }
 
-    /// Reads around the decision (docs/decisions/0052).
+    /// Reads around the decision (docs/design/architecture.md).
     private static let undecided = [
         "read", "search", "history", "file", "stream", "head", "ledgerHistory", "erasureScope",
     ].map {
         BannedConstruct(
-            token: "records.\($0)(", why: "read through `reader(call)`", targets: ["Gateway"])
+            token: "records.\($0)(", why: "read through `reader(call)`", targets: ["API"])
     }
 
-    /// Reads that would leave no receipt (docs/decisions/0054).
+    /// Reads that would leave no receipt (docs/design/architecture.md).
     private static let unreceipted = ["AccessTrail {", "AccessTrail("].map {
         BannedConstruct(
             token: $0, why: "take `access.trail()`, which keeps receipts",
-            targets: ["Gateway", "cairn"])
+            targets: ["API", "Features", "App"])
     }
 
-    func applies(to target: String) -> Bool {
-        !except.contains(target) && (targets?.contains(target) ?? true)
+    func applies(to file: SourceFile) -> Bool {
+        var names: Set = [
+            Imports.isContract(file.target) ? "Contracts" : file.target, file.layer ?? "",
+        ]
+        // A feature's routes and commands keep the rules of the API layer.
+        if file.path.contains("/Server/HTTP/") || file.path.contains("/CLI/") {
+            names.insert("API")
+        }
+        return names.isDisjoint(with: except) && targets?.isDisjoint(with: names) != true
     }
 
     func findings(in file: SourceFile) -> [Finding] {
-        guard applies(to: file.target) else { return [] }
+        guard applies(to: file) else { return [] }
         let code = SwiftCode(blanked: file.code)
         return code.offsets(of: token).map {
             Finding(path: file.path, line: code.line(at: $0), what: "`\(token)`: \(why)")

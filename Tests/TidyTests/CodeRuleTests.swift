@@ -12,6 +12,14 @@ struct CodeRuleTests {
         #expect(stale.isEmpty, "take these out of Exceptions.longFiles: \(stale)")
     }
 
+    /// Large targets compile slowly and one after another.
+    @Test func targetsAreSmall() {
+        for (target, files) in Dictionary(grouping: Repository.sources, by: \.target) {
+            let lines = files.map(\.lines.count).reduce(0, +)
+            #expect(lines <= (target == "cairn" ? 1_500 : 12_000), "\(target) has \(lines) lines")
+        }
+    }
+
     @Test func functionsFitAScreen() {
         let found = Repository.written.flatMap(SizeRules.longFunctions)
         expectNone(found)
@@ -64,18 +72,17 @@ struct CodeRuleTests {
     @Test func declarationsForOthersAreDocumented() {
         var counts: [String: Int] = [:]
         var found: [Finding] = []
-        let requirements = Dictionary(grouping: Repository.sources, by: \.target)
-            .mapValues { Set($0.flatMap(DocComments.requirements)) }
+        let requirements = Set(Repository.sources.flatMap(DocComments.requirements))
         for file in Repository.sources {
             let missing = DocComments.undocumented(
-                in: file, requirements: requirements[file.target] ?? [])
+                in: file, requirements: requirements)
             if !missing.isEmpty { counts[file.target, default: 0] += missing.count }
             found += missing
         }
         let allowed = Exceptions.undocumented
         for target in Set(counts.keys).union(allowed.keys).sorted() {
             let (count, limit) = (counts[target] ?? 0, allowed[target] ?? 0)
-            let places = found.filter { $0.path.hasPrefix("Sources/\(target)/") }
+            let places = found.filter { SourceFile(path: $0.path, text: "").target == target }
             #expect(count <= limit, "\(target) has undocumented declarations")
             if count > limit { expectNone(places) }
             #expect(count >= limit, "lower Exceptions.undocumented of \(target) to \(count)")
@@ -84,7 +91,7 @@ struct CodeRuleTests {
 
     @Test func theRulesSeeTheCode() {
         #expect(Repository.sources.count > 100)
-        #expect(Repository.sources.contains { $0.path == "Sources/LedgerCore/Block.swift" })
+        #expect(Repository.sources.contains { $0.path == "Sources/Core/LedgerCore/Block.swift" })
         #expect(Repository.swift.contains { $0.isGenerated })
     }
 }

@@ -13,22 +13,24 @@ enum Exceptions {
 
     static let constructs = [
         Allowance(
-            token: "@unchecked Sendable", path: "Sources/KeyValue/Connection.swift",
+            token: "@unchecked Sendable", path: "Sources/Core/KeyValue/Connection.swift",
             why: "holds RocksDB's pointers, which its C API allows all threads to use; closing is "
                 + "guarded by a Mutex"),
         Allowance(
-            token: "AccessTrail {", path: "Sources/cairn/Bench/ReceiptCost.swift",
+            token: "AccessTrail {", path: "Sources/App/Bench/ReceiptCost.swift",
             why: "measures what receipts cost, on a node of its own that it removes"),
     ]
 
     /// Undocumented `package` and `public` declarations, by target.
     static let undocumented: [String: Int] = [
-        "CairnClient": 6, "Contracts": 5, "Identity": 4, "KeyValue": 3, "LedgerCore": 8,
-        "Storage": 21, "Vault": 4,
+        "AccessAudit": 1, "AccessPolicy": 1, "Backup": 1, "CLIKit": 11, "CairnClient": 6,
+        "ChainStore": 13, "ConsoleAssets": 1, "ConsoleKit": 3, "Contracts": 5, "HTTPKit": 17,
+        "Identity": 4, "KeyValue": 1, "LedgerCore": 8, "LedgerRuntime": 1, "NodeSupport": 5,
+        "RecordStore": 10, "SearchIndex": 11, "SignIn": 1, "Vault": 9,
     ]
 
-    /// Files above `RepositoryTests.fileBytesMax`: test vectors only.
-    static let largeFiles: Set<String> = []
+    /// Files above `RepositoryTests.fileBytesMax`: test vectors and fixtures only.
+    static let largeFiles: Set<String> = ["Tests/Fixtures/v0.4.0/release.tar.xz"]
 
     /// Places where `UnsortedIteration` is mistaken: path and name.
     static let unsorted: Set<String> = []

@@ -28,7 +28,7 @@ struct FuzzPackage {
         let target = #/(room|\.target)\((?:name:)?"(\w+)",\[([^\]]*)\](?:,path:"([^"]+)")?/#
         targets = text.matches(of: target).map { found in
             let given = found.3.split(separator: ",")
-            let place = found.4 ?? found.2
+            let place = found.4 ?? (found.1 == "room" ? "Core/\(found.2)"[...] : found.2)
             return Target(
                 name: String(found.2),
                 modules: Set(given.map { products[$0] ?? $0.filter { $0 != "\"" } }),
@@ -40,7 +40,7 @@ struct FuzzPackage {
     func findings(in files: [SourceFile]) -> [Finding] {
         targets.flatMap { target -> [Finding] in
             let own = files.filter(target.holds)
-            let room = files.filter { $0.path.hasPrefix("Sources/\(target.name)/") }
+            let room = files.filter { $0.target == target.name }
             let absent = Set(room.filter { !target.holds($0) }.flatMap(FuzzPackage.types))
                 .subtracting(own.flatMap(FuzzPackage.types))
             return own.flatMap { file -> [Finding] in

@@ -1,26 +1,34 @@
-/// Which target may use which: the arrows of docs/ARCHITECTURE.md. They point downwards only.
+/// Which target may use which: the arrows of docs/design/architecture.md. They point downwards
+/// only.
 enum Imports {
-    /// Targets of this package that a target may import.
+    /// The folders under Sources, from the bottom up. A target imports from its own and lower ones.
+    static let layers = ["System", "Core", "Services", "API", "Features", "App"]
+
+    /// The layer of each target.
+    private static let layerOf = Dictionary(
+        Repository.paths.map { SourceFile(path: $0, text: "") }.compactMap { file in
+            file.layer.map { (file.target, $0) }
+        }
+    ) { first, _ in first }
+
+    /// All that a target of the core may import from this package.
     static let arrows: [String: Set<String>] = [
-        "CISAL": [], "CGFShare": [], "CPKCS11": [], "CQREncode": [], "CRocksDB": [],
-        "CSealedVFS": [],
         "LedgerCore": [], "FHIR": [], "Ordering": [], "SampleData": [],
         "Contracts": ["LedgerCore"],
         "KeyValue": ["CRocksDB"],
-        "Vault": ["LedgerCore", "KeyValue", "CISAL", "CGFShare"],
+        "Vault": ["LedgerCore", "KeyValue", "CISAL"],
+        "S3Backend": ["LedgerCore", "Vault"],
+        "VaultSharing": ["LedgerCore", "KeyValue", "Vault", "CGFShare"],
         "Identity": ["LedgerCore", "CPKCS11"],
-        "Storage": ["LedgerCore", "KeyValue", "CSealedVFS"],
-        "CairnClient": ["LedgerCore", "Contracts", "Identity", "FHIR"],
-        "Node": [
-            "LedgerCore", "Contracts", "FHIR", "KeyValue", "Vault", "Identity", "Ordering",
-            "Storage",
-        ],
-        "Gateway": ["LedgerCore", "Contracts", "FHIR", "Identity", "Node"],
-        "cairn": [
-            "LedgerCore", "Contracts", "FHIR", "Identity", "Ordering", "Vault", "Node", "Gateway",
-            "CairnClient", "SampleData", "CQREncode",
-        ],
+        "ChainStore": ["LedgerCore", "KeyValue"],
+        "SearchIndex": ["LedgerCore", "ChainStore", "CSealedVFS"],
+        "CairnClient": ["LedgerCore", "Contracts", "StandardContracts", "Identity", "FHIR"],
     ]
+
+    /// Whether a target is a feature's contract, or the list of all contracts.
+    static func isContract(_ target: String) -> Bool {
+        target.hasSuffix("Contract") || target == "StandardContracts"
+    }
 
     /// All that a pure target may import from elsewhere.
     static let purelyExternal: [String: Set<String>] = [
@@ -30,22 +38,24 @@ enum Imports {
         "SampleData": [],
     ]
 
-    /// Heavy libraries, and the targets that wrap them.
+    /// Heavy libraries, and the targets or layers that may import them.
     static let wrapped: [String: Set<String>] = [
-        "GRDB": ["Storage"],
+        "GRDB": ["SearchIndex"],
         "JWTKit": ["Identity"],
         "X509": ["Identity"],
         "SwiftASN1": ["Identity"],
         "CryptoExtras": ["Identity", "Vault"],
-        "Hummingbird": ["Gateway"],
-        "HummingbirdCore": ["Gateway"],
-        "HummingbirdTLS": ["Gateway"],
-        "AsyncHTTPClient": ["Vault", "Ordering", "CairnClient"],
-        "NIOCore": ["Vault", "Ordering", "CairnClient", "Gateway", "cairn"],
-        "NIOPosix": ["Vault", "Ordering", "CairnClient", "Gateway", "cairn"],
-        "NIOHTTP1": ["Vault", "CairnClient", "Gateway"],
-        "NIOSSL": ["Identity", "CairnClient", "Gateway"],
-        "ArgumentParser": ["cairn"],
+        "Hummingbird": ["API", "Features"],
+        "HummingbirdCore": ["API"],
+        "HummingbirdTLS": ["PeerAPI"],
+        "AsyncHTTPClient": ["S3Backend", "Ordering", "CairnClient"],
+        "NIOCore": ["Vault", "S3Backend", "Ordering", "CairnClient", "API", "Features", "App"],
+        "NIOPosix": ["Vault", "S3Backend", "Ordering", "CairnClient", "API", "App"],
+        "NIOHTTP1": ["S3Backend", "CairnClient", "API"],
+        "NIOSSL": ["Identity", "CairnClient", "PeerAPI"],
+        "ArgumentParser": ["CLIKit", "RecordsCLI", "AdminCLI", "Features", "App"],
+        // HTTP code never touches the index.
+        "SearchIndex": ["Services", "Features", "App"],
     ]
 
     /// The module of an import line, or `nil`.
@@ -66,33 +76,37 @@ enum Imports {
     }
 
     static func findings(in file: SourceFile) -> [Finding] {
-        guard let allowed = arrows[file.target] else {
+        guard let layer = file.layer, layers.contains(layer),
+            layer != "Core" || arrows[file.target] != nil || isContract(file.target)
+        else {
             return [
                 Finding(
                     path: file.path, line: 1,
-                    what: "target \(file.target) is not in Imports.arrows")
+                    what: "target \(file.target) is in no layer, or not in Imports.arrows")
             ]
         }
         return SwiftCode(blanked: file.code).lines.enumerated().compactMap { index, line in
             guard let module = module(line) else { return nil }
-            return problem(module, file.target, allowed).map {
+            return problem(module, file.target, layer).map {
                 Finding(path: file.path, line: index + 1, what: $0)
             }
         }
     }
 
-    private static func problem(_ module: String, _ target: String, _ allowed: Set<String>)
-        -> String?
-    {
-        if arrows[module] != nil {
-            return allowed.contains(module) ? nil : "\(target) must not import \(module)"
-        }
-        if let external = purelyExternal[target] {
+    private static func problem(_ module: String, _ target: String, _ layer: String) -> String? {
+        if let other = layerOf[module] {
+            let pointsDown = layers.prefix { $0 != layer }.contains(other) || other == layer
+            let isAllowed =
+                isContract(target)
+                ? ["LedgerCore", "Contracts"].contains(module) || isContract(module)
+                : arrows[target]?.contains(module) ?? pointsDown
+            guard isAllowed else { return "\(target) must not import \(module)" }
+        } else if let external = purelyExternal[isContract(target) ? "Contracts" : target] {
             return external.contains(module)
                 ? nil : "\(target) is pure and must not import \(module)"
         }
-        if let wrappers = wrapped[module], !wrappers.contains(target) {
-            return "\(module) is for \(wrappers.sorted().joined(separator: ", ")) alone"
+        if let users = wrapped[module], users.isDisjoint(with: [target, layer]) {
+            return "\(module) is for \(users.sorted().joined(separator: ", ")) alone"
         }
         return nil
     }

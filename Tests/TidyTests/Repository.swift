@@ -29,10 +29,23 @@ struct SourceFile: Sendable {
         path.contains("/Generated/") || text.prefix(400).contains("swift-format-ignore-file")
     }
 
-    /// The target, for a file under `Sources/TARGET` or `Tests/TARGET`.
-    var target: String {
+    /// The folder under Sources, such as `Core`; `nil` for a file elsewhere. A feature's contract
+    /// counts as part of the core, which links it.
+    var layer: String? {
         let parts = path.split(separator: "/")
-        return parts.count > 2 ? String(parts[1]) : ""
+        guard parts.count > 3, parts[0] == "Sources" else { return nil }
+        return isFeatureContract ? "Core" : String(parts[1])
+    }
+
+    private var isFeatureContract: Bool {
+        path.hasPrefix("Sources/Features/")
+            && path.split(separator: "/").dropFirst(3).first == "Contract"
+    }
+
+    /// The target of a file under Sources; empty for a file elsewhere.
+    var target: String {
+        guard layer != nil else { return "" }
+        return path.split(separator: "/")[2] + (isFeatureContract ? "Contract" : "")
     }
 
     var lines: [Substring] { text.split(separator: "\n", omittingEmptySubsequences: false) }

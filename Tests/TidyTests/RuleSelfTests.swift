@@ -24,9 +24,12 @@ struct RuleSelfTests {
 
     @Test func longFilesAreSeen() {
         let text = String(repeating: "let a = 1\n", count: 401)
-        #expect(SizeRules.longFiles([file("Sources/Node/A.swift", text)]).count == 1)
         #expect(
-            SizeRules.longFiles([file("Sources/Node/A.swift", String(text.dropLast(10)))]) == [])
+            SizeRules.longFiles([file("Sources/Services/RecordStore/A.swift", text)]).count == 1)
+        #expect(
+            SizeRules.longFiles([
+                file("Sources/Services/RecordStore/A.swift", String(text.dropLast(10)))
+            ]) == [])
     }
 
     @Test func longLinesAreSeen() {
@@ -62,17 +65,20 @@ struct RuleSelfTests {
     func bannedConstructsAreSeen(_ token: String) throws {
         let construct = try #require(BannedConstruct.all.first { $0.token == token })
         let target = construct.targets?.min() ?? "LedgerCore"
-        let bad = file("Sources/\(target)/A.swift", "let a = \(token)\n")
+        let layer = Imports.layers.contains(target) ? target : "Core"
+        let bad = file("Sources/\(layer)/\(target)/A.swift", "let a = \(token)\n")
         #expect(construct.findings(in: bad).count == 1)
         #expect(construct.findings(in: file(bad.path, "// \(token)\n")).isEmpty)
     }
 
     @Test func purityBindsPureTargetsOnly() throws {
         let clock = try #require(BannedConstruct.all.first { $0.token == "ContinuousClock" })
-        #expect(clock.findings(in: file("Sources/Node/A.swift", "ContinuousClock()")).isEmpty)
-        #expect(!clock.findings(in: file("Sources/FHIR/A.swift", "ContinuousClock()")).isEmpty)
+        #expect(
+            clock.findings(in: file("Sources/Services/RecordStore/A.swift", "ContinuousClock()"))
+                .isEmpty)
+        #expect(!clock.findings(in: file("Sources/Core/FHIR/A.swift", "ContinuousClock()")).isEmpty)
         let print = try #require(BannedConstruct.all.first { $0.token == "print(" })
-        #expect(print.findings(in: file("Sources/cairn/A.swift", "print(1)")).isEmpty)
+        #expect(print.findings(in: file("Sources/API/CLIKit/A.swift", "print(1)")).isEmpty)
     }
 
     @Test func unfinishedMarksAreSeen() {
@@ -91,24 +97,32 @@ struct RuleSelfTests {
         ("let map: [Int: Int] = [:]\nlet a = map\n    .map { $0 }", 0),
     ])
     func unsortedIterationIsSeen(_ text: String, _ count: Int) {
-        let found = UnsortedIteration.findings(in: file("Sources/Contracts/A.swift", text))
+        let found = UnsortedIteration.findings(in: file("Sources/Core/Contracts/A.swift", text))
         #expect(found.count == count)
-        #expect(UnsortedIteration.findings(in: file("Sources/Node/A.swift", text)).isEmpty)
+        #expect(
+            UnsortedIteration.findings(in: file("Sources/Services/RecordStore/A.swift", text))
+                .isEmpty)
     }
 
     @Test(arguments: [
-        ("Ordering", "import LedgerCore", false), ("Ordering", "import Contracts", false),
-        ("Contracts", "import Vault", false), ("Contracts", "package import LedgerCore", true),
-        ("Gateway", "import Storage", false), ("Gateway", "import Vault", false),
-        ("Node", "import Hummingbird", false), ("Node", "internal import NIOCore", false),
-        ("Node", "import AsyncHTTPClient", false), ("Node", "import Storage", true),
-        ("FHIR", "import LedgerCore", false), ("FHIR", "import Foundation", false),
-        ("LedgerCore", "@preconcurrency import Foundation", false),
-        ("LedgerCore", "package import FoundationEssentials", true),
-        ("Storage", "import struct Crypto.SHA256", true),
-        ("Storage", "import struct LedgerCore.Digest", true),
-        ("Vault", "import struct Contracts.Digest", false),
-        ("Elsewhere", "import LedgerCore", false),
+        ("Core/Ordering", "import LedgerCore", false), ("Core/Ordering", "import Contracts", false),
+        ("Core/Contracts", "import Vault", false),
+        ("Core/Contracts", "package import LedgerCore", true),
+        ("API/Gateway", "import SearchIndex", false), ("API/Gateway", "import Releases", false),
+        ("Services/Proofs", "import HTTPKit", false), ("Features/Releases", "import HTTPKit", true),
+        ("Features/Releases/Contract", "import HTTPKit", false),
+        ("Features/Releases/Contract", "import Foundation", false),
+        ("Services/RecordStore", "import Hummingbird", false),
+        ("Services/RecordStore", "internal import NIOCore", false),
+        ("Services/RecordStore", "import AsyncHTTPClient", false),
+        ("Services/RecordStore", "import SearchIndex", true),
+        ("Core/FHIR", "import LedgerCore", false), ("Core/FHIR", "import Foundation", false),
+        ("Core/LedgerCore", "@preconcurrency import Foundation", false),
+        ("Core/LedgerCore", "package import FoundationEssentials", true),
+        ("Core/ChainStore", "import struct Crypto.SHA256", true),
+        ("Core/ChainStore", "import struct LedgerCore.Digest", true),
+        ("Core/Vault", "import struct Contracts.Digest", false),
+        ("Core/Elsewhere", "import LedgerCore", false),
     ])
     func importsAreJudged(_ target: String, _ line: String, _ isAllowed: Bool) {
         let found = Imports.findings(in: file("Sources/\(target)/A.swift", line + "\n"))
@@ -126,9 +140,10 @@ struct RuleSelfTests {
                 func d() {}
             }
             """
-        let found = DocComments.undocumented(in: file("Sources/Node/A.swift", text))
+        let found = DocComments.undocumented(in: file("Sources/Services/RecordStore/A.swift", text))
         #expect(found.map(\.line) == [1, 5])
-        let asked = file("Sources/Node/B.swift", "package protocol P {\n    func c()\n}\n")
+        let asked = file(
+            "Sources/Services/RecordStore/B.swift", "package protocol P {\n    func c()\n}\n")
         #expect(DocComments.requirements(in: asked) == ["c"])
     }
 
@@ -157,7 +172,7 @@ struct RuleSelfTests {
             room("LedgerCore", [crypto]),
             room(
                 "CairnClient", ["LedgerCore", crypto],
-                path: "CairnClient/Proof"),
+                path: "Core/CairnClient/Proof"),
             .target(
                 name: "FuzzEntries",
                 dependencies: ["LedgerCore"], path: "Entries"),
@@ -165,12 +180,16 @@ struct RuleSelfTests {
         #expect(package.targets.map(\.modules.count) == [1, 2, 1])
         #expect(
             package.targets.map(\.folder) == [
-                "Sources/LedgerCore", "Sources/CairnClient/Proof", "Tests/Fuzzing/Entries",
+                "Sources/Core/LedgerCore", "Sources/Core/CairnClient/Proof",
+                "Tests/Fuzzing/Entries",
             ])
         let found = package.findings(in: [
-            file("Sources/LedgerCore/A.swift", "import Crypto\nimport Foundation\nstruct B {}"),
-            file("Sources/CairnClient/Proof/C.swift", "import Crypto\nimport X509\nlet a = Far()"),
-            file("Sources/CairnClient/Far.swift", "import NIOCore\npackage struct Far {}"),
+            file(
+                "Sources/Core/LedgerCore/A.swift", "import Crypto\nimport Foundation\nstruct B {}"),
+            file(
+                "Sources/Core/CairnClient/Proof/C.swift",
+                "import Crypto\nimport X509\nlet a = Far()"),
+            file("Sources/Core/CairnClient/Far.swift", "import NIOCore\npackage struct Far {}"),
             file("Tests/Fuzzing/Entries/D.swift", "import Crypto\nlet far = 1"),
         ])
         #expect(found.map(\.line) == [2, 3, 1])

@@ -1,0 +1,24 @@
+import ArgumentParser
+import CLIKit
+
+/// `cairn head`
+struct HeadCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "head",
+        abstract: "Where a ledger stands: height, log, newest checkpoint.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn head
+                  cairn head --channel main --json
+                """))
+
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        try await server.show(channel.target("head"), output)
+    }
+}

@@ -1,0 +1,202 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+import Identity
+import LedgerCore
+
+/// `cairn network`
+struct NetworkCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "network",
+        abstract: "The members of the network, and what they decide together.",
+        discussion: PolicyOption.words + "\n\n"
+            + CommandStatus.discussion(
+                examples: """
+                      cairn network invite --wait
+                      cairn network requests
+                      cairn network admit 5d0c…
+                      cairn network strike Clinic
+                      cairn network keys > members.keys
+                      cairn network contracts
+                      cairn network activate
+                      cairn network pause records --policy "role:privacy-officer within 2 days"
+                      cairn network approve 9ac1…
+                    """),
+        subcommands: [
+            NetworkInviteCommand.self, NetworkRequestsCommand.self, NetworkAdmitCommand.self,
+            NetworkContractsCommand.self, NetworkActivateCommand.self, NetworkCancelCommand.self,
+            NetworkPauseCommand.self, NetworkResumeCommand.self, NetworkProposalsCommand.self,
+            NetworkApproveCommand.self, NetworkRefuseCommand.self, NetworkStampCommand.self,
+            NetworkSubmitCommand.self, NetworkKeysCommand.self, NetworkAuthoritiesCommand.self,
+            NetworkStrikeCommand.self, NetworkRoleCommand.self,
+        ])
+}
+
+/// `cairn network invite`
+struct NetworkInviteCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "invite",
+        abstract: "Print URL#INVITATION, with which one member can join within a day.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn network invite
+                  cairn network invite --wait
+                """))
+
+    @Flag(help: "Wait until a member knocks with it, then ask whether to admit it.")
+    var wait = false
+
+    @Flag(help: "With --wait: admit without asking.")
+    var yes = false
+
+    @OptionGroup package var acting: Acting
+
+    init() {}
+
+    func validate() throws {
+        guard wait || !yes else { throw ValidationError("--yes goes with --wait") }
+        guard wait || acting.out == nil && acting.policy == nil else {
+            throw ValidationError("--out and --policy go with --wait")
+        }
+    }
+
+    func run() async throws {
+        let (wait, yes, acting) = (wait, yes, acting)
+        try await acting.server.withClient { client, wallet in
+            let (url, invitation, expiresMs) = try await client.invite()
+            if acting.output.json {
+                var writer = JSONWriter()
+                writer.beginObject()
+                writer.member("link", "\(url)#\(invitation.text)")
+                writer.key("expiresMs")
+                writer.integer(expiresMs)
+                writer.endObject()
+                Output.json(writer.bytes)
+            } else {
+                Output.line("\(url)#\(invitation.text)")
+            }
+            guard wait else { return }
+            let sought = "\(invitation.secretDigest)"
+            while true {
+                let request = try await client.joinRequests().first { $0.invitation == sought }
+                if let request {
+                    return try await Admission.admit(request, acting, client, wallet, asks: !yes)
+                }
+                try await Task.sleep(for: .milliseconds(500))
+            }
+        }
+    }
+}
+
+/// `cairn network requests`
+struct NetworkRequestsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "requests", abstract: "List the members that wait to be admitted.",
+        discussion: CommandStatus.discussion(examples: "  cairn network requests"))
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        let output = output
+        try await server.withClient { client, _ in
+            let requests = try await client.joinRequests()
+            guard output.json else {
+                for request in requests { Output.line(Admission.words(request)) }
+                return
+            }
+            var writer = JSONWriter()
+            writer.beginArray()
+            for request in requests {
+                writer.beginObject()
+                writer.member("member", "\(request.member)")
+                writer.member("name", request.name)
+                writer.member("authorityFingerprint", request.authorityFingerprint)
+                writer.endObject()
+            }
+            writer.endArray()
+            Output.json(writer.bytes)
+        }
+    }
+}
+
+/// `cairn network admit`
+struct NetworkAdmitCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "admit",
+        abstract: "Admit a member that waits, or propose it where there are several members.",
+        discussion: CommandStatus.discussion(examples: "  cairn network admit 5d0c…"))
+
+    @Argument(help: "The member's id, as `cairn network requests` shows it.")
+    var member: String
+
+    @Flag(help: "Admit without asking.")
+    var yes = false
+
+    @OptionGroup package var acting: Acting
+
+    init() {}
+
+    func validate() throws {
+        guard Identifier(hex: member) != nil else {
+            throw ValidationError("a member's id has 32 hexadecimal digits, in lower case")
+        }
+    }
+
+    func run() async throws {
+        let (member, yes, acting) = (member, yes, acting)
+        try await acting.server.withClient { client, wallet in
+            let requests = try await client.joinRequests()
+            guard let request = requests.first(where: { "\($0.member)" == member }) else {
+                throw CommandFailure(
+                    .refused, "not-found", "no member with this id waits",
+                    hint: "cairn network requests lists those that do")
+            }
+            try await Admission.admit(request, acting, client, wallet, asks: !yes)
+        }
+    }
+}
+
+/// What the commands that admit share.
+enum Admission {
+    static func words(_ request: JoinRequest) -> String {
+        "\(request.member)  \(request.name)  authority \(request.authorityFingerprint)"
+    }
+
+    /// Shows who it is, asks, stamps the command and hands it in.
+    static func admit(
+        _ request: JoinRequest, _ acting: Acting, _ client: CairnHTTPClient, _ wallet: Wallet,
+        asks: Bool
+    ) async throws {
+        if asks {
+            Output.error(
+                TerminalText.escaped(
+                    "\(request.name) wants to join as member \(request.member).") + "\n"
+                    + "Compare its authority's fingerprint with what its own screen shows:\n"
+                    + "  \(request.authorityFingerprint)\nAdmit it? [y/N] ")
+            guard ["y", "yes"].contains(readLine()?.lowercased() ?? "") else {
+                throw CommandFailure(
+                    .refused, "not-admitted", "the member was not admitted",
+                    hint: "it waits; cairn network admit \(request.member) admits it later")
+            }
+        }
+        let status = try await client.contracts(channel: acting.channel.channel)
+        let (what, about) = ("admitted \(request.member)", [("member", "\(request.member)")])
+        guard !status.runs("members", 2) else {
+            return try await acting.act(
+                request.command, status, client, wallet, what, about: about)
+        }
+        // One administrator's stamp is enough there, and more are not understood.
+        guard acting.out == nil, acting.policy == nil else {
+            throw CommandFailure(
+                .refused, "one-stamp", "on this ledger one administrator's stamp admits a member",
+                hint: "leave --out and --policy out, or run `cairn network activate` first")
+        }
+        let id = try await client.submit(
+            request.command, to: "members", wallet, channel: acting.channel.channel)
+        acting.output.tell("\(what), transaction \(id)", about + [("transaction", "\(id)")])
+    }
+}

@@ -1,0 +1,48 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+import LedgerCore
+
+/// `cairn network keys`
+struct NetworkKeysCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "keys",
+        abstract: "Print the members' checkpoint keys, for `cairn verify --trust`.",
+        discussion: """
+            One key on each line, named after its member's id. Whoever checks proofs by them \
+            relies on no server, but on more than half of these members. A node could name others: \
+            ask several members' nodes, or have each member read out its own.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn network keys > members.keys
+                          cairn verify --proof patient.proof --trust members.keys
+                        """))
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        let asJSON = output.json
+        try await server.withClient { client, _ in
+            // The log's own key stands among them, and is trusted for nothing.
+            let keys = try await client.discover().checkpointKeys.filter {
+                (try? NoteKey(text: $0))?.algorithm == .cosignature
+            }
+            guard asJSON else {
+                for key in keys { Output.line(key) }
+                return
+            }
+            var writer = JSONWriter()
+            writer.beginArray()
+            for key in keys { writer.string(key) }
+            writer.endArray()
+            Output.json(writer.bytes)
+        }
+    }
+}

@@ -1,0 +1,65 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+import Identity
+import LedgerCore
+
+/// `cairn person applications PERSON`
+struct PersonApplicationsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "applications",
+        abstract: "List the applications that go on while a person is away, or end one.",
+        discussion: """
+            The person said so when they let the application in (docs/guides/applications.md). \
+            They end it, or an administrator does; it is out at once.
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn person applications
+                          cairn person applications 5d0c… --end 07be…
+                        """))
+
+    @Argument(help: "The person's id, or `me`.")
+    var person = "me"
+
+    @Option(help: "The id of the one that is to end, as the list has it.")
+    var end: String?
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        if person != "me" { _ = try PeopleChange.person(person) }
+        if let end, Identifier(hex: end) == nil {
+            throw ValidationError("--end takes an id of 32 hexadecimal digits, in lower case")
+        }
+    }
+
+    func run() async throws {
+        let (person, end, output) = (person, end, output)
+        try await server.withClient { client, wallet in
+            let id = person == "me" ? "\(wallet.person)" : person
+            let path = "/api/v1/people/\(id)/applications"
+            if let end {
+                _ = try await client.send(ClientRequest(.delete, "\(path)/\(end)"))
+                return output.tell("ended \(end)", [("application", end)])
+            }
+            let answer = try await client.send(ClientRequest(.get, path))
+            guard !output.json else { return Output.json(answer.body) }
+            let all = try JSONDocument(parsing: answer.body).root["applications"]?.elements
+            let lines = all?.map(PersonApplicationsCommand.line) ?? []
+            for line in lines { Output.line(line) }
+            if lines.isEmpty { Output.error("none\n") }
+        }
+    }
+
+    private static func line(_ application: JSONView) -> String {
+        let words = ["id", "name", "scope"].map { application[$0]?.string ?? "?" }
+        let used = application["usedMs"]?.numberText.flatMap { Int64($0) } ?? 0
+        return words.joined(separator: "  ") + "  used \(FHIRTime.minute(used))"
+    }
+}

@@ -1,0 +1,89 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import Contracts
+import LedgerCore
+
+/// `cairn person grant ROLE PERSON`
+struct PersonGrantCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "grant", abstract: "Give a person a role, or vouch for an attribute.",
+        discussion: """
+            Roles are given at the person's own member, and attributes, too, unless the network \
+            has named authorities for them: `cairn network authorities`.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn person grant nurse 5d0c…
+                          cairn person grant specialty=cardiology 5d0c…
+                        """))
+
+    @OptionGroup package var target: PersonRole
+    @OptionGroup package var change: PeopleChange
+
+    init() {}
+
+    func run() async throws {
+        let person = try PeopleChange.person(target.person)
+        guard let attribute = target.attribute else {
+            return try await change.submit(.grantRole(person: person, role: target.role))
+        }
+        try await change.vouch(
+            .grantAttribute(person: person, name: attribute.name, value: attribute.value),
+            for: attribute.name)
+    }
+}
+
+/// `cairn person revoke ROLE PERSON`
+struct PersonRevokeCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "revoke", abstract: "Take a role or an attribute from a person.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn person revoke nurse 5d0c…
+                  cairn person revoke specialty=cardiology 5d0c…
+                """))
+
+    @OptionGroup package var target: PersonRole
+    @OptionGroup package var change: PeopleChange
+
+    init() {}
+
+    func run() async throws {
+        let person = try PeopleChange.person(target.person)
+        guard let attribute = target.attribute else {
+            return try await change.submit(.revokeRole(person: person, role: target.role))
+        }
+        try await change.vouch(
+            .revokeAttribute(person: person, name: attribute.name, value: attribute.value),
+            for: attribute.name)
+    }
+}
+
+/// A role or an attribute, and a person, on the command line.
+struct PersonRole: ParsableArguments {
+    @Argument(help: "The role, for example practitioner, or an attribute, NAME=VALUE.")
+    var role: String
+
+    @Argument(help: "The person's id.")
+    var person: String
+
+    init() {}
+
+    func validate() throws {
+        _ = try PeopleChange.person(person)
+        guard Name.isValid(role) || attribute != nil else {
+            throw ValidationError(
+                "a role has lower-case letters, digits and hyphens, and so has each part of an "
+                    + "attribute, NAME=VALUE")
+        }
+    }
+
+    /// `nil` where it is a role.
+    var attribute: Attribute? {
+        let parts = role.split(separator: "=", omittingEmptySubsequences: false).map(String.init)
+        return parts.count == 2 ? Attribute(name: parts[0], value: parts[1]) : nil
+    }
+}

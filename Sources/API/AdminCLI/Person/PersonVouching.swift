@@ -1,0 +1,26 @@
+import CLIKit
+import CairnClient
+
+extension PeopleChange {
+    /// Hands in a word about an attribute, by the version that knows authorities where the ledger
+    /// runs it.
+    func vouch(_ command: PeopleCommand, for name: String) async throws {
+        let change = self
+        try await server.withClient { client, wallet in
+            let status = try await client.contracts(channel: change.channel.channel)
+            do {
+                try await change.hand(
+                    in: command, client, wallet, version: status.runs("people", 4) ? 4 : nil)
+            } catch let error as ClientError where error.code == "policy-not-met" {
+                let members = status.authorities.first { $0.attribute == name }?.members ?? []
+                let names = status.roll.filter { members.contains($0.id) }.map(\.name)
+                throw CommandFailure(
+                    .refused, error.code,
+                    names.isEmpty
+                        ? "for \(name) a person's own member vouches"
+                        : "for \(name) these members vouch: \(names.joined(separator: ", "))",
+                    hint: "ask an administrator there; `cairn network authorities` has the others")
+            }
+        }
+    }
+}

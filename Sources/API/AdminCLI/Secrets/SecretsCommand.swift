@@ -1,0 +1,110 @@
+import ArgumentParser
+import CLIKit
+import FHIR
+import FoundationEssentials
+import Identity
+import LedgerRuntime
+import NodeSupport
+
+/// `cairn secrets`
+struct SecretsCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "secrets",
+        abstract: "Put a node's keys under a passphrase or a token, and replace them.",
+        discussion: "Run it on the node's machine, as the node's user.\n\n"
+            + CommandStatus.discussion(
+                examples: """
+                      cairn secrets status
+                      cairn secrets protect --passphrase
+                      cairn secrets rotate storage
+                    """),
+        subcommands: [
+            SecretsStatusCommand.self, SecretsProtectCommand.self, SecretsRotateCommand.self,
+        ])
+
+    /// Refuses a folder without a node's keys.
+    static func check(_ directory: DataDirectory) throws {
+        guard FileSystem.exists(directory.nodeKeys) else {
+            throw CommandFailure.usage(
+                "\(directory.path) holds no node's keys", hint: "name a node's folder with --data")
+        }
+    }
+}
+
+/// `cairn secrets status`
+struct SecretsStatusCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "status",
+        abstract: "Say what protects the node's keys, and which were replaced when.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn secrets status --data /var/lib/cairn
+                """))
+
+    @Option(help: "The node's data directory.")
+    var data = "./data"
+
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        let directory = DataDirectory(data)
+        try SecretsCommand.check(directory)
+        let protection = try directory.keysFile.protection()
+        let renewals = NodeKeys.Kind.allCases.map { ($0, KeyRenewal($0, in: directory)) }
+        guard output.json else {
+            Output.line("the node's keys are protected by \(protection.words)")
+            for (kind, renewal) in renewals {
+                let done = renewal.doneMs.map { "replaced \(SecretsStatusCommand.time($0))" }
+                let waits = renewal.isWaiting ? "; the node is asked for another" : ""
+                Output.line("\(kind.rawValue): \(done ?? "as the node began")\(waits)")
+            }
+            return
+        }
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.member("protection", protection.name)
+        writer.key("keys")
+        writer.beginArray()
+        for (kind, renewal) in renewals {
+            writer.beginObject()
+            writer.member("kind", kind.rawValue)
+            if let ms = renewal.doneMs {
+                writer.key("replacedMs")
+                writer.integer(Int(clamping: ms))
+            }
+            writer.key("waits")
+            writer.boolean(renewal.isWaiting)
+            writer.endObject()
+        }
+        writer.endArray()
+        writer.endObject()
+        Output.json(writer.bytes)
+    }
+
+    private static func time(_ ms: UInt64) -> String {
+        Date(timeIntervalSince1970: Double(ms / 1_000)).formatted(.iso8601)
+    }
+}
+
+extension KeyProtection {
+    /// For scripts.
+    var name: String {
+        switch self {
+        case .file: "file"
+        case .passphrase: "passphrase"
+        case .token: "pkcs11"
+        }
+    }
+
+    /// For people.
+    fileprivate var words: String {
+        switch self {
+        case .file: "their file's mode alone"
+        case .passphrase(let cost): "a passphrase (scrypt, N = 2^\(cost.costLog2), r = 8, p = 1)"
+        case .token(let module, let label):
+            "the PKCS #11 token\(label.isEmpty ? "" : " \(label)") (\(module))"
+        }
+    }
+}

@@ -1,0 +1,40 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+
+/// `cairn token`
+struct TokenCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "token",
+        abstract: "Print a bearer token for other programs, good for some minutes.",
+        discussion: """
+            Hand it on through a pipe, as below: the other users of a machine see command lines.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          echo "Authorization: Bearer $(cairn token)" | curl -H @- URL/fhir/Patient
+                        """))
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        let asJSON = output.json
+        try await server.withClient { client, _ in
+            let (token, seconds) = try await client.token()
+            guard asJSON else { return Output.line(token) }
+            var writer = JSONWriter()
+            writer.beginObject()
+            writer.member("token", token)
+            writer.key("expiresInSeconds")
+            writer.integer(seconds)
+            writer.endObject()
+            Output.json(writer.bytes)
+        }
+    }
+}

@@ -1,0 +1,97 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+
+/// `cairn vault`
+struct VaultCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "vault",
+        abstract: "Where a node's sealed records lie: show it, check them, change providers.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn vault scrub
+                  cairn vault where 41
+                  cairn vault provider add 7 --directory /disk7/cairn --jurisdiction DE
+                  cairn vault provider drain 2
+                """),
+        subcommands: [
+            VaultScrubCommand.self, VaultWhereCommand.self, ProviderCommand.self,
+            VaultRebuildCommand.self,
+        ])
+}
+
+/// `cairn vault where SUBJECT`
+struct VaultWhereCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "where",
+        abstract: "Show where a patient's records lie, and whose law reaches them there.",
+        discussion: """
+            With --record, one record and the files that it names. Sealed packs hold records of \
+            others, too: sizes are those of the packs' fragments.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn vault where 41
+                          cairn vault where --record DocumentReference/7f3a
+                        """))
+
+    @Argument(help: "A patient's id: all that is said of them.")
+    var subject: String?
+
+    @Option(help: "Type/ID, or a record's 32 hexadecimal digits.")
+    var record: String?
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard (record == nil) != (subject == nil) else {
+            throw ValidationError("name a patient, or a record with --record")
+        }
+    }
+
+    func run() async throws {
+        let query = subject.map { ("subject", $0) } ?? ("record", record ?? "")
+        let asJSON = output.json
+        try await server.withClient { client, _ in
+            let answer = try await client.storagePlaces(of: query)
+            if asJSON { return Output.json(answer.body) }
+            for line in try Self.lines(JSONDocument(parsing: answer.body).root) {
+                Output.line(line)
+            }
+        }
+    }
+
+    private static func lines(_ places: JSONView) -> [String] {
+        func number(_ view: JSONView?) -> Int { view?.numberText.flatMap { Int($0) } ?? 0 }
+        func law(_ view: JSONView?) -> String {
+            view?["jurisdiction"]?.string.map { " (\($0))" } ?? ""
+        }
+        let (records, versions, packs) = (
+            number(places["records"]), number(places["versions"]), number(places["packs"])
+        )
+        let member = places["keys"]
+        let members = (places["members"].map { Array($0.elements) } ?? []).map { holder in
+            let (has, id) = (holder["has"]?.string ?? "", holder["member"]?.string ?? "")
+            return "\(has): member \(id)\(law(holder))"
+        }
+        return [
+            "\(Counted.text(records, "record")) in \(Counted.text(versions, "version")), sealed in "
+                + Counted.text(packs, "pack"),
+            "keys, search entries and copies: the node of member "
+                + "\(member?["member"]?.string ?? "")\(law(member))",
+        ]
+            + members
+            + (places["providers"].map { Array($0.elements) } ?? []).map { provider in
+                "\(provider["kind"]?.string ?? "") \(provider["name"]?.string ?? "")"
+                    + "\(law(provider)): "
+                    + "\(Counted.text(number(provider["fragments"]), "fragment")), "
+                    + "\(number(provider["bytes"])) bytes"
+            }
+    }
+}

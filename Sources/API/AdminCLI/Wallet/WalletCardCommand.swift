@@ -1,0 +1,44 @@
+import ArgumentParser
+import CLIKit
+import Identity
+
+/// `cairn wallet card`
+struct WalletCardCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "card",
+        abstract: "Write a card: with it others seal files to the wallet's person.",
+        discussion: """
+            It holds no secret. Hand it over yourself, or tell the key's id by telephone: whoever \
+            seals something reads it out to you.
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn wallet card --out ada.card
+                          cairn wallet card --wallet ada.wallet --out ada.card
+                        """))
+
+    @Option(help: "The wallet (CAIRN_WALLET).")
+    var wallet: String?
+
+    @Option(help: "The file to write.")
+    var out: String
+
+    @Flag(
+        name: .customLong("x25519"),
+        help: "For a device without X-Wing. One day a quantum computer opens what is sealed so.")
+    var usesX25519 = false
+
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() throws {
+        let card = try SealingCard(
+            try ServerOptions.openWallet(wallet), suite: usesX25519 ? .x25519 : .xWing)
+        try FileWriting.write(card.bytes, to: out)
+        output.tell(
+            "\(out): the card of \(card.words)",
+            [("file", out), ("person", "\(card.person)"), ("key", "\(card.signer.id)")])
+    }
+}

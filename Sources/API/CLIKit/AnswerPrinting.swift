@@ -1,0 +1,88 @@
+package import CairnClient
+package import FHIR
+
+/// Prints a JSON answer of the ledger's API: as it is for scripts, as `name: value` lines for
+/// people.
+package enum AnswerPrinting {
+    package static func print(_ response: ClientResponse, asJSON: Bool) throws {
+        let root = try JSONDocument(parsing: response.body).root
+        if asJSON {
+            Output.json(response.body)
+        } else {
+            for line in lines(root, indent: 0) { Output.line(line) }
+        }
+    }
+
+    static func lines(_ view: JSONView, indent: Int) -> [String] {
+        let space = String(repeating: " ", count: indent)
+        var lines = [String]()
+        for (key, value) in view.members {
+            let name = key.string ?? ""
+            switch value.kind {
+            case .object:
+                lines.append("\(space)\(name):")
+                lines += self.lines(value, indent: indent + 2)
+            case .array:
+                lines += array(name, value, indent: indent)
+            case .string:
+                // A note is several lines of its own.
+                let parts = (value.string ?? "").split(separator: "\n").map(String.init)
+                if parts.count > 1 {
+                    lines.append("\(space)\(name):")
+                    lines += parts.map { "\(space)  \($0)" }
+                } else {
+                    lines.append("\(space)\(name): \(parts.first ?? "")")
+                }
+            case .number, .boolean, .null:
+                lines.append("\(space)\(name): \(String(decoding: value.rawBytes, as: UTF8.self))")
+            }
+        }
+        return lines
+    }
+
+    private static func array(_ name: String, _ value: JSONView, indent: Int) -> [String] {
+        let space = String(repeating: " ", count: indent)
+        let elements = Array(value.elements)
+        guard elements.contains(where: { $0.kind == .object }) else {
+            let words = elements.map { $0.string ?? String(decoding: $0.rawBytes, as: UTF8.self) }
+            return ["\(space)\(name): \(words.isEmpty ? "none" : words.joined(separator: ", "))"]
+        }
+        // Each under the name, its first line marked.
+        return ["\(space)\(name):"]
+            + elements.flatMap { element in
+                let inner = lines(element, indent: indent + 4)
+                guard let first = inner.first else { return [String]() }
+                return ["\(space)  - \(first.drop { $0 == " " })"] + inner.dropFirst()
+            }
+    }
+}
+
+extension ServerOptions {
+    /// Asks the node for something and prints the answer.
+    package func show(_ target: String, _ output: OutputOptions) async throws {
+        let asJSON = output.json
+        try await withClient { client, _ in
+            try AnswerPrinting.print(
+                try await client.send(ClientRequest(.get, target)), asJSON: asJSON)
+        }
+    }
+
+    /// Asks the node for a list and prints a line for each of its elements.
+    ///
+    /// - Parameters:
+    ///   - name: of the list in the answer.
+    ///   - nothing: what to say where it is empty.
+    package func list(
+        _ name: String, at target: String, _ output: OutputOptions, nothing: String,
+        _ line: @Sendable (JSONView) -> String
+    ) async throws {
+        let asJSON = output.json
+        try await withClient { client, _ in
+            let answer = try await client.send(ClientRequest(.get, target))
+            guard !asJSON else { return Output.json(answer.body) }
+            let lines = try JSONDocument(parsing: answer.body).root[name]?.elements.map(line) ?? []
+            for line in lines { Output.line(line) }
+            if lines.isEmpty { Output.error(nothing + "\n") }
+        }
+    }
+}

@@ -1,0 +1,124 @@
+import ArgumentParser
+import CairnClient
+import FHIR
+import Identity
+package import NodeSupport
+
+/// Why a command did not do its work: what a person reads, and what a script branches on.
+package struct CommandFailure: Error, Sendable, Hashable {
+    package let exit: CommandStatus
+    /// A stable code.
+    package let code: String
+    package let message: String
+    package let hint: String
+
+    package init(_ exit: CommandStatus, _ code: String, _ message: String, hint: String) {
+        self.exit = exit
+        self.code = code
+        self.message = message
+        self.hint = hint
+    }
+
+    package static func usage(_ message: String, hint: String) -> CommandFailure {
+        CommandFailure(.usage, "usage", message, hint: hint)
+    }
+
+    /// Any error of the layers below, told as a command's failure.
+    package init(_ error: any Error) {
+        switch error {
+        case let error as CommandFailure: self = error
+        case let error as ClientError:
+            self.init(
+                CommandFailure.exit(error), error.code, error.message, hint: error.hint)
+        case let error as KeyFileError:
+            self.init(
+                .usage, error.code.rawValue, "\(error.path): \(error.message)", hint: error.hint)
+        case let error as EnvelopeFault: self.init(error)
+        case let error as ProofRefusal:
+            self.init(
+                .checkFailed, error.reason.rawValue, "the proof does not hold: \(error.message)",
+                hint: CommandFailure.hint(error.reason))
+        case let error as JSONError:
+            self.init(
+                .server, "unexpected-answer", error.description,
+                hint: "check that the address is a Cairn server's")
+        case is CancellationError:
+            self.init(.server, "interrupted", "interrupted", hint: "run it again")
+        default:
+            self.init(
+                .server, "internal", "something unexpected went wrong",
+                hint: "run it again; if it stays, report it with the command line")
+        }
+    }
+
+    private static func hint(_ reason: ProofRefusal.Reason) -> String {
+        switch reason {
+        case .consistencyMissing: "ask again, with cairn proof --since and the same checkpoint"
+        case .witnessMissing:
+            "ask a node that was started with this witness (`cairn serve --witness`) for a proof; "
+                + "if the line is missing there, too, ask the witness which log it knows"
+        case .checkpointNotTrusted:
+            "where members have other checkpoint keys since, get these keys from the members "
+                + "again; else do not rely on it"
+        case .forked, .rolledBack:
+            "keep the checkpoint and the proof: they convict whoever signed both; compare with "
+                + "another member's node"
+        default: "do not rely on it; ask for a new one, and compare the trust file"
+        }
+    }
+
+    private static func exit(_ error: ClientError) -> CommandStatus {
+        switch error {
+        case .unreachable, .server, .unexpected: .server
+        case .refused, .notFound, .follows: .refused
+        case .file: .usage
+        }
+    }
+
+    /// What goes to stderr: an object for `--json`, else two lines.
+    package func text(asJSON: Bool) -> String {
+        guard asJSON else {
+            let error = "error: \(TerminalText.escaped(message))\n"
+            return hint.isEmpty ? error : error + "hint: \(TerminalText.escaped(hint))\n"
+        }
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.key("error")
+        writer.beginObject()
+        writer.member("code", code)
+        writer.member("message", message)
+        writer.member("hint", hint)
+        writer.endObject()
+        writer.endObject()
+        return String(decoding: TerminalText.json(writer.bytes), as: UTF8.self) + "\n"
+    }
+}
+
+/// Ends a command with a status after it has told all there is to tell.
+package struct QuietExit: Error {
+    package let status: CommandStatus
+
+    package init(status: CommandStatus) {
+        self.status = status
+    }
+
+}
+
+extension CommandFailure {
+    /// Does something with a node's folder, and tells its errors as the commands for backups do.
+    package static func telling<Result>(_ body: () throws -> Result) throws -> Result {
+        do { return try body() } catch let error as NodeError {
+            throw CommandFailure(backup: error)
+        }
+    }
+}
+
+extension CommandFailure {
+    /// What stops a backup or a restore: damage is a failed check, all else can be mended by
+    /// another command line.
+    package init(backup error: NodeError) {
+        self.init(
+            error.code == .damaged ? .checkFailed : .usage, error.code.rawValue, error.message,
+            hint: error.hint ?? "")
+    }
+}

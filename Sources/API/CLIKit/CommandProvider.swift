@@ -1,0 +1,39 @@
+package import ArgumentParser
+package import NodeSupport
+
+/// A feature with commands.
+package protocol CommandProvider: Feature {
+    /// Its top-level commands, by the heading of `cairn --help` under which they stand.
+    static var commands: [CommandAudience: [any ParsableCommand.Type]] { get }
+}
+
+/// Whom a command is for: the headings of `cairn --help`, in order.
+package enum CommandAudience: String, Sendable, CaseIterable {
+    case newcomers = "Getting started"
+    case clinicians = "Records"
+    case privacy = "Consent and privacy"
+    case auditors = "Verification"
+    case administrators = "People and network"
+    case operators = "Node operation"
+}
+
+/// What this program consists of.
+package enum Installation {
+    /// The software's version, said here only: by `--version`, by what a server says of itself, and
+    /// as the release that an activation names.
+    package static let release = "0.4.0"
+
+    /// The features of the running command. The argument parser makes commands without arguments,
+    /// so `CommandRun` binds them here.
+    @TaskLocal package static var current: [any Feature.Type] = []
+
+    /// The commands of these features, grouped for the help.
+    package static func commandGroups(of features: [any Feature.Type]) -> [CommandGroup] {
+        let providers = features.all((any CommandProvider.Type).self)
+        return CommandAudience.allCases.map { audience in
+            CommandGroup(
+                name: audience.rawValue,
+                subcommands: providers.flatMap { $0.commands[audience] ?? [] })
+        }
+    }
+}

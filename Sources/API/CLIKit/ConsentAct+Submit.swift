@@ -1,0 +1,20 @@
+import ArgumentParser
+package import CairnClient
+package import Identity
+package import LedgerCore
+
+extension ConsentAct {
+    /// Stamps it, also by a witness, and hands it in; gives the transaction's id.
+    package func submit(
+        _ client: CairnHTTPClient, _ wallet: Wallet, witness: String?, _ channel: String
+    ) async throws -> Digest {
+        var act = CollectedAct(
+            StampedIntent.intent(
+                contract: "basis", command: bytes, channel: channel, wallet: wallet,
+                nowMs: await client.stampClock(channel)(), nonce: Fresh.identifier()))
+        try act.stamp(with: wallet)
+        if let witness { try act.stamp(with: try WalletOpening.openOther(witness)) }
+        _ = try await client.submit([StampedIntent(act)], channel: channel)
+        return act.id
+    }
+}

@@ -1,0 +1,28 @@
+import FoundationEssentials
+import Identity
+
+/// Files that commands write and read: whole or not at all.
+package enum FileWriting {
+    /// Writes over whatever file is there, but for secret keys.
+    ///
+    /// - Parameter isPrivate: it tells of a patient, and is for its owner alone.
+    package static func write(_ bytes: [UInt8], to path: String, isPrivate: Bool = false) throws {
+        guard !SecretFile.hasKeys(path) else {
+            throw CommandFailure.usage(
+                "\(path) has secret keys, which would be lost", hint: "name another file")
+        }
+        let file = try FileStreaming(path, mode: isPrivate ? 0o600 : 0o666, replaces: true)
+        try file.write(bytes)
+        try file.finish()
+    }
+
+    package static func read(_ path: String, bytesMax: Int) throws -> [UInt8] {
+        guard let data = try? Data(contentsOf: URL(filePath: path)) else {
+            throw CommandFailure.usage("\(path) cannot be read", hint: "check the name")
+        }
+        guard data.count <= bytesMax else {
+            throw CommandFailure.usage("\(path) is too large", hint: "check the name")
+        }
+        return [UInt8](data)
+    }
+}

@@ -1,0 +1,116 @@
+import CairnClient
+import FHIR
+package import LedgerCore
+import RecordStore
+
+/// Whom `--for` can name, as a node's directory has them.
+package struct Grantee: Sendable {
+    /// As `--for` takes it.
+    package let text: String
+    /// Their id on the ledger.
+    package let id: Identifier
+    package let name: String
+    /// The member where they are.
+    package let member: Identifier
+    /// What they are: roles and attributes of people, with who vouches for these; how many are in a
+    /// team.
+    package let words: [String]
+
+    /// `nil` where the resource is not as the directory writes it.
+    init?(_ resource: JSONView) {
+        let type = resource["resourceType"]?.string
+        let organization =
+            resource["organization"]
+            ?? resource["managingOrganization"]?.elements.first { _ in true }
+        let reference = organization?["reference"]?.string?.split(separator: "/").last
+        guard let id = resource["id"]?.string.flatMap({ Identifier(hex: $0) }),
+            let member = type == "Organization"
+                ? id : reference.flatMap({ Identifier(hex: String($0)) })
+        else { return nil }
+        (self.id, self.member) = (id, member)
+        let place = organization?["display"]?.string ?? "\(member)"
+        switch type {
+        case "Organization":
+            name = resource["name"]?.string ?? ""
+            text = name
+            words = ["member"]
+        case "PractitionerRole":
+            name = resource["practitioner"]?["display"]?.string ?? "no name here"
+            text = "person:\(id)@\(place)"
+            words = ["code", "specialty"].flatMap { element in
+                (resource[element]?.elements.map { $0 } ?? []).compactMap { concept in
+                    concept["text"]?.string
+                        ?? concept["coding"]?.elements.first { _ in true }?["code"]?.string
+                }
+            }
+        case "CareTeam":
+            name = resource["name"]?.string ?? "no name"
+            text = "team:\(id)@\(place)"
+            words = ["team of \(resource["participant"]?.elements.count { _ in true } ?? 0)"]
+        default: return nil
+        }
+    }
+
+    package var line: String { "\(text)  \(name)  \(words.joined(separator: ", "))" }
+}
+
+extension CairnHTTPClient {
+    /// Members, people who can act, and active care teams, by what the server calls them.
+    package func grantees(
+        _ queries: [String] = [
+            "Organization?", "PractitionerRole?active=true&", "CareTeam?status=active&",
+        ]
+    ) async throws -> [Grantee] {
+        var found: [Grantee] = []
+        for query in queries {
+            var target: String? = "/directory/\(query)_count=1000"
+            while let page = target {
+                let answer = try await send(
+                    ClientRequest(
+                        .get, RequestTarget.encoded(page),
+                        headers: [("Accept", "application/fhir+json")]))
+                let root = try JSONDocument(parsing: answer.body).root
+                let entries = root["entry"]?.elements.map { $0 } ?? []
+                found += entries.compactMap { $0["resource"].flatMap(Grantee.init) }
+                let next = SearchPages.next(root, prefix: server.prefix)
+                target = next == page ? nil : next
+            }
+        }
+        return found
+    }
+
+    /// The one person or care team that a part of their name means.
+    ///
+    /// - Parameter member: where they are; `nil`: at the caller's, or else wherever.
+    package func grantee(
+        named name: String, isTeam: Bool, at member: Identifier?
+    ) async throws -> Grantee {
+        let all = try await grantees(
+            [isTeam ? "CareTeam?status=active&" : "PractitionerRole?active=true&"])
+        let named = all.filter {
+            TextSearch.finds(name, in: $0.name) && (member == nil || $0.member == member)
+        }
+        let own = member == nil && named.count > 1 ? try await ownMember() : nil
+        let here = named.filter { $0.member == own }
+        let found = here.isEmpty ? named : here
+        guard found.count == 1 else {
+            throw CommandFailure.usage(
+                found.isEmpty ? "the directory has no \(name)" : "\(name) may mean several",
+                hint: found.isEmpty
+                    ? "`cairn directory` lists whom it has"
+                    : "write one of them: "
+                        + found.map { "\($0.text) (\($0.name))" }.joined(separator: ", "))
+        }
+        return found[0]
+    }
+
+    /// The member of who asks.
+    package func ownMember() async throws -> Identifier {
+        let answer = try await send(ClientRequest(.get, "/api/v1/people/me"))
+        let root = try JSONDocument(parsing: answer.body).root
+        guard let member = root["member"]?.string.flatMap({ Identifier(hex: $0) }) else {
+            throw ClientError.unexpected(what: "it names no member")
+        }
+        return member
+    }
+}

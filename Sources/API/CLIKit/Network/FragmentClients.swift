@@ -1,0 +1,75 @@
+import CairnClient
+import FeatureKit
+import FoundationEssentials
+package import LedgerRuntime
+import NodeSupport
+import Synchronization
+
+/// The connections to other members' nodes that keep this one's fragments.
+package final class FragmentClients: Sendable {
+    /// What this node's certificate names.
+    private let hosts: [String]
+    private let clients = Mutex<[FragmentPeers.Host: PeerClient]>([:])
+
+    package init(hosts: [String]) { self.hosts = hosts }
+
+    /// As the node asks for them.
+    package var peers: FragmentPeers { FragmentPeers { [self] in try way(to: $0, $1, $2) } }
+
+    /// Runs `body`, then closes all connections.
+    package func during<Value>(_ body: () async throws -> Value) async throws -> Value {
+        let result: Result<Value, any Error>
+        do { result = .success(try await body()) } catch { result = .failure(error) }
+        await shutdown()
+        return try result.get()
+    }
+
+    /// Closes all connections.
+    package func shutdown() async {
+        for client in clients.withLock({ $0.values }) { await client.shutdown() }
+    }
+
+    /// Before a request leaves, the certificate at the other end must be that of a node of the
+    /// member, by the ledger.
+    private func way(
+        to host: FragmentPeers.Host, _ identity: NodeIdentity, _ peers: PeerDirectory
+    ) throws -> FragmentPeers.Way {
+        if let known = clients.withLock({ $0[host] }) { return way(known) }
+        guard let server = ServerAddress(host.url), server.scheme == "https" else {
+            throw NodeError(.conflict, "\(host.url) is no https address of a node")
+        }
+        let certificates = try PeerWiring.certificates(identity, hosts: hosts)
+        let client = try PeerClient(server: server, certificate: { certificates.current }) { der in
+            let peer = try await peers.peer(certificate: der, at: Date())
+            guard peer.member == host.member else {
+                throw PeerRefusal(.unknownKey, "the node that answers is another member's")
+            }
+        }
+        clients.withLock { $0[host] = client }
+        return way(client)
+    }
+
+    private func way(_ client: PeerClient) -> FragmentPeers.Way {
+        { call in
+            do throws(PeerError) {
+                return try await FragmentClients.post(call, client)
+            } catch {
+                // A connection that was idle may just have been closed. Every call may be made
+                // again.
+                guard case .broken = error, !Task.isCancelled else { throw PeerWiring.words(error) }
+            }
+            do throws(PeerError) {
+                return try await FragmentClients.post(call, client)
+            } catch {
+                throw PeerWiring.words(error)
+            }
+        }
+    }
+
+    private static func post(
+        _ call: [UInt8], _ client: PeerClient
+    ) async throws(PeerError) -> [UInt8] {
+        try await client.post(
+            "/peer/v1/fragments", call, answerBytesMax: CairnNode.fragmentCallBytesMax)
+    }
+}

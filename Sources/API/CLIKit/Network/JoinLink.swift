@@ -1,0 +1,17 @@
+package import CairnClient
+package import LedgerCore
+
+/// `URL#INVITATION`, as `cairn network invite` prints it.
+package struct JoinLink: Sendable {
+    package let server: ServerAddress
+    package let invitation: Invitation
+
+    package init?(_ text: String) {
+        guard let mark = text.firstIndex(of: "#"),
+            let server = ServerAddress(String(text[..<mark])), server.scheme == "https",
+            let invitation = Invitation(text: String(text[text.index(after: mark)...]))
+        else { return nil }
+        self.server = server
+        self.invitation = invitation
+    }
+}

@@ -1,0 +1,41 @@
+package import CairnClient
+import FoundationEssentials
+package import Identity
+package import LedgerCore
+package import NodeSupport
+
+/// Ties the node, which knows no network, to the client that speaks to other nodes.
+package enum PeerWiring {
+    /// The certificates of somebody who is not on the ledger yet.
+    package static func certificates(
+        keys: NodeKeys, authority: [UInt8], node: Identifier, hosts: [String]
+    ) throws -> NodeCertificates {
+        try NodeCertificates(
+            keys: keys, authority: authority, node: node, hosts: names(hosts),
+            clock: WallClock.nowMs)
+    }
+
+    private static func names(_ hosts: [String]) -> [String] {
+        let names = hosts.filter { $0 != "0.0.0.0" && $0 != "::" }
+        return names.isEmpty ? ["localhost"] : names
+    }
+
+    /// The certificates that a node shows, as its keys are.
+    package static func certificates(_ identity: NodeIdentity, hosts: [String]) throws
+        -> NodeCertificates
+    {
+        try identity.certificates(hosts: names(hosts), clock: WallClock.nowMs)
+    }
+
+    /// An error of the connection in words for the node's status.
+    package static func words(_ error: PeerError) -> NodeError {
+        switch error {
+        case .stranger(let refusal as PeerRefusal):
+            NodeError(
+                .unavailable, "\(refusal.code.rawValue): \(refusal.message)", hint: refusal.hint)
+        case .refused(_, let answer):
+            NodeError(.unavailable, "\(answer.code): \(answer.message)", hint: answer.hint)
+        default: NodeError(.unavailable, error.message)
+        }
+    }
+}

@@ -1,0 +1,41 @@
+package import ArgumentParser
+package import CairnClient
+package import Identity
+package import LedgerCore
+
+/// What the commands that change people share.
+package struct PeopleChange: ParsableArguments {
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    package init() {}
+
+    /// Stamps the command and hands it in.
+    package func submit(_ command: PeopleCommand) async throws {
+        try await server.withClient { client, wallet in
+            try await hand(in: command, client, wallet)
+        }
+    }
+
+    /// - Parameters:
+    ///   - version: of the contract, where another one than the command's first is meant.
+    ///   - about: what else to tell.
+    package func hand(
+        in command: PeopleCommand, _ client: CairnHTTPClient, _ wallet: Wallet,
+        version: UInt32? = nil, about: [(String, String)] = []
+    ) async throws {
+        let id = try await client.submit(
+            command.bytes, to: "people", version: version ?? command.version, wallet,
+            channel: channel.channel)
+        let told = about + [("transaction", "\(id)")]
+        output.tell("done, " + told.map { "\($0) \($1)" }.joined(separator: ", "), told)
+    }
+
+    package static func person(_ text: String) throws -> Identifier {
+        guard let person = Identifier(hex: text) else {
+            throw ValidationError("a person's id has 32 hexadecimal digits, in lower case")
+        }
+        return person
+    }
+}

@@ -1,0 +1,17 @@
+import ArgumentParser
+import Contracts
+
+/// Classes of sensitive data, as options name them.
+package enum SensitivityOption {
+    /// `none` says that there are none; an empty text is a script's variable that was not set.
+    package static func bits(_ text: String) throws -> UInt32 {
+        let words = text == "none" ? [] : text.split(separator: ",").map(String.init)
+        let codes = Set(words).sorted()
+        guard text == "none" || !codes.isEmpty, let choice = Choice<Sensitivity>(codes: codes)
+        else {
+            let all = Sensitivity.allCases.map(\.rawValue).joined(separator: ", ")
+            throw ValidationError("“\(text)” is not of \(all), nor none")
+        }
+        return choice.bits
+    }
+}

@@ -1,0 +1,30 @@
+import ConsoleAssets
+import ConsoleKit
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import NodeSupport
+
+extension Handlers {
+    /// GET /assets/{name}: the same for everyone, and so without credentials.
+    func asset(_ call: Call) throws -> Response {
+        let name = call.argument(0)
+        let contributed = node.features.all((any PageContributor.Type).self).lazy.compactMap {
+            $0.assets[name]
+        }
+        guard let file = Asset.files[name] ?? contributed.first else {
+            throw NodeError(.notFound, "there is nothing at this path")
+        }
+        var headers = HTTPFields()
+        headers[.eTag] = file.etag
+        let isKnown = call.header(.ifNoneMatch)?.contains(file.etag) ?? false
+        var response =
+            isKnown
+            ? Answer.empty(.notModified, headers: headers)
+            : Answer.bytes(file.bytes, mediaType: file.mediaType, headers: headers)
+        // Asked for again each time, and answered with 304: a new version counts at once.
+        response.headers[.cacheControl] = "no-cache"
+        return Answer.guarded(response)
+    }
+}

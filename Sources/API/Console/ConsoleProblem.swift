@@ -1,0 +1,99 @@
+package import ConsoleKit
+package import HTTPKit
+import HTTPTypes
+package import Hummingbird
+package import Identity
+import NodeSupport
+import SignIn
+
+/// Failures of pages, in the words of the error and in the page's form.
+package enum ConsoleProblem {
+    /// Whether somebody looks at a page, who should not get JSON.
+    package static func isPage(_ request: Request, _ target: RequestTarget, _ routes: RouteTable)
+        -> Bool
+    {
+        isPage(request, target, routes, isStart: false)
+    }
+
+    /// Whether a browser comes to the start page, which logs strangers in. Any other program gets
+    /// the 401 of every path.
+    package static func isStartPage(
+        _ request: Request, _ target: RequestTarget, _ routes: RouteTable
+    ) -> Bool {
+        isPage(request, target, routes, isStart: true)
+    }
+
+    private static func isPage(
+        _ request: Request, _ target: RequestTarget, _ routes: RouteTable, isStart: Bool
+    ) -> Bool {
+        switch routes.match(request.method, path: target.path) {
+        case .found(let route, _):
+            guard isStart ? route.operation == "home" : route.traits.contains(.page) else {
+                return false
+            }
+        case .unknown:
+            // A mistyped address; the paths of the interfaces answer programs.
+            let isOfPrograms = ["/fhir", "/directory", "/api", "/assets", "/peer", "/."].contains {
+                target.path.hasPrefix($0)
+            }
+            guard !isStart, request.method == .get, !isOfPrograms else {
+                return false
+            }
+        case .otherMethod: return false
+        }
+        let accept = request.headers[.accept].map(MediaRange.list) ?? []
+        return accept.contains { $0.type == "text/html" }
+    }
+
+    /// The page in place of an answer that an API's client would get.
+    ///
+    /// - Parameter sections: how to see what is asked for all the same.
+    package static func page(
+        _ error: any Error, _ answer: Response, _ outcome: Authenticator.Outcome?,
+        network: String, accountLink: String?, sections: [PageSection], requestID: String,
+        nowMs: UInt64
+    ) -> Response {
+        let problem =
+            error as? NodeError
+            ?? NodeError(
+                .damaged, "the node could not do this (incident \(requestID))",
+                hint: "tell the operator this incident's number")
+        var response: Response
+        if problem.code == .unauthorized {
+            response = LogInPage.answer(
+                network: network, problem: problem, accountLink: accountLink)
+        } else {
+            let page = ConsolePage(
+                title: "Not possible", kind: "problem", guardToken: outcome?.session?.guardToken,
+                caller: outcome?.caller, network: network, nowMs: nowMs)
+            let html = page.html { html in
+                html.element("section", [("class", "notice")]) { html in
+                    html.element("h1", ConsolePage.sentence(problem.message))
+                    if let hint = problem.hint {
+                        html.element("p", ConsolePage.sentence(hint))
+                    }
+                    if !sections.isEmpty, problem.code == .notFound {
+                        html.element(
+                            "p", "You read the same where you may not see somebody’s records.")
+                    }
+                    html.element("p") { $0.element("a", [("href", "/")], "Back to the start") }
+                }
+                for section in sections { section(&html) }
+            }
+            response = Answer.page(html, status: answer.status)
+        }
+        if let wait = answer.headers[.retryAfter] { response.headers[.retryAfter] = wait }
+        return response
+    }
+}
+
+extension Handlers {
+    /// What stands on the page of a patient that is refused. It knows the address alone, and so is
+    /// the same whether there is somebody or not.
+    package func refusalSections(at target: RequestTarget, for caller: Caller?) -> [PageSection] {
+        guard case .found(let route, let arguments) = routes.match(.get, path: target.path),
+            route.operation == "patientPage", let id = arguments.first
+        else { return [] }
+        return (try? sections(.refusedPatient(id: id), for: caller)) ?? []
+    }
+}

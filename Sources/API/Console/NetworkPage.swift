@@ -1,0 +1,287 @@
+import ConsoleKit
+import FHIR
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerAPI
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Replication
+
+/// GET /network: who keeps the ledger together, how far each has cosigned, where fragments lie.
+extension Handlers {
+    func network(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let head = try node.head()
+        let directory = node.reader.directory
+        let cosigners = head.checkpoint.cosigners(try directory.members())
+        let nodes = try directory.nodes()
+        let newest = try newestBlocks(to: head.header.height)
+        let behind = try node.finality.blocksBehind()
+        let storage = await storage(for: try call.requireCaller())
+        let body = node.identity.genesis.body
+        let sections = try sections(.network, for: call.caller)
+        let page = await page(call, title: "Network", kind: "network")
+        return Answer.page(
+            page.html { html in
+                html.element("h1", body.name)
+                html.element("p", [("class", "lead"), ("data-live", "sentence")]) { html in
+                    html.text(NetworkPage.sentence(head, cosigners))
+                }
+                if let status = node.follower?.status {
+                    html.element(
+                        "p",
+                        [("class", status.isConnected ? "quiet" : "bad"), ("id", "following")],
+                        NetworkPage.following(
+                            status, waits: node.engine.isWaitingForSpace,
+                            halted: node.engine.halted))
+                }
+                NetworkPage.members(
+                    &html, cosigners, nodes, own: node.identity.node, behind: behind)
+                for section in sections { section(&html) }
+                NetworkPage.blocks(&html, newest)
+                NetworkPage.storage(&html, storage)
+                NetworkPage.facts(
+                    &html, node.identity.genesis, did: authenticator.address.did)
+            })
+    }
+
+    /// Fragments are counted for whoever looks after the node, and no other request waits for the
+    /// seconds that this may take.
+    private func storage(for caller: Caller) async -> StorageReport {
+        let home = node.identity.member
+        let isTheirs =
+            Permissions.decide(Permissions.operations, caller, subject: nil, home: home)
+            == .permitted
+        guard isTheirs else { return StorageReport(node, counting: false) }
+        return await withTaskExecutorPreference(SerialThread("cairn.counting")) {
+            StorageReport(node, counting: true)
+        }
+    }
+
+    /// The blocks before a height and at it, as their events tell of them, the oldest first.
+    private func newestBlocks(to height: UInt64) throws -> [UInt8] {
+        let first = height - min(height, NetworkPage.blocksShown - 1)
+        let blocks = try (first...height).map { height in
+            String(decoding: try BlockSummary(height, node.reader).json, as: UTF8.self)
+        }
+        return Array("[\(blocks.joined(separator: ","))]".utf8)
+    }
+}
+
+/// The parts of the page.
+enum NetworkPage {
+    /// As many as the page's script keeps.
+    static let blocksShown: UInt64 = 12
+
+    static func sentence(_ head: ChannelHead, _ cosigners: [Cosigner]) -> String {
+        let signed = cosigners.count { $0.atSeconds != nil }
+        let all = cosigners.count
+        let state =
+            signed * 2 > all
+            ? "It is final: \(signed) of \(all) \(all == 1 ? "member" : "members") signed it."
+            : "It is not final yet: \(signed) of \(all) members signed it."
+        return "The ledger stands at block \(head.header.height). \(state)"
+    }
+
+    /// How this node follows the one that orders.
+    static func following(_ status: FollowStatus, waits: Bool, halted: NodeError?) -> String {
+        let lag = FollowWords.lag(status)
+        if let halted, halted.code == .halted {
+            return "This node has \(halted.message). It goes on reading and writes nothing."
+        }
+        if waits { return "No space is left on this node's disk for the next block: \(lag)." }
+        return status.isConnected
+            ? "This node follows the ordering node: \(lag)."
+            : "This node does not reach the ordering node and takes no writes: \(lag)."
+    }
+
+    static func members(
+        _ html: inout HTML, _ cosigners: [Cosigner], _ nodes: [PeerDirectory.Node],
+        own: Identifier, behind: [Identifier: UInt64]
+    ) {
+        html.element("section", [("aria-labelledby", "h-members")]) { html in
+            html.element("h2", [("id", "h-members")], "Members")
+            html.element("table", [("id", "members")]) { html in
+                headings(&html, ["Member", "Nodes", "Signed the head", "Lag", "In since block"])
+                html.element("tbody") { html in
+                    for cosigner in cosigners {
+                        member(
+                            &html, cosigner, nodes, own: own, behind: behind[cosigner.member.id])
+                    }
+                }
+            }
+            if cosigners.count == 1 {
+                html.element(
+                    "p", [("class", "quiet")],
+                    "One member alone is no witness against itself: keep checkpoints elsewhere, or "
+                        + "invite a second member.")
+            }
+        }
+    }
+
+    private static func member(
+        _ html: inout HTML, _ cosigner: Cosigner, _ nodes: [PeerDirectory.Node],
+        own: Identifier, behind: UInt64?
+    ) {
+        let member = cosigner.member
+        let here = nodes.filter { $0.member == member.id && !$0.isRetired }
+        html.element("tr", [("data-member", "\(member.id)")]) { html in
+            html.element("th", [("scope", "row")]) { html in
+                html.text(member.name)
+                if !member.jurisdiction.isEmpty { html.text(" (\(member.jurisdiction))") }
+                html.element("span", [("class", "quiet hash")], "\(member.id)")
+            }
+            html.element("td") { html in
+                for node in here {
+                    html.element("span", [("class", "hash")]) { html in
+                        html.text("\(node.id)".prefix(8) + (node.id == own ? " (this one)" : ""))
+                    }
+                }
+            }
+            html.element("td") { html in
+                html.element(
+                    "span",
+                    [
+                        ("class", cosigner.atSeconds == nil ? "mark hollow" : "mark full"),
+                        ("aria-hidden", "true"), ("data-live", "mark"),
+                    ], "")
+                html.element("span", [("data-live", "signed")]) { html in
+                    if let seconds = cosigner.atSeconds {
+                        let atMs = Int64(clamping: CosignedTime.milliseconds(seconds))
+                        html.text(" \(FHIRTime.minute(atMs))")
+                    } else {
+                        html.text(" not yet")
+                    }
+                }
+            }
+            html.element(
+                "td", [("class", "figures"), ("data-live", "lag")],
+                FollowWords.cosignature(behind))
+            html.element("td", [("class", "figures")], "\(member.since)")
+        }
+    }
+
+    static func blocks(_ html: inout HTML, _ newest: [UInt8]) {
+        html.element("section", [("aria-labelledby", "h-blocks")]) { html in
+            html.element("h2", [("id", "h-blocks")], "Blocks")
+            html.element(
+                "p", [("class", "quiet")],
+                "They appear as they are made. Each names the one before it by its hash.")
+            html.element("table", [("id", "blocks")]) { html in
+                headings(&html, ["Block", "Time", "Transactions", "Log", "Hash"])
+                let known = String(decoding: newest, as: UTF8.self)
+                html.element("tbody", [("data-blocks", known)]) { _ in }
+            }
+        }
+    }
+
+    static func storage(_ html: inout HTML, _ storage: StorageReport) {
+        html.element("section", [("aria-labelledby", "h-storage")]) { html in
+            html.element("h2", [("id", "h-storage")], "Storage of this node")
+            html.element(
+                "p", [("class", "quiet")],
+                "Every record lies sealed and split over \(storage.fragments) providers; any "
+                    + "\(storage.needed) give it back.")
+            html.element("table") { html in
+                headings(&html, ["Provider", "State", "Fragments", "Size"])
+                html.element("tbody") { html in
+                    for provider in storage.providers {
+                        html.element("tr") { html in
+                            html.element("th", [("scope", "row")], name(provider))
+                            let isGood = provider.isThere && provider.wrong == 0
+                            html.element(
+                                "td", [("class", isGood ? "" : "bad")], state(provider))
+                            let counted = provider.counted
+                            html.element(
+                                "td", [("class", "figures")],
+                                counted.map { "\($0.fragments)" } ?? "–")
+                            html.element(
+                                "td", [("class", "figures")], counted.map { size($0.bytes) } ?? "–")
+                        }
+                    }
+                }
+            }
+            scrub(&html, storage.scrub)
+            if let free = storage.freeBytes {
+                html.element("p", [("class", "quiet")], "\(size(free)) are free on this disk.")
+            }
+        }
+    }
+
+    private static func name(_ provider: StorageReport.Provider) -> String {
+        (provider.isFolder ? "Folder " : provider.isPeer ? "Member's node " : "Bucket ")
+            + provider.name
+            + (provider.jurisdiction.map { " (\($0))" } ?? "")
+    }
+
+    /// When all fragments were looked over, and what was found.
+    private static func scrub(_ html: inout HTML, _ scrub: ScrubReport) {
+        if let round = scrub.last, let endedMs = round.endedMs {
+            let found = round.counts.filter {
+                ["missing", "rotten", "misplaced", "unseen"].contains($0.name) && $0.count > 0
+            }.map { "\($0.count) \($0.name)" }
+            let words = found.isEmpty ? "all were good" : found.joined(separator: ", ")
+            let end =
+                found.isEmpty ? "" : round.isWhole ? "; all are good now" : "; not all are good"
+            html.element(
+                "p", [("class", round.isWhole ? "quiet" : "bad"), ("id", "scrub")],
+                "All fragments were looked over by \(FHIRTime.minute(Int64(clamping: endedMs))): "
+                    + words + end + ".")
+        }
+        if let problem = scrub.fileProblem { html.element("p", [("class", "bad")], problem) }
+    }
+
+    private static func state(_ provider: StorageReport.Provider) -> String {
+        if provider.isDrained { return "empty: nothing goes there any more" }
+        if provider.isDraining { return "being emptied" }
+        guard provider.isThere else { return "missing: records open without it" }
+        guard provider.wrong > 0 else { return "there" }
+        return "gave wrong bytes \(provider.wrong) times: records open without them"
+    }
+
+    static func facts(_ html: inout HTML, _ genesis: Genesis, did: String?) {
+        html.element("section", [("aria-labelledby", "h-facts")]) { html in
+            html.element("h2", [("id", "h-facts")], "What names this network")
+            html.element("dl", [("class", "facts")]) { html in
+                html.element("dt", "Genesis digest")
+                html.element("dd") { $0.element("code", "\(genesis.digest)") }
+                html.element("dt", "Founded")
+                html.element("dd", FHIRTime.minute(Int64(clamping: genesis.body.createdMs)))
+                if let did {
+                    html.element("dt", "This member elsewhere")
+                    html.element("dd") { $0.element("code", did) }
+                }
+                if genesis.body.parameters.sample {
+                    html.element("dt", "Kind")
+                    html.element("dd", "A sample network: its people are invented.")
+                }
+            }
+        }
+    }
+
+    private static func headings(_ html: inout HTML, _ names: [String]) {
+        html.element("thead") { html in
+            html.element("tr") { html in
+                for name in names { html.element("th", [("scope", "col")], name) }
+            }
+        }
+    }
+
+    /// Bytes as people read them.
+    static func size(_ bytes: UInt64) -> String {
+        let units = ["bytes", "kB", "MB", "GB", "TB"]
+        var value = Double(bytes)
+        var unit = 0
+        while value >= 1_000, unit < units.count - 1 {
+            value /= 1_000
+            unit += 1
+        }
+        let rounded = value >= 10 || unit == 0 ? value.rounded() : (value * 10).rounded() / 10
+        let text = rounded == rounded.rounded() ? "\(Int(rounded))" : "\(rounded)"
+        return "\(text) \(units[unit])"
+    }
+}

@@ -1,0 +1,165 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import LedgerCore
+import NIOCore
+import NodeSupport
+import Proofs
+import RecordStore
+
+/// The files that a patient's record names.
+enum RecordFiles {
+    /// Attachments in document order: a document's contents, a report's forms, a medium's content.
+    static func attachments(_ resource: JSONView) -> [JSONView] {
+        var found = [JSONView]()
+        if let contents = resource["content"] {
+            for content in contents.elementsOrSelf {
+                if let attachment = content["attachment"] {
+                    found.append(attachment)
+                } else if content.kind == .object, content["contentType"] != nil {
+                    found.append(content)
+                }
+            }
+        }
+        if let forms = resource["presentedForm"] { found += Array(forms.elements) }
+        return found
+    }
+
+    /// The Binary that an attachment names, and its version where it names one; `nil` for any other
+    /// address.
+    static func binary(_ attachment: JSONView) -> (id: String, version: String?)? {
+        guard let url = attachment["url"]?.filled, let file = Attachments.file(at: url),
+            ReferenceTarget.isID(file.id)
+        else { return nil }
+        return file
+    }
+
+    /// The Binary of this server in which a file is kept.
+    static func kept(_ attachment: JSONView) throws -> (id: String, version: String?) {
+        guard let file = binary(attachment) else {
+            throw NodeError(
+                .notFound, "the file is kept elsewhere, or nowhere",
+                hint: "ask whoever wrote the record")
+        }
+        return file
+    }
+
+    /// Largest file that goes into a proof: a browser holds it a few times.
+    static let provenBytesMax = 32 * 1024 * 1024
+
+    /// What a browser may show in place: told by the file's own first bytes, never by what
+    /// somebody said that it is.
+    static func shownType(_ first: some Collection<UInt8>) -> String? {
+        let kinds: [(String, [UInt8])] = [
+            ("application/pdf", Array("%PDF-".utf8)),
+            ("image/png", [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]),
+            ("image/jpeg", [0xff, 0xd8, 0xff]),
+        ]
+        return kinds.first { first.starts(with: $0.1) }?.0
+    }
+}
+
+extension Handlers {
+    /// GET /patients/{id}/records/{type}/{rid}/files/{n}: to keep; with `show=1` in place, where
+    /// it is a PDF, PNG or JPEG.
+    func patientFile(_ call: Call) async throws -> Response {
+        let parameters = FHIRParameters(try call.parameters())
+        try parameters.requireOnly(["show"])
+        let document = try await document(call)
+        let attachment = try attachment(call, document)
+        let wantsShown = parameters.value("show") == "1"
+        if let data = attachment["data"]?.filled {
+            guard let bytes = Base64.decode(data) else {
+                throw NodeError(.unprocessable, "the record's data is no base64")
+            }
+            let type = attachment["contentType"]?.filled ?? Answer.octets
+            let answer = Answer.file(
+                mediaType: type, status: .ok, headers: [:],
+                body: ResponseBody(byteBuffer: ByteBuffer(bytes: bytes)))
+            return wantsShown ? try shown(answer, first: bytes.prefix(8)) : answer
+        }
+        let reader = try reader(call)
+        let kept = try RecordFiles.kept(attachment)
+        let file = try await reader.file(id: kept.id, version: kept.version)
+        let answer = try await binary(file, call.withoutQuery)
+        guard wantsShown else { return answer }
+        return try shown(answer, first: try await first(of: file, reader))
+    }
+
+    /// GET /patients/{id}/records/{type}/{rid}/files/{n}/proof: of the Binary that keeps the file,
+    /// with its content, for the browser to check. Its record stands in `Cairn-Record`.
+    func patientFileProof(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let document = try await document(call)
+        let reader = try reader(call)
+        let kept = try RecordFiles.kept(try attachment(call, document))
+        let file = try await reader.file(id: kept.id, version: kept.version)
+        guard file.sizeBytes <= RecordFiles.provenBytesMax else {
+            throw NodeError(
+                .unprocessable, "the file is too large to be checked in a browser",
+                hint: "keep its proof with cairn proof, and check it with cairn verify")
+        }
+        try await reader.requireProvable(
+            file.row.record, isOpened: true, version: file.row.version)
+        let bytes = try await node.proofs.proof(
+            of: file.row.record, version: file.row.version, opening: true)
+        var answer = Answer.bytes(bytes, mediaType: Answer.octets)
+        answer.headers[.cairnRecord] = "\(file.row.record)"
+        return Answer.guarded(answer)
+    }
+
+    /// The record that the path names, as it is served.
+    private func document(_ call: Call) async throws -> JSONDocument {
+        let reader = try reader(call)
+        let patient = try await patientRow(call)
+        let row = try reader.row(
+            ofPatient: patient.record, type: call.argument(1), id: try call.resourceID(2))
+        return try JSONDocument(parsing: try ResourceAnswer.json(try await reader.opened(row)))
+    }
+
+    /// The attachment that the path's number names.
+    private func attachment(_ call: Call, _ document: JSONDocument) throws -> JSONView {
+        let attachments = RecordFiles.attachments(document.root)
+        guard let number = Int(call.argument(3)), attachments.indices.contains(number) else {
+            throw NodeError(.notFound, "this record has no such file")
+        }
+        return attachments[number]
+    }
+
+    private func first(of file: StoredFile, _ reader: RecordReader) async throws -> [UInt8] {
+        guard file.sidecar.form.isFile else {
+            let stored = try await reader.opened(file.row)
+            return Array(try BinaryResource.content(stored.content).bytes.prefix(8))
+        }
+        return try await reader.head(of: file, bytes: 8)
+    }
+
+    private func shown(_ answer: Response, first: some Collection<UInt8>) throws -> Response {
+        guard let type = RecordFiles.shownType(first) else {
+            throw NodeError(
+                .unsupportedMediaType, "this file is neither a PDF nor a PNG or JPEG",
+                hint: "keep it, and open it with a program for it")
+        }
+        var answer = answer
+        answer.headers[.contentType] = type
+        answer.headers[.contentDisposition] = "inline"
+        answer.headers[.contentSecurityPolicy] =
+            "default-src 'none'; object-src 'self'; style-src 'unsafe-inline'; "
+            + "frame-ancestors 'self'"
+        return answer
+    }
+}
+
+extension Call {
+    /// The same call without its query.
+    var withoutQuery: Call {
+        var call = self
+        call.query = nil
+        return call
+    }
+}

@@ -1,0 +1,315 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import HTTPKit
+import Hummingbird
+import NodeSupport
+import RecordStore
+
+/// A patient's records as points in time: compact, for a script that draws them.
+///
+/// One array for each record: series, type, id, version, start, end, value, second value, text,
+/// flag. Series say what several records measure; times are milliseconds since 1970. The text of a
+/// value is what stands before it: "<" where less was there than can be measured.
+struct Timeline {
+    /// Lanes from top to bottom; types of one lane are drawn together.
+    static let lanes: [(name: String, types: [String])] = [
+        ("vitals", []), ("results", []), ("findings", ["Observation"]),
+        (
+            "problems",
+            [
+                "Condition", "AllergyIntolerance", "AdverseEvent", "DetectedIssue", "Flag",
+                "ClinicalImpression", "RiskAssessment", "FamilyMemberHistory",
+            ]
+        ),
+        (
+            "medication",
+            [
+                "MedicationRequest", "MedicationStatement", "MedicationAdministration",
+                "MedicationDispense",
+            ]
+        ),
+        ("encounters", ["Encounter", "EpisodeOfCare", "Appointment"]),
+        ("procedures", ["Procedure", "Immunization", "DeviceUseStatement"]),
+        (
+            "documents",
+            [
+                "DiagnosticReport", "DocumentReference", "ImagingStudy", "Media", "Composition",
+                "QuestionnaireResponse",
+            ]
+        ),
+        (
+            "plans",
+            [
+                "ServiceRequest", "CarePlan", "CareTeam", "Goal", "Task", "Communication",
+                "Consent",
+                "NutritionOrder", "DeviceRequest", "VisionPrescription",
+                "ImmunizationRecommendation",
+            ]
+        ),
+        ("administration", ["Claim", "ExplanationOfBenefit", "Coverage", "Account"]),
+    ]
+
+    /// Records of one type that are drawn; the newest where there are more.
+    static let recordsPerTypeMax = 20_000
+
+    fileprivate struct Series: Hashable, Sendable {
+        let lane: Int
+        let label: String
+        let unit: String
+    }
+
+    /// What is drawn of one record. All of them are in memory together; the records themselves,
+    /// with the documents that are in them, could be more than there is.
+    struct Point: Sendable {
+        fileprivate let row: VersionRow
+        fileprivate let series: Series
+        fileprivate let band: (low: String?, high: String?)?
+        fileprivate let startMs: Int64
+        /// The start as it was written, where that is a day, a month or a year.
+        fileprivate let day: String?
+        fileprivate let endMs: Int64
+        /// Digits as sent.
+        fileprivate let values: [String?]
+        fileprivate let text: String
+        fileprivate let flag: Int
+
+        /// Of a text that is drawn; the record has all of it.
+        private static let textBytesMax = 256
+
+        /// One without a time stands where it was stored.
+        init(_ row: VersionRow, _ resource: JSONView) {
+            let reading = Reading(resource: resource)
+            let (start, end) = reading.time
+            var pair = (first: resource["valueQuantity"], second: JSONView?.none)
+            if pair.first == nil { pair = Timeline.pressure(resource) }
+            // It stays in the list, and is no value any more.
+            if reading.mistake != nil { pair = (nil, nil) }
+            let isMeasured = pair.first?["value"] != nil
+            let lane = Timeline.lane(of: resource, row.type, isMeasured: isMeasured)
+            self.row = row
+            series = Series(
+                lane: lane, label: Point.short(reading.title),
+                unit: Point.short(pair.first?.unit ?? ""))
+            band = resource["referenceRange"]?.first.map { range in
+                (low: Point.digits(range["low"]), high: Point.digits(range["high"]))
+            }
+            startMs = start.flatMap { FHIRTime.range($0)?.lowMs } ?? row.lastUpdatedMs
+            day = start.flatMap { $0.contains("T") || FHIRTime.range($0) == nil ? nil : $0 }
+            endMs = end.flatMap { FHIRTime.range($0)?.highMs } ?? 0
+            values = [Point.digits(pair.first), Point.digits(pair.second)]
+            text = Point.short(
+                isMeasured
+                    ? pair.first?["comparator"]?.filled ?? "" : Timeline.words(reading, lane: lane))
+            flag = Timeline.flag(resource)
+        }
+
+        /// One that cannot be read at the moment: it stands where it was stored.
+        init(unread row: VersionRow) {
+            self.row = row
+            let lane = Timeline.lanes.firstIndex { $0.types.contains(row.type) }
+            series = Series(
+                lane: lane ?? Timeline.lanes.count - 1, label: Reading.words(row.type), unit: "")
+            band = nil
+            startMs = row.lastUpdatedMs
+            day = nil
+            endMs = 0
+            values = [nil, nil]
+            text = "cannot be read at the moment"
+            flag = 0
+        }
+
+        private static func digits(_ quantity: JSONView?) -> String? {
+            quantity?["value"]?.numberText.flatMap { $0.utf8.count <= textBytesMax ? $0 : nil }
+        }
+
+        private static func short(_ text: String) -> String {
+            String(decoding: text.utf8.prefix(textBytesMax), as: UTF8.self)
+        }
+    }
+
+    private var series: [Series: Int] = [:]
+    /// Each of the newest record that brings one: laboratories change theirs.
+    private var bands: [Int: (low: String?, high: String?, sinceMs: Int64)] = [:]
+    private var order: [Series] = []
+    private var types: [String: Int] = [:]
+    private var typeOrder: [String] = []
+    private var items = JSONWriter(capacityBytes: 1 << 20)
+    private(set) var count = 0
+
+    init() { items.beginArray() }
+
+    /// Takes a record in.
+    mutating func add(_ point: Point) {
+        let number = self.number(of: point.series)
+        if let band = point.band, band.low != nil || band.high != nil,
+            point.startMs >= bands[number]?.sinceMs ?? .min
+        {
+            bands[number] = (band.low, band.high, point.startMs)
+        }
+        items.beginArray()
+        items.integer(number)
+        items.integer(type(point.row.type))
+        items.string(point.row.fhirID)
+        items.integer(Int(point.row.version))
+        // A day begins when it does where somebody looks.
+        if let day = point.day { items.string(day) } else { items.integer(Int(point.startMs)) }
+        items.integer(Int(point.endMs))
+        for value in point.values { items.raw((value ?? "null").utf8) }
+        items.string(point.text)
+        items.integer(point.flag)
+        items.endArray()
+        count += 1
+    }
+
+    /// The whole answer.
+    mutating func json(birth: String?) -> [UInt8] {
+        items.endArray()
+        var writer = JSONWriter(capacityBytes: items.bytes.count + 64 * 1024)
+        writer.beginObject()
+        writer.key("birthMs")
+        if let birth, let range = FHIRTime.range(birth) {
+            writer.integer(Int(range.lowMs))
+        } else {
+            writer.raw("null".utf8)
+        }
+        writer.key("lanes")
+        writer.beginArray()
+        for lane in Timeline.lanes { writer.string(lane.name) }
+        writer.endArray()
+        writer.key("types")
+        writer.beginArray()
+        for type in typeOrder { writer.string(type) }
+        writer.endArray()
+        writer.key("series")
+        writer.beginArray()
+        for (index, series) in order.enumerated() { write(series, index, to: &writer) }
+        writer.endArray()
+        writer.key("items")
+        writer.raw(items.bytes)
+        writer.endObject()
+        return writer.bytes
+    }
+
+    private func write(_ series: Series, _ index: Int, to writer: inout JSONWriter) {
+        writer.beginObject()
+        writer.key("lane")
+        writer.integer(series.lane)
+        writer.member("label", series.label)
+        writer.member("unit", series.unit)
+        if let band = bands[index] {
+            for (name, value) in [("low", band.low), ("high", band.high)] {
+                guard let value else { continue }
+                writer.key(name)
+                writer.raw(value.utf8)
+            }
+        }
+        writer.endObject()
+    }
+
+    private mutating func number(of key: Series) -> Int {
+        if let known = series[key] { return known }
+        series[key] = order.count
+        order.append(key)
+        return order.count - 1
+    }
+
+    private mutating func type(_ name: String) -> Int {
+        if let known = types[name] { return known }
+        types[name] = typeOrder.count
+        typeOrder.append(name)
+        return typeOrder.count - 1
+    }
+
+    /// What is said beside the title: of problems and medication how they stand, else what was
+    /// found.
+    private static func words(_ reading: Reading, lane: Int) -> String {
+        if let mistake = reading.mistake { return mistake }
+        let goesOn = lanes[lane].name == "problems" || lanes[lane].name == "medication"
+        return (goesOn ? reading.state : reading.finding) ?? reading.state ?? ""
+    }
+
+    /// The two components of a blood pressure (LOINC 8480-6, 8462-4).
+    private static func pressure(_ resource: JSONView) -> (first: JSONView?, second: JSONView?) {
+        var pair = (first: JSONView?.none, second: JSONView?.none)
+        guard let components = resource["component"] else { return pair }
+        for part in components.elements {
+            if part["code"]?.hasCode(["8480-6"]) == true { pair.first = part["valueQuantity"] }
+            if part["code"]?.hasCode(["8462-4"]) == true { pair.second = part["valueQuantity"] }
+        }
+        return pair
+    }
+
+    private static func lane(of resource: JSONView, _ type: String, isMeasured: Bool) -> Int {
+        if type == "Observation", isMeasured {
+            if resource["category"]?.hasCode(["vital-signs"]) == true { return 0 }
+            if resource["category"]?.hasCode(["laboratory"]) == true { return 1 }
+        }
+        return lanes.firstIndex { $0.types.contains(type) } ?? lanes.count - 1
+    }
+
+    /// 1 where somebody called it abnormal, 2 where critical.
+    private static func flag(_ resource: JSONView) -> Int {
+        guard let said = resource["interpretation"], Reading(resource: resource).mistake == nil
+        else { return 0 }
+        if said.hasCode(["HH", "LL", "AA"]) { return 2 }
+        return said.hasCode(["H", "L", "A", "HU", "LU", "POS"]) ? 1 : 0
+    }
+}
+
+extension Handlers {
+    /// GET /patients/{id}/timeline
+    func patientTimeline(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let reader = try reader(call).forPeople()
+        let patient = try await patientRow(call)
+        let stored = try await reader.opened(patient)
+        let birth = try JSONDocument(parsing: stored.served()).root["birthDate"]?.filled
+        var rows = [VersionRow]()
+        for type in Timeline.lanes.flatMap(\.types) {
+            rows += try reader.versions(
+                ofPatient: patient.record, type: type, atMost: Timeline.recordsPerTypeMax)
+        }
+        var timeline = Timeline()
+        for part in try await points(rows, reader) {
+            for point in part { timeline.add(point) }
+        }
+        return Answer.guarded(Answer.json(timeline.json(birth: birth), isFHIR: false))
+    }
+
+    /// Reads versions on all cores, in order.
+    private func points(
+        _ rows: [VersionRow], _ reader: RecordReader
+    ) async throws -> [[Timeline.Point]] {
+        let size = 256
+        let start = ContinuousClock.now
+        let starts = stride(from: 0, to: rows.count, by: size)
+        return try await withThrowingTaskGroup(of: (Int, [Timeline.Point]).self) { group in
+            for first in starts {
+                group.addTask {
+                    var part = [Timeline.Point]()
+                    let rows = Array(rows[first..<min(first + size, rows.count)])
+                    await reader.bring(rows)
+                    for row in rows {
+                        do {
+                            let served = try await reader.opened(row).served()
+                            part.append(Timeline.Point(row, try JSONDocument(parsing: served).root))
+                        } catch let error as NodeError where error.isOfOne(since: start) {
+                            part.append(Timeline.Point(unread: row))
+                        }
+                    }
+                    return (first, part)
+                }
+            }
+            var parts = [(Int, [Timeline.Point])]()
+            for try await part in group { parts.append(part) }
+            return parts.sorted { $0.0 < $1.0 }.map(\.1)
+        }
+    }
+
+    /// The patient whom the path names.
+    func patientRow(_ call: Call) async throws -> VersionRow {
+        let id = try call.resourceID(0)
+        return try await reader(call).read(type: "Patient", id: id).row
+    }
+}

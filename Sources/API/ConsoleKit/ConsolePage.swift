@@ -1,0 +1,253 @@
+import Contracts
+import FeatureKit
+package import HTTPKit
+package import HTTPTypes
+package import Hummingbird
+package import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// The frame of every page: head, header with the live head of the chain, content, help.
+package struct ConsolePage {
+    /// Without the product's name.
+    package let title: String
+    /// Names the page to style sheet and scripts.
+    package let kind: String
+    /// Of the session; scripts send it along with what changes something.
+    package var guardToken: String?
+    package var caller: Caller?
+    /// The caller in words.
+    var who: WhoIsIn?
+    /// The network's name.
+    package let network: String
+    /// The address that `search` leads back to.
+    var query: String = ""
+    /// Data that the page's script fetches at once.
+    var preload: String?
+    /// Whether others have given the caller a key that is good later: time to say no.
+    var hasWaitingKey = false
+    /// Whether a passkey of the caller may have been copied.
+    var hasDoubtedKey = false
+    /// The node's time, by which scripts date what is signed: a workstation's clock may be wrong.
+    package var nowMs: UInt64?
+    /// The newest block's: the ledger takes nothing that is stamped for long before it.
+    var ledgerMs: UInt64 = 0
+
+    package init(
+        title: String, kind: String, guardToken: String? = nil, caller: Caller? = nil,
+        who: WhoIsIn? = nil, network: String, query: String = "", preload: String? = nil,
+        hasWaitingKey: Bool = false, hasDoubtedKey: Bool = false, nowMs: UInt64? = nil,
+        ledgerMs: UInt64 = 0
+    ) {
+        self.title = title
+        self.kind = kind
+        self.guardToken = guardToken
+        self.caller = caller
+        self.who = who
+        self.network = network
+        self.query = query
+        self.preload = preload
+        self.hasWaitingKey = hasWaitingKey
+        self.hasDoubtedKey = hasDoubtedKey
+        self.nowMs = nowMs
+        self.ledgerMs = ledgerMs
+    }
+
+    /// The whole document.
+    package func html(_ content: (inout HTML) throws -> Void) rethrows -> [UInt8] {
+        var html = HTML()
+        html.raw("<!doctype html>")
+        try html.element("html", [("lang", "en")]) { html in
+            html.element("head") { head(&$0) }
+            try html.element("body", [("data-page", kind)]) { html in
+                html.element("a", [("class", "skip"), ("href", "#main")], "Skip to content")
+                header(&html)
+                if hasWaitingKey {
+                    html.element("p", [("class", "waiting")]) { html in
+                        html.text("Others have given you a new key. If you do not want it, ")
+                        html.element("a", [("href", "/keys")], "remove it")
+                        html.text(" before it is good.")
+                    }
+                }
+                if hasDoubtedKey {
+                    html.element("p", [("class", "waiting")]) { html in
+                        html.text("A passkey of yours may have been copied. Get another key, and ")
+                        html.element("a", [("href", "/keys")], "remove that one")
+                        html.text(".")
+                    }
+                }
+                try html.element("main", [("id", "main"), ("tabindex", "-1")], content)
+                if caller != nil { ConsolePage.help(&html) }
+            }
+        }
+        return html.bytes
+    }
+
+    private func head(_ html: inout HTML) {
+        html.raw("<meta charset=\"utf-8\">")
+        html.raw("<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">")
+        html.raw("<meta name=\"color-scheme\" content=\"light dark\">")
+        html.element("title", "\(title) · Cairn")
+        if let guardToken {
+            html.void("meta", [("name", "guard"), ("content", guardToken)])
+        }
+        if let nowMs { html.void("meta", [("name", "now"), ("content", "\(nowMs)")]) }
+        // Only where the ordering node's clock was ahead.
+        if let nowMs, ledgerMs > nowMs {
+            html.void("meta", [("name", "ledger"), ("content", "\(ledgerMs)")])
+        }
+        html.void("link", [("rel", "icon"), ("href", "/assets/cairn.svg")])
+        html.void("link", [("rel", "stylesheet"), ("href", "/assets/console.css")])
+        if let preload {
+            html.void(
+                "link",
+                [
+                    ("rel", "preload"), ("as", "fetch"), ("href", preload),
+                    ("crossorigin", "anonymous"),
+                ])
+        }
+        html.element("script", [("type", "module"), ("src", "/assets/\(script).js")], "")
+    }
+
+    private var script: String { caller == nil ? "login" : kind == "patient" ? "patient" : "shell" }
+
+    private func header(_ html: inout HTML) {
+        html.element("header", [("class", "bar")]) { html in
+            html.element("a", [("class", "brand"), ("href", "/")]) { html in
+                html.raw("<img src=\"/assets/cairn.svg\" alt=\"\" width=\"22\" height=\"22\">")
+                html.element("span", "Cairn")
+            }
+            guard let caller else { return }
+            if caller.roles.contains(where: Permissions.authors.contains) { search(&html) }
+            html.element("nav", [("aria-label", "Console")]) { html in
+                navigation(&html, caller)
+            }
+        }
+    }
+
+    private func search(_ html: inout HTML) {
+        html.element("form", [("role", "search"), ("action", "/patients"), ("class", "find")]) {
+            $0.element("label", [("class", "hidden"), ("for", "q")], "Find a patient")
+            $0.void(
+                "input",
+                [
+                    ("id", "q"), ("name", "q"), ("type", "search"), ("value", query),
+                    ("placeholder", "Find a patient"), ("autocomplete", "off"),
+                    ("spellcheck", "false"), ("aria-keyshortcuts", "/"), ("maxlength", "100"),
+                ])
+        }
+    }
+
+    private func navigation(_ html: inout HTML, _ caller: Caller) {
+        if let who {
+            let title = "\(who.roles) at \(who.member)"
+            html.element("span", [("class", "me wide"), ("title", title)]) { html in
+                html.element("span", who.person)
+                html.element("span", [("class", "quiet")], who.member)
+            }
+        }
+        if !caller.roles.isEmpty {
+            html.element("a", [("class", "inbox"), ("href", "/inbox")], "Inbox")
+        }
+        html.element(
+            "a",
+            [("class", "head"), ("href", "/network"), ("title", "The chain's head, live")]
+        ) { html in
+            html.raw("<span class=\"mark half\" data-live=\"mark\" aria-hidden=\"true\"></span>")
+            html.raw("<span class=\"wide\">Block </span><span data-live=\"height\">…</span>")
+            html.raw("<span class=\"wide\" data-live=\"signers\"></span>")
+        }
+        html.element("button", [("type", "button"), ("class", "quiet"), ("data-do", "help")]) {
+            $0.raw("<span aria-hidden=\"true\">?</span><span class=\"hidden\">Help</span>")
+        }
+        if guardToken != nil {
+            html.element(
+                "button", [("type", "button"), ("class", "quiet"), ("data-do", "leave")], "Log out")
+        }
+    }
+
+    private static func help(_ html: inout HTML) {
+        html.element("dialog", [("id", "help"), ("aria-labelledby", "help-title")]) { html in
+            html.element("h2", [("id", "help-title")], "Keys")
+            html.element("dl", [("class", "keys")]) { html in
+                for (key, what) in [
+                    ("/", "find a patient"), ("j", "next record"), ("k", "previous record"),
+                    ("Enter", "open the record"), ("v", "verify the open record"),
+                    ("+ −", "zoom the timeline"), ("← →", "move the timeline"),
+                    ("0", "show all of it"), ("Esc", "close"), ("?", "this help"),
+                ] {
+                    html.element("dt") { $0.element("kbd", key) }
+                    html.element("dd", what)
+                }
+            }
+            html.element("p", [("class", "legend")]) { html in
+                html.raw("<span class=\"mark hollow\" aria-hidden=\"true\"></span> stored ")
+                html.raw("<span class=\"mark half\" aria-hidden=\"true\"></span> in the order ")
+                html.raw("<span class=\"mark full\" aria-hidden=\"true\"></span> ")
+                html.text("verified in this browser")
+            }
+            html.raw("<form method=\"dialog\"><button class=\"plain\">Close</button></form>")
+        }
+    }
+}
+
+extension Answer {
+    static let html = "text/html; charset=utf-8"
+
+    /// What the console's pages may load: themselves, and nothing from anywhere else.
+    static let pagePolicy =
+        "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; "
+        + "connect-src 'self'; frame-src 'self'; manifest-src 'self'; base-uri 'none'; "
+        + "form-action 'self'; frame-ancestors 'none'"
+
+    private static let resourcePolicy = HTTPField.Name.own("Cross-Origin-Resource-Policy")
+    private static let openerPolicy = HTTPField.Name.own("Cross-Origin-Opener-Policy")
+    private static let referrerPolicy = HTTPField.Name.own("Referrer-Policy")
+
+    /// A page of the console.
+    package static func page(_ html: [UInt8], status: HTTPResponse.Status = .ok) -> Response {
+        guarded(bytes(html, mediaType: self.html, status: status))
+    }
+
+    /// The headers that keep what the console serves to the console.
+    package static func guarded(_ response: Response) -> Response {
+        var response = response
+        response.headers[.contentSecurityPolicy] = pagePolicy
+        response.headers[referrerPolicy] = "no-referrer"
+        response.headers[resourcePolicy] = "same-origin"
+        response.headers[openerPolicy] = "same-origin"
+        return response
+    }
+
+    /// Leads to another page.
+    package static func redirect(_ path: String, status: HTTPResponse.Status = .seeOther)
+        -> Response
+    {
+        guarded(empty(status, headers: [.location: path]))
+    }
+}
+
+extension Handlers {
+    /// The frame of a page for this call.
+    package func page(
+        _ call: Call, title: String, kind: String, query: String = "", preload: String? = nil
+    ) async -> ConsolePage {
+        let who: WhoIsIn? = if let caller = call.caller { await whoIsIn(caller) } else { nil }
+        let nowMs = clock()
+        let keys = (try? call.caller.flatMap { try node.people.person($0.person) })?.keys ?? []
+        return ConsolePage(
+            title: title, kind: kind, guardToken: call.session?.guardToken, caller: call.caller,
+            who: who, network: node.identity.genesis.body.name, query: query,
+            preload: preload, hasWaitingKey: keys.contains { $0.fromMs > nowMs },
+            hasDoubtedKey: keys.contains { node.passkeys.isDoubted($0.id) }, nowMs: nowMs,
+            ledgerMs: node.engine.head.tip.timeMs)
+    }
+}
+
+extension ConsolePage {
+    /// A message of an error as a sentence.
+    package static func sentence(_ message: String) -> String {
+        message.prefix(1).uppercased() + message.dropFirst() + "."
+    }
+}

@@ -1,0 +1,213 @@
+package import AccessPolicy
+package import FHIR
+import FeatureKit
+package import HTTPKit
+package import Hummingbird
+import Identity
+package import NodeSupport
+package import RecordStore
+
+/// GET /patients: find a patient by name, identifier or birth date.
+extension Handlers {
+    /// Patients on one page: more than that is a reason to type another letter.
+    static let patientsShown = 50
+
+    package func findPatients(_ call: Call) async throws -> Response {
+        let parameters = FHIRParameters(try call.parameters())
+        try parameters.requireOnly(["q"])
+        let words = parameters.value("q") ?? ""
+        var (found, withheld, isAll) = try await found(words, try reader(call))
+        // Where no receipt can be kept nobody is shown, and an emergency stays within reach.
+        var problem: NodeError?
+        do { try await call.sight.settle() } catch let error as NodeError {
+            (found, withheld, isAll, problem) = ([], nil, true, error)
+        }
+        let page = await page(
+            call, title: words.isEmpty ? "Patients" : "Patients: \(words)", kind: "find",
+            query: words)
+        let sections =
+            try words.isEmpty && problem == nil
+            ? [] : sections(.patientSearch(words: words, isEmpty: found.isEmpty), for: call.caller)
+        let hold = try node.access.hold(on: call.requireCaller().person)
+        return Answer.page(
+            page.html { html in
+                html.element("h1", "Find a patient")
+                if let problem {
+                    html.element("p", [("role", "status")], ConsolePage.sentence(problem.message))
+                } else {
+                    FindPage.count(&html, words, found.count, isAll: isAll)
+                }
+                if let hold {
+                    html.element(
+                        "p", [("role", "status")],
+                        ConsolePage.sentence(hold.message)
+                            + " Until somebody reviews that, only another emergency opens any.")
+                }
+                if let withheld {
+                    html.element(
+                        "p", [("role", "status")],
+                        "Some patients of other members may be missing: \(withheld.message).")
+                }
+                defer { for section in sections { section(&html) } }
+                guard !found.isEmpty else { return }
+                FindPage.list(&html, found, nowMs: clock())
+            }, status: problem == nil ? .ok : .serviceUnavailable)
+    }
+
+    /// Names, an identifier or a date of birth; without words, who was changed last. `isAll`:
+    /// whether nobody else can be found so, for a search ends where it takes too long.
+    package func found(
+        _ words: String, _ reader: RecordReader
+    ) async throws -> (versions: [StoredVersion], withheld: NodeError?, isAll: Bool) {
+        let typed = FindWords(words)
+        guard words.utf8.count <= 400, typed.count <= FindWords.wordsMax else {
+            throw NodeError(.badRequest, "the search is too long", hint: "use fewer words")
+        }
+        var sets = [[(name: String, value: String)]]()
+        if typed.count == 0 { sets.append([("_sort", "-_lastUpdated")]) }
+        let dates = typed.dates.map { (name: "birthdate", value: $0) }
+        // An identifier is one word, or figures in groups, and people are careless about its case.
+        if typed.count == 1 || typed.count > 0 && !words.contains(where: \.isLetter) {
+            let word = words.filter { !$0.isWhitespace }
+            for form in Set([word, word.uppercased(), word.lowercased()]).sorted() {
+                sets.append([("identifier", FindPage.quoted(form))])
+            }
+        }
+        if typed.count > 0 {
+            sets.append(dates + typed.names.map { ("name:contains", FindPage.quoted($0)) })
+        }
+        var found = [StoredVersion]()
+        var withheld: NodeError?
+        var isAll = true
+        for set in sets {
+            // Nobody reads how many there are, and each would be judged for that.
+            let query = try SearchQuery(
+                type: "Patient",
+                parameters: set + [("_count", "\(Self.patientsShown)"), ("_total", "none")],
+                base: nil)
+            let page = try await reader.search(query)
+            withheld = page.withheld ?? withheld
+            isAll = isAll && page.nextCursor == nil && page.unread.isEmpty
+            for version in page.versions
+            where !found.contains(where: { $0.row.record == version.row.record }) {
+                found.append(version)
+            }
+        }
+        isAll = isAll && found.count <= Self.patientsShown
+        return (Array(found.prefix(Self.patientsShown)), withheld, isAll)
+    }
+}
+
+/// The parts of the page.
+package enum FindPage {
+    /// A search value in which nothing is a sign of FHIR's search language.
+    static func quoted(_ text: String) -> String {
+        var quoted = ""
+        for character in text {
+            if "\\$,|".contains(character) { quoted.append("\\") }
+            quoted.append(character)
+        }
+        return quoted
+    }
+
+    package static func count(_ html: inout HTML, _ words: String, _ count: Int, isAll: Bool) {
+        html.element("p", [("class", "quiet"), ("role", "status")]) { html in
+            switch (words.isEmpty, count) {
+            case (_, 0) where !isAll:
+                html.text(
+                    "There are too many to look through. Type a whole name, a date of birth such "
+                        + "as 17 May 1980, or a whole identifier.")
+            case (true, 0):
+                html.text("No patient is recorded at this member yet. The first one appears here.")
+            case (true, _): html.text("The \(count) whose data changed last.")
+            case (false, 0):
+                html.text(
+                    "Nobody is found for “\(words)”. Try a part of the name, a date of birth "
+                        + "such as 17 May 1980, or a whole identifier.")
+            case (false, _):
+                html.text(isAll ? "\(count) found." : "The first \(count). Type more to narrow it.")
+            }
+        }
+    }
+
+    /// Patients, each leading to their page.
+    package static func list(_ html: inout HTML, _ found: [StoredVersion], nowMs: UInt64) {
+        html.element("ol", [("class", "people"), ("id", "results")]) { html in
+            for stored in found {
+                guard let patient = try? JSONDocument(parsing: stored.served()) else { continue }
+                row(&html, "/patients/\(stored.row.fhirID)", patient.root, nowMs: nowMs)
+            }
+        }
+    }
+
+    /// - Parameter address: where it leads.
+    package static func row(
+        _ html: inout HTML, _ address: String, _ patient: JSONView, nowMs: UInt64
+    ) {
+        html.element("li") { html in
+            html.element("a", [("href", address)]) { html in
+                html.element("span", [("class", "name")], patient["name"]?.humanName ?? "No name")
+                html.element("span", [("class", "figures")], FindPage.number(patient) ?? "")
+                html.element(
+                    "span", [("class", "quiet")],
+                    Person.line(patient, today: FHIRTime.date(Int64(clamping: nowMs))))
+            }
+        }
+    }
+}
+
+/// A patient in one line.
+package enum Person {
+    /// "Woman, 42 years, born 3 March 1980".
+    package static func line(_ patient: JSONView, today: String) -> String {
+        var parts = [String]()
+        if let gender = patient["gender"]?.filled { parts.append(gender.capitalizedFirst) }
+        if let birth = patient["birthDate"]?.filled {
+            let died = patient["deceasedDateTime"]?.filled
+            if let years = FHIRTime.years(from: birth, to: died ?? today), years >= 0 {
+                let age = max(months(birth, died ?? today), 0)
+                parts.append(
+                    years > 1 ? "\(years) years" : age == 1 ? "1 month" : "\(age) months")
+            }
+            parts.append("born \(FHIRTime.words(birth))")
+            if let died { parts.append("died \(FHIRTime.words(died))") }
+        }
+        if patient["deceasedBoolean"]?.bool == true { parts.append("deceased") }
+        let links = patient["link"]?.elements.map { $0["type"]?.string } ?? []
+        if links.contains("replaced-by") { parts.append("replaced by another record") }
+        return parts.joined(separator: ", ")
+    }
+
+    private static func months(_ birth: String, _ date: String) -> Int {
+        guard let from = FHIRTime.range(birth)?.lowMs, let to = FHIRTime.range(date)?.lowMs else {
+            return 0
+        }
+        return Int((to - from) / 2_629_800_000)
+    }
+}
+
+extension String {
+    /// With a capital first letter.
+    var capitalizedFirst: String { prefix(1).uppercased() + dropFirst() }
+}
+
+extension FindPage {
+    /// The member's own number for a patient, or the first identifier that is shown.
+    static func number(_ patient: JSONView) -> String? {
+        let shown = shownIdentifiers(patient)
+        let own = shown.first { $0["type"]?.hasCode(["MR"]) ?? false }
+        return (own ?? shown.first)?["value"]?.filled
+    }
+}
+
+extension FindPage {
+    /// Identifiers that are shown; last those that are not in use any more.
+    package static func shownIdentifiers(_ patient: JSONView) -> [JSONView] {
+        let all = patient["identifier"]?.elements.filter {
+            $0["system"]?.string != Records.personSystem
+        }
+        guard let all else { return [] }
+        let old = all.filter { $0["use"]?.string == "old" }
+        return all.filter { $0["use"]?.string != "old" } + old
+    }
+}

@@ -1,0 +1,79 @@
+/// Builds HTML. Names are literals of this source and everything else is escaped, so that no text
+/// of a record can become markup.
+package struct HTML {
+    private(set) var bytes: [UInt8] = []
+
+    package typealias Attribute = (name: StaticString, value: String)
+
+    init(capacityBytes: Int = 16 * 1024) { bytes.reserveCapacity(capacityBytes) }
+
+    /// Markup of this source.
+    package mutating func raw(_ markup: StaticString) {
+        markup.withUTF8Buffer { bytes.append(contentsOf: $0) }
+    }
+
+    package mutating func text(_ text: String) { HTML.append(escaped: text, to: &bytes) }
+
+    /// An element with content.
+    package mutating func element(
+        _ name: StaticString, _ attributes: [Attribute] = [], _ content: (inout HTML) throws -> Void
+    ) rethrows {
+        open(name, attributes)
+        try content(&self)
+        raw("</")
+        raw(name)
+        raw(">")
+    }
+
+    /// An element with text alone.
+    package mutating func element(_ name: StaticString, _ text: String) {
+        element(name, []) { $0.text(text) }
+    }
+
+    /// An element with text.
+    package mutating func element(_ name: StaticString, _ attributes: [Attribute], _ text: String) {
+        element(name, attributes) { $0.text(text) }
+    }
+
+    /// An element without content and end tag: meta, link, input.
+    package mutating func void(_ name: StaticString, _ attributes: [Attribute]) {
+        open(name, attributes)
+    }
+
+    /// A choice in a form, with what is asked above it.
+    package mutating func select(_ label: String, _ name: String, _ options: [(String, String)]) {
+        element("label") { html in
+            html.text(label)
+            html.element("select", [("name", name)]) { html in
+                for (value, words) in options { html.element("option", [("value", value)], words) }
+            }
+        }
+    }
+
+    private mutating func open(_ name: StaticString, _ attributes: [Attribute]) {
+        raw("<")
+        raw(name)
+        for attribute in attributes {
+            raw(" ")
+            raw(attribute.name)
+            raw("=\"")
+            text(attribute.value)
+            raw("\"")
+        }
+        raw(">")
+    }
+
+    /// The five characters that could end a text or an attribute.
+    private static func append(escaped text: String, to bytes: inout [UInt8]) {
+        for byte in text.utf8 {
+            switch byte {
+            case UInt8(ascii: "&"): bytes += Array("&amp;".utf8)
+            case UInt8(ascii: "<"): bytes += Array("&lt;".utf8)
+            case UInt8(ascii: ">"): bytes += Array("&gt;".utf8)
+            case UInt8(ascii: "\""): bytes += Array("&quot;".utf8)
+            case UInt8(ascii: "'"): bytes += Array("&#39;".utf8)
+            default: bytes.append(byte)
+            }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+package import FeatureKit
+package import HTTPKit
+import Identity
+package import LedgerCore
+package import LedgerRuntime
+import NodeSupport
+
+/// What a page's script needs to stamp in the caller's name: who they are, and which keys the
+/// ledger has of them that a browser may hold. A passkey does not say its public key when it signs.
+package struct Stamping {
+    let network: Digest
+    let person: Identifier
+    package let passkeys: [PublicKey]
+    /// Ids of P-256 keys: one of them may be in this browser.
+    package let keys: [Digest]
+
+    package init(_ person: PeopleDirectory.Person, _ node: CairnNode) throws {
+        network = node.identity.genesis.digest
+        self.person = person.id
+        let good = try person.keys.compactMap { try node.people.holder(ofKey: $0.id)?.key }
+        passkeys = good.filter { $0.scheme == .webauthn }
+        keys = good.filter { $0.scheme == .p256 }.map(\.id)
+    }
+
+    package func write(_ html: inout HTML) {
+        html.element(
+            "div",
+            [
+                ("id", "stamping"), ("hidden", ""), ("data-network", "\(network)"),
+                ("data-person", "\(person)"),
+                ("data-keys", keys.map(\.description).joined(separator: " ")),
+                (
+                    "data-passkeys",
+                    passkeys.map { "\($0.id):\(Hex.encode($0.bytes))" }.joined(separator: " ")
+                ),
+            ], "")
+    }
+}
+
+extension Handlers {
+    /// The caller as the ledger has them.
+    package func ledgerPerson(_ call: Call) throws -> PeopleDirectory.Person {
+        guard let person = try node.people.person(try call.requireCaller().person) else {
+            throw NodeError(.notFound, "the ledger knows no such person")
+        }
+        return person
+    }
+}

@@ -1,0 +1,106 @@
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+import LedgerCore
+
+/// The FHIR interface, files and sensitivity labels.
+package enum FHIREndpoints: EndpointProvider {
+    package static let endpoints: [Endpoint] = [
+        Endpoint(
+            .get, "/api/v1/uploads/{id}", name: "uploadStatus",
+            permission: .roles(Permissions.authors), documentation: .uploadStatus
+        ) { try await $0.uploadStatus($1) },
+        Endpoint(
+            .patch, "/api/v1/uploads/{id}", name: "appendToUpload",
+            permission: .roles(Permissions.authors),
+            traits: [.onRecords, .inEmergencies, .onOneRecord], documentation: .appendToUpload
+        ) { try await $0.appendToUpload($1) },
+        Endpoint(
+            .delete, "/api/v1/uploads/{id}", name: "cancelUpload",
+            permission: .roles(Permissions.authors), documentation: .cancelUpload
+        ) { try await $0.cancelUpload($1) },
+        Endpoint(
+            .post, "/api/v1/labels", name: "relabel", permission: .roles([.privacyOfficer]),
+            traits: [.onRecords], documentation: .relabel
+        ) { try await $0.relabel($1) },
+        Endpoint(
+            .get, "/api/v1/labels/{type}/{id}", name: "labels",
+            permission: .roles(Permissions.tracers), traits: [.onRecords], documentation: .labels
+        ) { try await $0.labels($1) },
+        Endpoint(
+            .get, "/fhir/metadata", name: "capabilities", permission: .open, traits: [.anyOrigin],
+            documentation: .capabilities
+        ) { try $0.capabilities($1) },
+        Endpoint(
+            .post, "/fhir", name: "bundle", permission: .roles(Permissions.authors),
+            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord, .waitsForFinal],
+            documentation: .bundle
+        ) { try await $0.bundle($1) },
+        Endpoint(
+            .post, "/fhir/Binary", name: "createBinary", permission: .roles(Permissions.authors),
+            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord, .waitsForFinal],
+            documentation: .createBinary
+        ) { try await $0.createBinary($1) },
+        Endpoint(
+            .options, "/fhir/Binary", name: "uploadLimits", permission: .roles(Permissions.authors),
+            documentation: .uploadLimits
+        ) { try $0.uploadLimits($1) },
+        Endpoint(
+            .put, "/fhir/Binary/{id}", name: "updateBinary",
+            permission: .roles(Permissions.authors),
+            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord, .waitsForFinal],
+            documentation: .updateBinary
+        ) { try await $0.updateBinary($1) },
+        Endpoint(
+            .get, "/fhir/Binary/{id}", name: "readBinary", permission: .roles(Permissions.readers),
+            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord],
+            documentation: .readBinary
+        ) { try await $0.readBinary($1) },
+        Endpoint(
+            .get, "/fhir/Binary/{id}/_history/{vid}", name: "vreadBinary",
+            permission: .roles(Permissions.readers),
+            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord],
+            documentation: .vreadBinary
+        ) { try await $0.vreadBinary($1) },
+        Endpoint(
+            .post, "/fhir/{type}", name: "create", permission: .roles(Permissions.authors),
+            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord, .waitsForFinal],
+            documentation: .create
+        ) { try await $0.create($1) },
+        Endpoint(
+            .get, "/fhir/{type}", name: "search", permission: .roles(Permissions.readers),
+            traits: [.forApplications, .onRecords, .inEmergencies], documentation: .search
+        ) { try await $0.search($1) },
+        Endpoint(
+            .post, "/fhir/{type}/_search", name: "searchForm",
+            permission: .roles(Permissions.readers),
+            traits: [.forApplications, .onRecords, .inEmergencies], documentation: .searchForm
+        ) { try await $0.searchForm($1) },
+        Endpoint(
+            .get, "/fhir/{type}/{id}", name: "read", permission: .roles(Permissions.readers),
+            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord],
+            documentation: .read
+        ) { try await $0.read($1) },
+        Endpoint(
+            .put, "/fhir/{type}/{id}", name: "update", permission: .roles(Permissions.authors),
+            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord, .waitsForFinal],
+            documentation: .update
+        ) { try await $0.update($1) },
+        Endpoint(
+            .delete, "/fhir/{type}/{id}", name: "delete", permission: .roles(Permissions.authors),
+            traits: [.forApplications, .onRecords, .inEmergencies, .waitsForFinal],
+            documentation: .delete
+        ) { try await $0.delete($1) },
+        Endpoint(
+            .get, "/fhir/{type}/{id}/_history", name: "history",
+            permission: .roles(Permissions.readers),
+            traits: [.forApplications, .onRecords, .inEmergencies], documentation: .history
+        ) { try await $0.history($1) },
+        Endpoint(
+            .get, "/fhir/{type}/{id}/_history/{vid}", name: "vread",
+            permission: .roles(Permissions.readers),
+            traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord],
+            documentation: .vread
+        ) { try await $0.vread($1) },
+    ]
+}

@@ -1,0 +1,118 @@
+package import HTTPKit
+
+extension APIOperation {
+    private static let fhir = "application/fhir+json"
+    private static let resource = APISchema.named("Resource")
+
+    private static let format = Parameter(
+        name: "_format", summary: "json, in any of its names.",
+        schema: .object([
+            ("type", .text("string")), ("enum", .list([.text("json"), .text("application/json")])),
+        ]))
+
+    private static func read(
+        _ summary: String, query: [Parameter] = [], problems: [Int] = [404, 406, 410]
+    ) -> APIOperation {
+        APIOperation(
+            summary: summary, query: [format] + query,
+            answers: [(200, [(fhir, resource)]), (304, [])], problems: problems, form: .outcome)
+    }
+
+    private static func write(
+        _ summary: String, body: [String], statuses: [Int]
+    ) -> APIOperation {
+        APIOperation(
+            summary: summary, query: [format, wait], body: body.map { ($0, resource) },
+            answers: statuses.map { ($0, $0 == 204 ? [] : [(fhir, resource)]) } + [
+                (202, [(fhir, resource)])
+            ],
+            problems: [404, 406, 409, 410, 412, 413, 415, 422, 429, 503, 507], form: .outcome)
+    }
+
+    /// What is sent as a resource comes back as one, a file does not.
+    private static func upload(_ summary: String) -> APIOperation {
+        var operation = write(summary, body: [fhir], statuses: [200, 201, 204])
+        operation.body.append(("*/*", APISchema.binary))
+        operation.bodyIsRequired = false
+        operation.answers = operation.answers.map { ($0.status, []) }
+        return operation
+    }
+
+    private static func download(_ summary: String) -> APIOperation {
+        APIOperation(
+            summary: summary, query: [format],
+            answers: [
+                (200, [(fhir, resource), ("*/*", APISchema.anything)]),
+                (206, [("*/*", APISchema.anything)]), (304, []),
+            ],
+            problems: [404, 406, 410, 416], form: .outcome)
+    }
+
+    static var capabilities: APIOperation {
+        read("The CapabilityStatement.", problems: [406])
+    }
+
+    static var bundle: APIOperation {
+        write("A transaction or batch.", body: [fhir], statuses: [200])
+    }
+
+    static var createBinary: APIOperation {
+        upload("Keeps a file.")
+    }
+
+    static var updateBinary: APIOperation {
+        upload("Keeps a file under an id.")
+    }
+
+    static var readBinary: APIOperation {
+        download("A file, whole or a part.")
+    }
+
+    static var vreadBinary: APIOperation {
+        download("One version of a file.")
+    }
+
+    static var create: APIOperation {
+        write("Makes a resource.", body: [fhir], statuses: [200, 201, 204])
+    }
+
+    static var search: APIOperation {
+        APIOperation(
+            summary: "Searches resources of a type.", query: [format],
+            answers: [(200, [(fhir, resource)])], problems: [404, 406], form: .outcome)
+    }
+
+    package static var searchForm: APIOperation {
+        APIOperation(
+            summary: "Searches by a form.", query: [format],
+            body: [("application/x-www-form-urlencoded", APISchema.any)],
+            bodyIsRequired: false, answers: [(200, [(fhir, resource)])],
+            problems: [404, 406, 413, 415, 429, 503], form: .outcome)
+    }
+
+    static var read: APIOperation {
+        read("One resource.")
+    }
+
+    static var update: APIOperation {
+        write("Makes or replaces a resource.", body: [fhir], statuses: [200, 201, 204])
+    }
+
+    static var delete: APIOperation {
+        write("Deletes a resource.", body: [], statuses: [200, 204])
+    }
+
+    static var history: APIOperation {
+        read(
+            "The versions of a resource, the newest first.",
+            query: [
+                Parameter(
+                    name: "_count", summary: "How many at most.",
+                    schema: APISchema.number(1, 1_000))
+            ])
+    }
+
+    static var vread: APIOperation {
+        read("One version of a resource.")
+    }
+}

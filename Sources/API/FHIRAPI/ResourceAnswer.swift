@@ -1,0 +1,55 @@
+import Contracts
+import FHIR
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import LedgerCore
+package import RecordStore
+
+/// Answers that carry one version of a resource, and the headers that name it.
+package enum ResourceAnswer {
+    static func headers(_ row: VersionRow) -> HTTPFields {
+        var headers = HTTPFields()
+        headers[.eTag] = row.etag
+        headers[.lastModified] = HTTPDate.format(row.lastUpdatedMs)
+        headers[.cairnRecord] = row.record.description
+        return headers
+    }
+
+    /// Says of a copy which member keeps the record, and of sensitive data what they are about.
+    static func marked(_ response: Response, _ sidecar: Sidecar) -> Response {
+        var response = response
+        if let origin = sidecar.origin {
+            response.headers[.cairnCustodian] = origin.custodian.description
+        }
+        if !sidecar.sensitivity.isEmpty {
+            response.headers[.cairnSensitivity] = sidecar.sensitivity.codes.joined(separator: ",")
+        }
+        return response
+    }
+
+    static func version(_ stored: StoredVersion, _ call: Call) throws -> Response {
+        marked(try answer(stored, call), stored.sidecar)
+    }
+
+    private static func answer(_ stored: StoredVersion, _ call: Call) throws -> Response {
+        let headers = headers(stored.row)
+        if Conditions.isUnchanged(stored.row, call) {
+            return Answer.empty(.notModified, headers: headers)
+        }
+        return Answer.json(try json(stored), isFHIR: true, headers: headers)
+    }
+
+    /// The resource as FHIR JSON. A raw file shows as a Binary without its data: that comes by
+    /// itself.
+    package static func json(_ stored: StoredVersion) throws -> [UInt8] {
+        guard stored.sidecar.form == .fhirJSON else {
+            return BinaryResource.summary(stored.row, stored.sidecar)
+        }
+        return try stored.served()
+    }
+
+    static func location(_ row: VersionRow) -> String {
+        "\(row.reference)/_history/\(row.version)"
+    }
+}

@@ -1,0 +1,122 @@
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// Files that come in several requests, or go on after a connection broke off: the server's side of
+/// draft-ietf-httpbis-resumable-upload. See docs/guides/files.md.
+extension Handlers {
+    /// Where an unfinished upload is found.
+    private static func path(_ id: Identifier) -> String { "/api/v1/uploads/\(id)" }
+
+    /// `POST /fhir/Binary` or `PUT /fhir/Binary/{id}` with `Upload-Complete`.
+    func beginUpload(
+        _ call: Call, id: String?, mediaType: String, isLast: Bool
+    ) async throws -> Response {
+        guard call.header(.idempotencyKey) == nil else {
+            throw NodeError(
+                .badRequest, "an upload in parts takes no Idempotency-Key",
+                hint: "its own address does that: send the last part again, and get the same answer"
+            )
+        }
+        let part = try UploadFields.part(call, offset: 0, isLast: isLast)
+        let request = try writeRequest(call)
+        let begun = try await records.beginUpload(
+            id: id, mediaType: mediaType, ifMatch: call.header(.ifMatch),
+            lengthBytes: part.lengthBytes, request)
+        if call.body.isAnnounced {
+            var known = HTTPResponse(
+                status: .init(code: 104, reasonPhrase: "Upload Resumption Supported"))
+            known.headerFields[.location] = Self.path(begun.id)
+            known.headerFields[.uploadLimit] = UploadFields.limit(
+                records.files, age: begun.secondsLeft)
+            try await call.body.inform(known)
+        }
+        return try await append(part, to: begun.id, call, request)
+    }
+
+    /// `OPTIONS /fhir/Binary`
+    func uploadLimits(_ call: Call) throws -> Response {
+        try call.body.requireNone()
+        return Answer.empty(
+            .noContent,
+            headers: [
+                .allow: "GET, HEAD, OPTIONS, POST",
+                .uploadLimit: UploadFields.limit(records.files, age: records.files.uploadSeconds),
+            ])
+    }
+
+    /// `HEAD /api/v1/uploads/{id}`
+    func uploadStatus(_ call: Call) async throws -> Response {
+        try call.body.requireNone()
+        let status = try await records.upload(
+            try uploadID(call), try writeRequest(call), interrupt: call.body.interrupt)
+        var headers = UploadFields.headers(status, records.files)
+        headers[.cairnStamp] = status.stamp
+        return Answer.empty(.noContent, headers: headers)
+    }
+
+    /// `PATCH /api/v1/uploads/{id}`
+    func appendToUpload(_ call: Call) async throws -> Response {
+        let id = try uploadID(call)
+        guard call.header(.contentType)?.lowercased() == "application/partial-upload" else {
+            throw NodeError(
+                .unsupportedMediaType, "a part of a file comes as application/partial-upload")
+        }
+        guard let offset = UploadFields.bytes(call.header(.uploadOffset)),
+            let isLast = UploadFields.flag(call.header(.uploadComplete))
+        else {
+            throw NodeError(
+                .badRequest, "Upload-Offset or Upload-Complete is missing or malformed",
+                hint: "send for example Upload-Offset: 0 and Upload-Complete: ?0")
+        }
+        let part = try UploadFields.part(call, offset: offset, isLast: isLast)
+        return try await append(part, to: id, call, try writeRequest(call))
+    }
+
+    /// `DELETE /api/v1/uploads/{id}`
+    func cancelUpload(_ call: Call) async throws -> Response {
+        try call.body.requireNone()
+        try await records.cancelUpload(
+            try uploadID(call), try writeRequest(call), interrupt: call.body.interrupt)
+        return Answer.empty(.noContent)
+    }
+
+    private func uploadID(_ call: Call) throws -> Identifier {
+        guard let id = Identifier(hex: call.argument(0)) else {
+            throw NodeError(.notFound, "there is no such upload, or no longer")
+        }
+        return id
+    }
+
+    private func append(
+        _ part: UploadPart, to id: Identifier, _ call: Call, _ request: WriteRequest
+    ) async throws -> Response {
+        do {
+            let answer = try await records.append(
+                part, to: id, request, interrupt: call.body.interrupt
+            ) { take in try await receive(call, take) }
+            switch answer {
+            case .more(let status):
+                var headers = UploadFields.headers(status, records.files)
+                guard call.operation != "appendToUpload" else {
+                    return Answer.empty(.noContent, headers: headers)
+                }
+                headers[.location] = Self.path(id)
+                return Answer.empty(.created, headers: headers)
+            case .finished(let outcome):
+                var response = try await self.answer(outcome, call, isFile: true)
+                response.headers[.uploadComplete] = "?1"
+                return response
+            }
+        } catch let problem as UploadProblem {
+            var response = ProblemAnswer.response(
+                problem.error, isFHIR: call.operation != "appendToUpload")
+            response.headers[.uploadComplete] = problem.isOver ? "?1" : "?0"
+            response.headers[.uploadOffset] = problem.sizeBytes.map { String($0) }
+            return response
+        }
+    }
+}

@@ -1,0 +1,142 @@
+import AccessPolicy
+import FHIR
+package import HTTPKit
+import HTTPTypes
+package import Hummingbird
+import NodeSupport
+import RecordStore
+
+/// Searches by GET, and by POST for what should stand in no URL.
+extension Handlers {
+    func search(_ call: Call) async throws -> Response {
+        try call.body.requireNone()
+        return try await search(call, query: call.query ?? "")
+    }
+
+    /// POST /fhir/{type}/_search
+    func searchForm(_ call: Call) async throws -> Response {
+        try await searchForm(call) { try await search(call, query: $0) }
+    }
+
+    /// Hands over what a search by POST asks, in its address and its form, as one query.
+    package func searchForm(
+        _ call: Call, _ search: (_ query: String) async throws -> Response
+    ) async throws -> Response {
+        let type = call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
+        guard !call.body.isAnnounced || type == "application/x-www-form-urlencoded" else {
+            throw NodeError(
+                .unsupportedMediaType, "a POST search takes a form",
+                hint: "send Content-Type: application/x-www-form-urlencoded")
+        }
+        return try await call.body.collect(limitBytes: GatewayLimits.formBodyBytesMax) { form in
+            guard let form = String(validating: form, as: UTF8.self) else {
+                throw NodeError(.badRequest, "the form is not valid UTF-8")
+            }
+            let parts = [call.query ?? "", form].filter { !$0.isEmpty }
+            return try await search(parts.joined(separator: "&"))
+        }
+    }
+
+    package func search(_ call: Call, query: String) async throws -> Response {
+        let type = try call.resourceType()
+        let search: SearchQuery
+        do {
+            let parameters = FHIRParameters(try QueryString.pairs(query))
+            try ContentNegotiation.requireJSON(call, format: parameters.format)
+            search = try SearchQuery(
+                type: type, parameters: parameters.rest, base: call.serverBase)
+        } catch let error as SearchError {
+            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
+        } catch let failure as QueryString.Failure {
+            throw NodeError(.badRequest, failure.description)
+        }
+        let page = try await reader(call).search(search)
+        let links = SearchLinks(base: "\(call.fhirBase)/\(type)", query: query)
+        return Answer.json(
+            try SearchBundle.json(page, base: call.fhirBase, links: links), isFHIR: true)
+    }
+}
+
+/// The links of a page. They repeat the query, and so go to the client alone.
+package struct SearchLinks {
+    package let base: String
+    /// As sent.
+    package let query: String
+
+    package init(base: String, query: String) {
+        self.base = base
+        self.query = query
+    }
+
+    package var own: String { query.isEmpty ? base : "\(base)?\(query)" }
+
+    package func next(_ cursor: String) -> String {
+        let kept = query.utf8.split(separator: UInt8(ascii: "&")).filter {
+            !$0.starts(with: "_cursor=".utf8)
+        }.map { String(Substring($0)) }
+        return "\(base)?"
+            + (kept + ["_cursor=\(SearchLinks.encoded(cursor))"]).joined(separator: "&")
+    }
+
+    /// Percent-encodes all but unreserved characters (RFC 3986 section 2.3).
+    package static func encoded(_ text: String) -> String {
+        let hex = Array("0123456789ABCDEF".utf8)
+        var result = [UInt8]()
+        for byte in text.utf8 {
+            switch byte {
+            case 0x30...0x39, 0x41...0x5a, 0x61...0x7a, 0x2d, 0x2e, 0x5f, 0x7e: result.append(byte)
+            default: result += [UInt8(ascii: "%"), hex[Int(byte >> 4)], hex[Int(byte & 15)]]
+            }
+        }
+        return String(decoding: result, as: UTF8.self)
+    }
+}
+
+/// A page of matches as a Bundle.
+enum SearchBundle {
+    static func json(_ page: SearchPage, base: String, links: SearchLinks?) throws -> [UInt8] {
+        var writer = BundleWriter(
+            .searchset, total: page.total, selfLink: links?.own,
+            nextLink: page.nextCursor.flatMap { links?.next($0) }, capacityBytes: 64 << 10)
+        for version in page.versions {
+            writer.append(
+                BundleWriter.Entry(
+                    fullUrl: "\(base)/\(version.row.reference)",
+                    resource: try ResourceAnswer.json(version), searchMode: .match))
+        }
+        if let withheld = page.withheld {
+            let issue = Issue(
+                .transient, severity: .warning,
+                "some copies of other members' records are left out: \(withheld.message)")
+            writer.append(
+                BundleWriter.Entry(
+                    resource: OperationOutcome.json([issue]), searchMode: .outcome))
+        }
+        if !page.unread.isEmpty {
+            let issue = Issue(
+                .exception, severity: .warning,
+                "these match, and cannot be read at the moment: "
+                    + page.unread.map(\.reference).joined(separator: ", "))
+            writer.append(
+                BundleWriter.Entry(
+                    resource: OperationOutcome.json([issue]), searchMode: .outcome))
+        }
+        if page.sealedDocuments > 0 {
+            writer.append(
+                BundleWriter.Entry(
+                    resource: OperationOutcome.json([unread(page.sealedDocuments)]),
+                    searchMode: .outcome))
+        }
+        return writer.finish()
+    }
+
+    /// That there is more of the patient than any search finds.
+    private static func unread(_ documents: Int) -> Issue {
+        Issue(
+            .suppressed, severity: .information,
+            documents == 1
+                ? "1 document was sealed by its author: no search finds what is in it"
+                : "\(documents) documents were sealed by their authors: no search finds what is in "
+                    + "them")
+    }
+}

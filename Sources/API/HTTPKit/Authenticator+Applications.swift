@@ -1,0 +1,108 @@
+package import HTTPTypes
+package import Identity
+package import LedgerCore
+package import LedgerRuntime
+import NodeSupport
+
+/// Applications that a person let in, by their access tokens.
+extension Authenticator {
+    /// - Parameter isBound: whether the token came as one that is bound to a key.
+    func applying(
+        _ token: String, _ head: HTTPRequest, isBound: Bool, nowMs: UInt64
+    ) throws -> Outcome {
+        guard let grant = applications.grant(ofAccess: token, nowMs: nowMs) else {
+            throw Authenticator.refusal(
+                "the access token is unknown, or has ended",
+                hint: "refresh it, or let the person authorize the application anew")
+        }
+        guard isBound == (grant.key != nil) else {
+            throw Authenticator.refusal(
+                isBound
+                    ? "the access token is bound to no key" : "the access token is bound to a key",
+                hint: isBound
+                    ? "send it as Authorization: Bearer"
+                    : "send it as Authorization: DPoP, with a proof by that key (RFC 9449)")
+        }
+        let member = try people.person(grant.person)?.member
+        let tenant = member == home ? grant.person : member ?? grant.person
+        do throws(OAuthError) {
+            let proof = try proof(head, token: token)
+            guard proof?.key == grant.key else {
+                throw OAuthError(
+                    .invalidProof, "the DPoP proof is missing, or is not by the token's key")
+            }
+            if let proof {
+                // Applications draw their keys themselves: room is by person, and beside what the
+                // person signs, whom no application may keep from an emergency.
+                try admit(
+                    "\(proof.key) \(proof.id)",
+                    of: .sha256(Array("applications of \(tenant)".utf8)),
+                    created: proof.createdSeconds, nowMs: nowMs, or: .invalidProof)
+            }
+        } catch {
+            guard error.code != .busy else {
+                throw NodeError(.busy, error.message, hint: "try again in a second")
+            }
+            throw Authenticator.refusal(
+                error.message, hint: "make a new proof for each request, with the token's key")
+        }
+        guard let person = try holder(of: grant, nowMs: nowMs) else {
+            throw Authenticator.refusal(
+                "the token's person, or the key that let the application in, is no longer known "
+                    + "here",
+                hint: "let the person authorize it anew, or ask an administrator of this member")
+        }
+        var caller = Caller(
+            person: person.id, member: person.member, roles: person.knownRoles,
+            tier: isBound ? .bound : .bearer, key: grant.key,
+            evidence: .sha256(Array(token.utf8)))
+        caller.scope = grant.scope
+        return Outcome(caller: caller, signature: nil, session: nil)
+    }
+
+    /// In whose name an application acts; `nil` where they cannot act any more, or have removed the
+    /// key by which they let it in.
+    package func holder(
+        of grant: ApplicationGrant, nowMs: UInt64
+    ) throws -> PeopleDirectory.Person? {
+        guard let person = try people.person(grant.person),
+            person.canAct(atMs: nowMs, by: grant.admittedBy), try !isOver(grant)
+        else { return nil }
+        return person
+    }
+
+    /// Whether a grant that goes on while its person is away ended with their last role, or with
+    /// the key by which they permitted it: it does not come back with the next one.
+    package func isOver(_ grant: ApplicationGrant) throws -> Bool {
+        guard grant.isOffline, let person = try people.person(grant.person) else { return false }
+        return person.knownRoles.isEmpty || !person.canAct(atMs: .max, by: grant.admittedBy)
+    }
+
+    /// The DPoP proof that a request has, but for its age and whether it was there before; `nil`
+    /// where it has none.
+    ///
+    /// - Parameter token: the access token that it comes with; `nil` where one is asked for.
+    package func proof(_ head: HTTPRequest, token: String?) throws(OAuthError) -> DPoPProof? {
+        let proofs = head.headerFields[values: .dpop]
+        guard let text = proofs.first else { return nil }
+        guard proofs.count == 1, let base = address.base(head) else {
+            throw OAuthError(.invalidProof, "there are several DPoP proofs, or none can hold here")
+        }
+        return try DPoPProof(
+            text, method: head.method.rawValue, url: base + RequestTarget(head.path ?? "/").path,
+            token: token)
+    }
+
+    /// Lets what was signed for one use count once.
+    package func admit(
+        _ name: String, of signer: Digest, created: Int64, nowMs: UInt64, or code: OAuthError.Code
+    ) throws(OAuthError) {
+        do throws(RequestSignatureError) {
+            try replays.admit(
+                signer: signer, name: name, created: created,
+                nowSeconds: Int64(clamping: nowMs / 1_000))
+        } catch {
+            throw OAuthError(error == .busy ? .busy : code, error.description)
+        }
+    }
+}

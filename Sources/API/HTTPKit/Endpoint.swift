@@ -1,0 +1,84 @@
+package import HTTPTypes
+package import Hummingbird
+package import NodeSupport
+
+/// One route of the HTTP API: its method and path, who may call it, its OpenAPI entry and its
+/// handler. What is no endpoint does not exist, and the permission has no default.
+package struct Endpoint: Sendable {
+    /// Answers a request that is authenticated and permitted.
+    package typealias Handler = @Sendable (Handlers, Call) async throws -> Response
+
+    /// How the server treats the requests, beyond checking the permission.
+    package struct Traits: OptionSet, Sendable {
+        package let rawValue: Int
+
+        package init(rawValue: Int) { self.rawValue = rawValue }
+
+        /// Answered with a page, failures included.
+        package static let page = Traits(rawValue: 1 << 0)
+        /// Reachable with a token that a person gave an application.
+        package static let forApplications = Traits(rawValue: 1 << 1)
+        /// Reads or writes health records: it needs a purpose of use, a refusal is audited, and it
+        /// waits until a restored node has caught up.
+        package static let onRecords = Traits(rawValue: 1 << 2)
+        /// Decided record by record, so that a suspended person may use it in another emergency.
+        package static let inEmergencies = Traits(rawValue: 1 << 3)
+        /// Succeeds with the record that it names or writes. Nothing hidden has a part in such a
+        /// response, so its time is not quantized. A bundle's entries see to that themselves.
+        package static let onOneRecord = Traits(rawValue: 1 << 4)
+        /// Followed by a page on its own, so that it does not keep a session alive.
+        package static let stream = Traits(rawValue: 1 << 5)
+        /// Asked by load balancers, which may send no Host header.
+        package static let health = Traits(rawValue: 1 << 6)
+        /// Takes the query parameter `wait=final`.
+        package static let waitsForFinal = Traits(rawValue: 1 << 7)
+        /// CORS: every site may read the response. The path must have no placeholder.
+        package static let anyOrigin = Traits(rawValue: 1 << 8)
+        /// CORS: the sites of registered applications may. The path must have no placeholder.
+        package static let applicationOrigins = Traits(rawValue: 1 << 9)
+        /// In a console session, a signature in `Cairn-Own-Key` counts as the person's own key.
+        package static let ownKeyInSession = Traits(rawValue: 1 << 10)
+    }
+
+    package let method: HTTPRequest.Method
+    /// Segments; one in braces stands for any single segment, a last one in braces with `...` for
+    /// one or several.
+    package var pattern: String { path.text }
+    /// The OpenAPI `operationId`.
+    package let operation: String
+    package let permission: Permissions.Rule
+    package let traits: Traits
+    package let documentation: @Sendable () -> APIOperation
+    let handler: Handler
+    let path: PathPattern
+
+    package init(
+        _ method: HTTPRequest.Method, _ pattern: String, name: String, permission: Permissions.Rule,
+        traits: Traits = [], documentation: @autoclosure @escaping @Sendable () -> APIOperation,
+        handler: @escaping Handler
+    ) {
+        self.method = method
+        path = PathPattern(pattern)
+        operation = name
+        self.permission = permission
+        self.traits = traits
+        self.documentation = documentation
+        self.handler = handler
+    }
+}
+
+/// A feature with routes in the HTTP API.
+package protocol EndpointProvider: Feature {
+    /// In any order: where two patterns fit a path, the more literal one wins.
+    static var endpoints: [Endpoint] { get }
+    /// Named schemas to which their documentation refers.
+    static var schemas: [(String, JSONTree)] { get }
+
+    /// Called once when the server is made, before any request.
+    static func prepare(_ handlers: Handlers)
+}
+
+extension EndpointProvider {
+    package static var schemas: [(String, JSONTree)] { [] }
+    package static func prepare(_ handlers: Handlers) {}
+}

@@ -1,0 +1,116 @@
+package import NIOCore
+
+/// Every bound of the HTTP surface, in one place, each with its reason.
+package enum GatewayLimits {
+    // MARK: Connections
+
+    /// Connections that the kernel keeps until they are accepted: a burst of a hospital's morning.
+    package static let backlog = 1_024
+    /// Open connections at once, at some 30 KB each; more wait in the backlog.
+    package static let connectionsMax = 1_024
+    /// Open connections beyond which the one that has been idle longest is closed for a new one, so
+    /// that silent ones never fill the places.
+    package static let connectionsComfortable = 896
+    /// Connections of other members' nodes: each keeps a few, and networks have some hundred nodes.
+    package static let peerConnectionsMax = 512
+    /// The same of these as `connectionsComfortable`.
+    package static let peerConnectionsComfortable = 448
+    /// Silence after which a connection is closed, also one that sends its header drop by drop.
+    package static let idleTimeout = TimeAmount.seconds(60)
+    /// How long the rest of a body is read and thrown away after an early answer, so that the
+    /// client sees the answer before the connection closes.
+    package static let lingerTimeout = TimeAmount.seconds(5)
+
+    /// How long a node that stops waits for what clients send and read, and for other members'
+    /// nodes: most is through by then.
+    static let transferGrace = TimeAmount.seconds(5)
+
+    // MARK: Heads
+
+    /// All header fields together: a stamp (8 KiB at most), a signature and a token, with room.
+    package static let headerBytesMax = 48 * 1024
+    /// Header fields: ours are some 20.
+    package static let headerFieldsMax = 100
+    /// Path and query: long searches go by POST to `_search`.
+    package static let targetBytesMax = 16 * 1024
+    /// Media types that are kept with a file, and `Accept` lines that are looked at.
+    package static let mediaTypeBytesMax = 255
+    /// What a client calls its place of work: it stands beside each read.
+    static let workstationBytesMax = 64
+
+    // MARK: Bodies
+
+    /// One FHIR resource or bundle.
+    package static let jsonBodyBytesMax = 32 * 1024 * 1024
+    /// Items with their contents, for the ledger API.
+    package static let submitBodyBytesMax = 16 * 1024 * 1024
+    /// Items of one submission.
+    package static let submitItemsMax = 8_192
+    /// Blocks, or timestamps, of one answer.
+    package static let pageItemsMax = 100
+    /// Transactions of one answer: a block may hold some ten thousand.
+    package static let pageTransactionsMax = 500
+    /// The form of a POST search: 200 parameters.
+    package static let formBodyBytesMax = 64 * 1024
+    /// Asking for a token takes an empty object.
+    package static let tokenBodyBytesMax = 4 * 1024
+    /// A FHIR Consent, which names as many records as an intent has writes.
+    package static let consentBodyBytesMax = 1024 * 1024
+    /// A record's name and a sealing card, of some 2 KB.
+    package static let releaseBodyBytesMax = 16 * 1024
+    /// A Subscription, with an address and a credential of 2 KiB each; or what one is asked with.
+    package static let subscriptionBodyBytesMax = 16 * 1024
+    /// A record's name and its classes.
+    package static let labelBodyBytesMax = 1024
+    /// A file that may be answered inside JSON, as base64.
+    package static let embeddedFileBytesMax = 32 * 1024 * 1024
+    /// Bodies in memory at once. Parsed, a body takes a few times its size: this bounds the peak,
+    /// and lets two of the largest stand side by side. One person's take half of it at most, and so
+    /// do all strangers'.
+    package static let bodyBudgetBytes = 64 * 1024 * 1024
+    /// Large answers in memory at once; while it is made, one takes a few times its size. One
+    /// person's take half of it at most, as much as the largest proof.
+    static let answerBudgetBytes = 256 * 1024 * 1024
+    /// What of a large answer has to leave within the idle timeout: 1 KB a second, so that the
+    /// slowest network still brings it.
+    static let sliceBytes = 64 * 1024
+    /// Between two looks whether there is room for an answer.
+    static let answerPauseMs = 20
+    /// What a read takes in a list of all that were, with the records that it names.
+    package static let listedReadBytes = 512
+    /// Files on their way in, with a pack of each in memory: no more than the vault has places for.
+    static let fileBudgetBytes = 16 * fileBytes
+    /// What a file counts in it.
+    static let fileBytes = 8 * 1024 * 1024
+    /// How long a file waits for a place, which others keep until they are whole; shorter than the
+    /// idle timeout.
+    static let fileWaitSeconds = 45
+    /// Files up to this size take no place.
+    static let smallFileBytes = 128 * 1024
+    /// Bodies up to this size are not counted: the number of connections bounds them.
+    static let uncountedBodyBytes = 16 * 1024
+    /// How long a body waits for room; shorter than the idle timeout.
+    package static let budgetWaitSeconds = 20
+    /// Bodies that wait for room, half of them one person's at most; further ones are refused at
+    /// once.
+    static let budgetWaitersMax = 256
+    /// How long one body in memory may take to arrive: 32 MiB at 1 Mbit/s. Files are not bound by
+    /// it.
+    static let bodySecondsMax: UInt64 = 300
+
+    /// One member's fragments in memory at once, on their way to the disk or from it: two of the
+    /// largest, or some thirty usual ones.
+    package static let fragmentBudgetBytes = 72 * 1024 * 1024
+    /// What one member's nodes may share with this one at once: four calls, each with a message of
+    /// 16 MiB or an answer of that size.
+    package static let sharingBudgetBytes = 64 * 1024 * 1024
+
+    // MARK: Observability
+
+    /// Label combinations that are kept; a mistake in labels must not take the memory.
+    static let metricSeriesMax = 4_096
+    /// A log file is rotated at this size.
+    static let logFileBytesMax = 32 * 1024 * 1024
+    /// Rotated log files that are kept besides the current one.
+    static let logFilesKept = 4
+}

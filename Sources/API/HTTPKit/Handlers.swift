@@ -1,0 +1,60 @@
+package import FeatureKit
+package import Hummingbird
+package import Identity
+import LedgerRuntime
+package import RecordStore
+
+/// What handlers work with; each operation's handler is an extension in a file of its own.
+package struct Handlers: Sendable {
+    package let node: CairnNode
+    package let routes: RouteTable
+    package let configuration: GatewayConfiguration
+    package let audience: String
+    /// Milliseconds since 1970.
+    package let clock: @Sendable () -> UInt64
+    package let metrics: PrometheusRegistry
+    package let lifecycle: GatewayLifecycle
+    package let sessions: Sessions
+    package let cookie: SessionCookie
+    package let authenticator: Authenticator
+    package let live: LiveStreams
+    package let answers: AnswerBudget
+    /// Room for files on their way in: a slow one holds its place in the vault for hours.
+    let fileRoom = ByteBudget(
+        capacity: GatewayLimits.fileBudgetBytes, waitSeconds: GatewayLimits.fileWaitSeconds)
+    /// When the gateway was made: what it can do does not change after that.
+    package let startedMs: UInt64
+
+    package init(
+        node: CairnNode, routes: RouteTable, configuration: GatewayConfiguration, audience: String,
+        clock: @escaping @Sendable () -> UInt64, metrics: PrometheusRegistry,
+        lifecycle: GatewayLifecycle, sessions: Sessions, cookie: SessionCookie,
+        authenticator: Authenticator, live: LiveStreams, answers: AnswerBudget, startedMs: UInt64
+    ) {
+        self.node = node
+        self.routes = routes
+        self.configuration = configuration
+        self.audience = audience
+        self.clock = clock
+        self.metrics = metrics
+        self.lifecycle = lifecycle
+        self.sessions = sessions
+        self.cookie = cookie
+        self.authenticator = authenticator
+        self.live = live
+        self.answers = answers
+        self.startedMs = startedMs
+    }
+
+    package var records: Records { node.records }
+    package var tokens: TokenIssuer { node.secrets.issuer }
+
+    package func answer(_ call: Call) async throws -> Response {
+        if call.endpoint.traits.contains(.onRecords), let sealed = node.sealedRecords {
+            throw sealed
+        }
+        let (call, waitsForFinal) = try FinalWait.split(call)
+        let response = try await call.endpoint.handler(self, call)
+        return waitsForFinal ? try await FinalWait.finish(response, node) : response
+    }
+}

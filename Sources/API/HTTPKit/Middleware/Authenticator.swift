@@ -1,0 +1,225 @@
+package import HTTPTypes
+package import Identity
+package import LedgerCore
+package import LedgerRuntime
+package import NIOCore
+package import NodeSupport
+package import Replication
+
+/// Establishes who makes a request, before anything else is looked at.
+///
+/// The proof is a request signature (RFC 9421, tier 2), a bearer token (tier 0), an application's
+/// access token (tier 0, or 1 where it is bound to a key) or the cookie of a browser session
+/// (tier 1; 2 with a stamp by the person's own key). Whose it is, and which roles that person
+/// holds, is read off the ledger at this moment: a role that was removed, or a key that was
+/// revoked, counts at once, for tokens under way too.
+package struct Authenticator: Sendable {
+    let routes: RouteTable
+    let people: PeopleDirectory
+    /// The member whose node this is.
+    package let home: Identifier
+    package let tokens: TokenVerifier
+    package let replays: ReplayGuard
+    let sessions: Sessions
+    let cookie: SessionCookie
+    /// Whom tokens must be meant for.
+    let audience: String
+    /// What signatures and applications' proofs must be made for.
+    package let address: PublicURL
+    /// What people let applications do.
+    package let applications: AuthorizationServer
+    /// What passkeys said; `nil` takes no note.
+    let passkeys: PasskeyTable?
+    /// By which these prove who they are.
+    package let publishedKeys = PublishedKeys()
+    /// What tells them who did.
+    package let idTokens = IDTokenSigner()
+
+    package init(
+        routes: RouteTable, people: PeopleDirectory, home: Identifier, tokens: TokenVerifier,
+        replays: ReplayGuard,
+        sessions: Sessions, cookie: SessionCookie, audience: String, address: PublicURL,
+        applications: AuthorizationServer = AuthorizationServer(), passkeys: PasskeyTable? = nil
+    ) {
+        self.routes = routes
+        self.people = people
+        self.home = home
+        self.tokens = tokens
+        self.replays = replays
+        self.sessions = sessions
+        self.cookie = cookie
+        self.audience = audience
+        self.address = address
+        self.applications = applications
+        self.passkeys = passkeys
+    }
+
+    /// A caller, and the signature whose content digest the body must have.
+    package struct Outcome: Sendable {
+        package let caller: Caller
+        package let signature: ParsedRequestSignature?
+        /// The browser session, where that was the proof.
+        package let session: Session?
+    }
+
+    /// - Parameter local: this end of the request's connection.
+    /// - Throws: `NodeError.unauthorized` with what to do; `busy` where no signature can be
+    ///   remembered.
+    package func authenticate(
+        _ head: HTTPRequest, at local: SocketAddress?, nowMs: UInt64
+    ) throws -> Outcome {
+        guard let parts = SignedRequestParts(head) else {
+            throw Authenticator.refusal("the request names no host", hint: "send a Host header")
+        }
+        if RequestVerifier.isSigned(parts) {
+            guard address.isOwn(parts.authority, at: local) else {
+                throw Authenticator.refusal(
+                    "the request was signed for another address than this node's",
+                    hint: "use the address on which it listens, or have its operator say the "
+                        + "other one: cairn serve --public-url https://HOST")
+            }
+            return try signed(parts, nowMs: nowMs)
+        }
+        let fields = head.headerFields[values: .authorization]
+        if fields.isEmpty, let secret = cookie.secret(head.headerFields) {
+            return try inSession(secret, head, nowMs: nowMs)
+        }
+        if fields.count == 1, let token = Authenticator.credentials(fields[0], "dpop") {
+            return try applying(token, head, isBound: true, nowMs: nowMs)
+        }
+        guard fields.count == 1, let token = Authenticator.credentials(fields[0], "bearer")
+        else {
+            throw Authenticator.refusal(
+                "this needs to know who asks",
+                hint: "send `Authorization: Bearer` with what `cairn token` prints, or sign the "
+                    + "request with a wallet key (RFC 9421)")
+        }
+        // A person's token is a JWT, an application's is not.
+        return token.utf8.contains(UInt8(ascii: "."))
+            ? try bearing(token, nowMs: nowMs)
+            : try applying(token, head, isBound: false, nowMs: nowMs)
+    }
+
+    private func signed(_ parts: SignedRequestParts, nowMs: UInt64) throws -> Outcome {
+        let parsed: ParsedRequestSignature
+        let person: PeopleDirectory.Person
+        do throws(RequestSignatureError) {
+            parsed = try RequestVerifier.parse(parts)
+        } catch { throw Authenticator.refusal(error) }
+        guard let holder = try people.holder(ofKey: parsed.keyId) else {
+            throw Authenticator.refusal(
+                "the signing key is not, or no longer, registered",
+                hint: "use a wallet whose key an administrator has registered in this network")
+        }
+        person = holder.person
+        guard let scheme = UInt8(exactly: holder.key.scheme.rawValue).flatMap(KeyScheme.init),
+            let key = WalletPublicKey(scheme: scheme, bytes: holder.key.bytes)
+        else { throw Authenticator.refusal(.wrongKey) }
+        let caller = Caller(
+            person: person.id, member: person.member, roles: person.knownRoles,
+            tier: .ownKey, key: parsed.keyId, evidence: parsed.evidence)
+        do throws(RequestSignatureError) {
+            try RequestVerifier.check(parsed, publicKey: key)
+            try replays.admit(
+                parsed, of: caller.tenant(at: home), nowSeconds: Int64(clamping: nowMs / 1_000))
+        } catch { throw Authenticator.refusal(error) }
+        return Outcome(caller: caller, signature: parsed, session: nil)
+    }
+
+    private func bearing(_ token: String, nowMs: UInt64) throws -> Outcome {
+        let verified: VerifiedToken
+        do throws(TokenError) {
+            verified = try tokens.verify(
+                token, nowMs: Int64(clamping: nowMs), audience: audience)
+        } catch {
+            throw Authenticator.refusal(
+                error.description, hint: "ask for a new one: `cairn token`")
+        }
+        guard let person = try people.person(verified.claims.person),
+            person.canAct(atMs: nowMs, by: verified.claims.key)
+        else {
+            throw Authenticator.refusal(
+                "the token's person, or the key that asked for it, is no longer known here",
+                hint: "use another key, or ask an administrator of this member")
+        }
+        let caller = Caller(
+            person: person.id, member: person.member, roles: person.knownRoles,
+            tier: .bearer, key: verified.claims.key, evidence: verified.evidence)
+        return Outcome(caller: caller, signature: nil, session: nil)
+    }
+
+    private func inSession(
+        _ secret: String, _ head: HTTPRequest, nowMs: UInt64
+    ) throws -> Outcome {
+        guard let session = sessions.session(secret, nowMs: nowMs) else {
+            throw leftAlone(head)
+                ?? Authenticator.refusal(
+                    "the session has ended", hint: "open a new log-in link: `cairn link` makes one")
+        }
+        let isAllowed =
+            SessionGuard.isChange(head.method)
+            ? SessionGuard.allowsChange(head, session) : SessionGuard.allowsReading(head)
+        guard isAllowed else {
+            throw NodeError(
+                .forbidden, "a session's cookie alone does not suffice for this request",
+                hint: "reload the page and try again; other programs use a token")
+        }
+        guard let person = try people.person(session.person),
+            person.canAct(atMs: nowMs, by: session.key)
+        else {
+            sessions.end(session)
+            throw Authenticator.refusal(
+                "the session's person, or the key with which it began, is no longer known here",
+                hint: "log in with another key, or ask an administrator of this member")
+        }
+        let stamp = try ownStamp(head, of: person.id, nowMs: nowMs)
+        let caller = Caller(
+            person: person.id, member: person.member, roles: person.knownRoles,
+            tier: stamp == nil ? .bound : .ownKey, key: stamp?.key ?? session.key,
+            evidence: stamp?.link ?? session.evidence)
+        return Outcome(caller: caller, signature: nil, session: session)
+    }
+
+    /// What to tell somebody whose session ended because nobody used it; `nil` for everybody else.
+    package func leftAlone(_ head: HTTPRequest) -> NodeError? {
+        guard let secret = cookie.secret(head.headerFields), sessions.endedUnused(secret) else {
+            return nil
+        }
+        let minutes = sessions.idleMinutes
+        return Authenticator.refusal(
+            "you were logged out because nobody used this page for "
+                + (minutes == 1 ? "a minute" : "\(minutes) minutes"),
+            hint: "log in again")
+    }
+
+    /// The credentials of `Bearer …` (RFC 6750 section 2.1) or `DPoP …`; the scheme in any case.
+    private static func credentials(_ value: String, _ scheme: String) -> String? {
+        let blank = UInt8(ascii: " ")
+        guard let end = value.utf8.firstIndex(of: blank), value[..<end].lowercased() == scheme
+        else { return nil }
+        let token = value.utf8[end...].drop { $0 == blank }
+        return token.isEmpty ? nil : String(Substring(token))
+    }
+
+    /// What `WWW-Authenticate` says to whoever sent a token that does not hold; `nil` without one.
+    /// Some clients refresh theirs by this word alone (RFC 6750 section 3.1, RFC 9449 section 7.1).
+    package static func challenge(_ head: HTTPRequest) -> String? {
+        guard let value = head.headerFields[.authorization] else { return nil }
+        if credentials(value, "dpop") != nil {
+            return #"DPoP realm="cairn", error="invalid_token", algs="ES256""#
+        }
+        guard credentials(value, "bearer") != nil else { return nil }
+        return #"Bearer realm="cairn", error="invalid_token""#
+    }
+
+    private static func refusal(_ error: RequestSignatureError) -> NodeError {
+        if error == .busy {
+            return NodeError(.busy, error.description, hint: "try again in a second")
+        }
+        return refusal(error.description, hint: "sign the request anew and send it once")
+    }
+
+    static func refusal(_ message: String, hint: String) -> NodeError {
+        NodeError(.unauthorized, message, hint: hint)
+    }
+}

@@ -1,0 +1,157 @@
+package import FHIR
+package import HTTPTypes
+import Hummingbird
+package import Identity
+package import NIOCore
+import NodeSupport
+
+/// A request that was authenticated, permitted and routed, as handlers see it.
+package struct Call: Sendable {
+    package let endpoint: Endpoint
+    /// What stands for the route's placeholders, in order.
+    package var arguments: [String]
+    package let head: HTTPRequest
+    /// The path as sent, without the query.
+    package let path: String
+    /// The query as sent, without the question mark.
+    package var query: String?
+    /// `nil` on open routes only.
+    package let caller: Caller?
+    /// The browser session by which the caller came, where it was one.
+    package let session: Session?
+    package let body: IncomingBody
+    package let sight: RequestAccessContext
+    /// Under which people and applications know this node.
+    package let address: PublicURL
+
+    package init(
+        endpoint: Endpoint, arguments: [String], head: HTTPRequest, path: String,
+        query: String? = nil, caller: Caller?, session: Session?, body: IncomingBody,
+        sight: RequestAccessContext, address: PublicURL
+    ) {
+        self.endpoint = endpoint
+        self.arguments = arguments
+        self.head = head
+        self.path = path
+        self.query = query
+        self.caller = caller
+        self.session = session
+        self.body = body
+        self.sight = sight
+        self.address = address
+    }
+
+    /// The endpoint's name.
+    package var operation: String { endpoint.operation }
+
+    /// The caller of a route that is not open.
+    package func requireCaller() throws -> Caller {
+        guard let caller else { throw NodeError(.unauthorized, "this needs a known person") }
+        return caller
+    }
+
+    package func argument(_ index: Int) -> String {
+        index < arguments.count ? arguments[index] : ""
+    }
+
+    /// The value of a header field; several lines joined by a comma.
+    package func header(_ name: HTTPField.Name) -> String? { head.headerFields[name] }
+
+    /// The query's parameters, decoded.
+    package func parameters() throws -> [(name: String, value: String)] {
+        do {
+            return try QueryString.pairs(query ?? "")
+        } catch {
+            throw NodeError(.badRequest, error.description)
+        }
+    }
+
+    /// The server's address as the caller wrote it; with the scheme that its operator said, or that
+    /// a proxy in between names.
+    ///
+    /// Nobody vouches for any of it. It makes the links in the answer to this one client, and tells
+    /// which references in its request are meant for this server; nothing else may rest on it.
+    package var origin: String { address.seen(head) }
+
+    /// The FHIR base, without a slash at the end.
+    package var fhirBase: String { origin + "/fhir" }
+
+    /// The FHIR base as what tells the server's own resources from others. Whoever asks under
+    /// another address may have got references to them under the one that the operator said.
+    package var serverBase: ServerBase? {
+        ServerBase(fhirBase, or: address.said.map { $0 + "/fhir" })
+    }
+}
+
+/// Scheme and authority under which a request came.
+package enum Origin {
+    private static let forwarded = HTTPField.Name.own("Forwarded")
+    private static let forwardedScheme = HTTPField.Name.own("X-Forwarded-Proto")
+    private static let forwardedFor = HTTPField.Name.own("X-Forwarded-For")
+
+    /// The client's IP address: the connection's other end or, where that is a proxy on this
+    /// machine, whom it names last in `X-Forwarded-For`. From elsewhere anybody can send that.
+    package static func client(_ head: HTTPRequest, at remote: SocketAddress?) -> String {
+        let near = remote?.ipAddress ?? ""
+        let isProxy = near == "::1" || near.hasPrefix("127.") || near.hasPrefix("::ffff:127.")
+        let said = head.headerFields[forwardedFor]?.split(separator: ",").last.map { trimmed($0) }
+        guard isProxy, let said, (try? SocketAddress(ipAddress: said, port: 0)) != nil else {
+            return near
+        }
+        return said
+    }
+
+    static func url(_ head: HTTPRequest) -> String {
+        let authority = head.authority.flatMap { isAuthority($0) ? $0 : nil } ?? "localhost"
+        return "\(scheme(head.headerFields))://\(authority)"
+    }
+
+    /// What the proxy nearest to the client says, in `Forwarded` (RFC 7239) or the older
+    /// `X-Forwarded-Proto`; anything but https is http.
+    private static func scheme(_ fields: HTTPFields) -> String {
+        var said = first(fields[forwardedScheme] ?? "", before: ",")
+        if let element = fields[forwarded].map({ first($0, before: ",") }) {
+            for pair in element.split(separator: ";") {
+                let parts = pair.split(separator: "=", maxSplits: 1).map { trimmed($0) }
+                if parts.count == 2, parts[0] == "proto" { said = parts[1] }
+            }
+        }
+        return said == "https" || said == "\"https\"" ? "https" : "http"
+    }
+
+    private static func first(_ text: String, before separator: Character) -> String {
+        trimmed(text.prefix { $0 != separator })
+    }
+
+    private static func trimmed(_ text: Substring) -> String {
+        String(decoding: text.utf8.filter { $0 != 0x20 && $0 != 0x09 }, as: UTF8.self).lowercased()
+    }
+
+    /// Whether a text is a host with or without a port (RFC 3986 section 3.2).
+    static func isAuthority(_ text: String) -> Bool {
+        var rest = text.utf8[...]
+        if rest.first == UInt8(ascii: "[") {
+            guard let end = rest.firstIndex(of: UInt8(ascii: "]")) else { return false }
+            let inside = rest[..<end].dropFirst()
+            let isPlain = inside.allSatisfy { isUnreserved($0) || $0 == UInt8(ascii: ":") }
+            guard isPlain, !inside.isEmpty else { return false }
+            rest = rest[rest.index(after: end)...]
+        } else {
+            let name = rest.prefix { $0 != UInt8(ascii: ":") }
+            let others = Array("%!$&'()*+,;=".utf8)
+            guard !name.isEmpty, name.allSatisfy({ isUnreserved($0) || others.contains($0) })
+            else { return false }
+            rest = rest[name.endIndex...]
+        }
+        guard let colon = rest.popFirst() else { return true }
+        return colon == UInt8(ascii: ":") && rest.count <= 5
+            && rest.allSatisfy { (0x30...0x39).contains($0) }
+    }
+
+    private static func isUnreserved(_ byte: UInt8) -> Bool {
+        switch byte {
+        case 0x30...0x39, 0x41...0x5a, 0x61...0x7a, 0x2d, 0x2e, 0x5f, 0x7e: true
+        default: false
+        }
+    }
+}

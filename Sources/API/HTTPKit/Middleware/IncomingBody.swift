@@ -1,0 +1,188 @@
+import Crypto
+package import HTTPTypes
+package import Hummingbird
+package import Identity
+package import LedgerCore
+import NIOCore
+import NIOHTTPTypes
+import NodeSupport
+import Synchronization
+
+/// A request's body: read once, either whole and bounded, or piece by piece; compared either way
+/// with what the request's signature covers.
+package final class IncomingBody: Sendable {
+    private let stream: RequestBody
+    private let signature: ParsedRequestSignature?
+    private let budget: ByteBudget
+    private let transfers: Transfers
+    /// In whose share of it the body lies.
+    private let owner: String
+    private let clock: @Sendable () -> UInt64
+    private let channel: any Channel
+    /// Whether the client waits for a word before it sends the body (RFC 9110 section 10.1.1).
+    private let isAwaitingContinue: Bool
+    /// What `Content-Length` announces.
+    package let announcedBytes: Int?
+    /// Whether the head announces a body.
+    package let isAnnounced: Bool
+    private let progress = Mutex(Progress())
+
+    private struct Progress {
+        var bytes = 0
+        var isComplete = false
+        var isInterrupted = false
+        var arrived = ContinuousClock.now
+    }
+
+    package init(
+        _ stream: RequestBody, head: HTTPRequest, of tenant: Identifier?,
+        signature: ParsedRequestSignature?, budget: ByteBudget, transfers: Transfers,
+        channel: any Channel, clock: @escaping @Sendable () -> UInt64
+    ) {
+        owner = tenant?.description ?? "strangers"
+        self.stream = stream
+        self.signature = signature
+        self.budget = budget
+        self.transfers = transfers
+        self.channel = channel
+        self.clock = clock
+        isAwaitingContinue = head.headerFields[.expect]?.lowercased() == "100-continue"
+        announcedBytes = head.headerFields[.contentLength].flatMap { Int($0) }
+        isAnnounced = (announcedBytes ?? 0) > 0 || head.headerFields[.transferEncoding] != nil
+    }
+
+    /// Bytes read so far.
+    package var bytesRead: Int { progress.withLock { $0.bytes } }
+
+    /// When the request was there as a whole: a client that sends the end of a body late does not
+    /// choose when the work begins.
+    package var arrived: ContinuousClock.Instant { progress.withLock { $0.arrived } }
+
+    /// Whether nothing of the body is left on the connection.
+    package var isDrained: Bool { !isAnnounced || progress.withLock { $0.isComplete } }
+
+    /// Whether a signature covers the body: then its bytes count once it was whole.
+    package var isSigned: Bool { signature != nil }
+
+    /// Ends the connection. Whoever reads the body finds that it broke off.
+    package func interrupt() {
+        progress.withLock { $0.isInterrupted = true }
+        channel.close(promise: nil)
+    }
+
+    /// Sends an interim response (RFC 9110 section 15.2).
+    package func inform(_ response: HTTPResponse) async throws {
+        try await channel.writeAndFlush(HTTPResponsePart.head(response)).get()
+    }
+
+    /// Refuses a body where the operation takes none.
+    package func requireNone() throws {
+        guard !isAnnounced else {
+            throw NodeError(.badRequest, "this request takes no body", hint: "send it without one")
+        }
+    }
+
+    /// Reads the whole body, at most `limitBytes`, and hands it to `use` while its room is held.
+    package func collect<Result: Sendable>(
+        limitBytes: Int, _ use: ([UInt8]) async throws -> Result
+    ) async throws -> Result {
+        if let announcedBytes, announcedBytes > limitBytes { throw tooLarge(limitBytes) }
+        let room = announcedBytes ?? (isAnnounced ? limitBytes : 0)
+        return try await budget.holding(room, of: owner) {
+            // A node that stops finishes what was asked for, and waits for no half question.
+            let bytes = try await transfers.during(self.interrupt) {
+                try await read(limitBytes: limitBytes)
+            }
+            return try await use(bytes)
+        }
+    }
+
+    /// Lets a client go on that asked first.
+    private func invite() async throws {
+        guard isAwaitingContinue, isAnnounced, bytesRead == 0 else { return }
+        try await inform(HTTPResponse(status: .continue))
+    }
+
+    private func read(limitBytes: Int) async throws -> [UInt8] {
+        try await invite()
+        var bytes = [UInt8]()
+        bytes.reserveCapacity(announcedBytes ?? 0)
+        let endMs = clock() + GatewayLimits.bodySecondsMax * 1_000
+        var pieces = stream.makeAsyncIterator()
+        while let piece = try await next(&pieces) {
+            guard bytes.count + piece.readableBytes <= limitBytes else {
+                throw tooLarge(limitBytes)
+            }
+            bytes.append(contentsOf: piece.readableBytesView)
+            progress.withLock { $0.bytes += piece.readableBytes }
+            guard clock() < endMs else {
+                throw NodeError(.badRequest, "the body arrived too slowly", hint: "try again")
+            }
+        }
+        try complete()
+        try check(bytes.isEmpty || signature == nil ? nil : Digest.sha256(bytes))
+        return bytes
+    }
+
+    /// Hands the body on piece by piece. Returns when it was complete and, for a signed request,
+    /// had the signed digest: only then may the caller commit what it did with it.
+    func forEach(_ take: ([UInt8]) async throws -> Void) async throws {
+        var hasher = ContentDigest.Hasher()
+        var isEmpty = true
+        try await invite()
+        var pieces = stream.makeAsyncIterator()
+        while let piece = try await next(&pieces) {
+            let bytes = [UInt8](buffer: piece)
+            if signature != nil { hasher.update(bytes) }
+            isEmpty = isEmpty && bytes.isEmpty
+            progress.withLock { $0.bytes += bytes.count }
+            try await take(bytes)
+        }
+        try complete()
+        let digest = hasher.finish()
+        try check(isEmpty || signature == nil ? nil : digest)
+    }
+
+    /// What fails on the way in is the client's: it hung up, or framed the body wrongly.
+    private func next(_ pieces: inout RequestBody.AsyncIterator) async throws -> ByteBuffer? {
+        do {
+            return try await pieces.next()
+        } catch let error where !(error is CancellationError) {
+            throw BodyInterrupted()
+        }
+    }
+
+    /// A stream that merely ended is no complete body: the client may be gone.
+    private func complete() throws {
+        let count = bytesRead
+        if let announcedBytes, count != announcedBytes { throw BodyInterrupted() }
+        let isInterrupted = progress.withLock { progress in
+            progress.isComplete = !progress.isInterrupted
+            progress.arrived = .now
+            return progress.isInterrupted
+        }
+        if isInterrupted { throw BodyInterrupted() }
+    }
+
+    private func check(_ digest: LedgerCore.Digest?) throws {
+        guard let signature else { return }
+        do {
+            try signature.requireContent(digest)
+        } catch {
+            throw NodeError(
+                .unauthorized, error.description,
+                hint: "sign the digest of exactly the bytes that are sent")
+        }
+    }
+
+    private func tooLarge(_ limitBytes: Int) -> NodeError {
+        let limit =
+            limitBytes >= 1 << 20 ? "\(limitBytes >> 20) MiB" : "\(limitBytes >> 10) KiB"
+        return NodeError(
+            .tooLarge, "the body is larger than \(limit)",
+            hint: "split it, or send files as they are to /fhir/Binary")
+    }
+}
+
+/// The connection ended before the body did, or the body's framing is wrong.
+package struct BodyInterrupted: Error {}

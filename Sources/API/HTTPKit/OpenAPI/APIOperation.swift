@@ -1,0 +1,120 @@
+/// What the API's document says of one operation, beside its path and who may do it.
+package struct APIOperation: Sendable {
+    package let summary: String
+    package var query: [Parameter] = []
+    package var headers: [Parameter] = []
+    /// Media types that the body may have, each with its schema; empty for no body.
+    package var body: [(type: String, schema: JSONTree)] = []
+    package var bodyIsRequired = true
+    /// By status: media types with their schemas; none for an answer without a body.
+    package var answers: [(status: Int, forms: [(type: String, schema: JSONTree)])]
+    /// Failures beside those of every route: 400, and, unless it is open, 401 and 403.
+    package var problems: [Int] = []
+    package var form = ProblemForm.error
+
+    package init(
+        summary: String, query: [Parameter] = [], headers: [Parameter] = [],
+        body: [(type: String, schema: JSONTree)] = [], bodyIsRequired: Bool = true,
+        answers: [(status: Int, forms: [(type: String, schema: JSONTree)])], problems: [Int] = [],
+        form: ProblemForm = .error
+    ) {
+        self.summary = summary
+        self.query = query
+        self.headers = headers
+        self.body = body
+        self.bodyIsRequired = bodyIsRequired
+        self.answers = answers
+        self.problems = problems
+        self.form = form
+    }
+
+    /// How its failures look.
+    package enum ProblemForm: Sendable {
+        /// `{"error": …}`
+        case error
+        /// An OperationOutcome.
+        case outcome
+        /// `{"error": …}`, and a page for browsers.
+        case page
+        /// As OAuth has them: `{"error": "invalid_grant", "error_description": …}`.
+        case oauth
+    }
+
+    /// A value in the query or the head.
+    package struct Parameter: Sendable {
+        package let name: String
+        package let summary: String
+        package let schema: JSONTree
+        package var isRequired = false
+
+        package init(name: String, summary: String, schema: JSONTree, isRequired: Bool = false) {
+            self.name = name
+            self.summary = summary
+            self.schema = schema
+            self.isRequired = isRequired
+        }
+    }
+
+    /// One answer, of one media type.
+    package static func one(
+        _ summary: String, _ type: String, _ schema: JSONTree, status: Int = 200,
+        query: [Parameter] = [], problems: [Int] = [], form: ProblemForm = .error
+    ) -> APIOperation {
+        APIOperation(
+            summary: summary, query: query, answers: [(status, [(type, schema)])],
+            problems: problems, form: form)
+    }
+
+    /// What a status says to a person.
+    static func words(_ status: Int) -> String {
+        switch status {
+        case 200: "Done."
+        case 201: "Made."
+        case 202: "Durable, and not yet final: the answer to wait=final."
+        case 204: "Done; there is nothing to show."
+        case 206: "A part of the file."
+        case 302: "The application asked wrongly, and is told so."
+        case 303: "It lies elsewhere."
+        case 304: "Not changed."
+        case 400: "The request is malformed, or a parameter is not known."
+        case 401: "It is not known who asks."
+        case 403: "Who asks may not do this."
+        case 404: "There is nothing of this name."
+        case 406: "Only JSON is served."
+        case 409: "It conflicts with what is there."
+        case 410: "It was deleted or erased, or is older than what this node holds."
+        case 412: "It is not the version that was expected."
+        case 413: "The body is too large."
+        case 415: "The body has another media type."
+        case 416: "The file has no such part."
+        case 422: "The content breaks a rule."
+        case 429: "Too much at once; try again."
+        case 503: "Not at the moment; try again."
+        case 507: "The disk is full; nothing was stored, nor read."
+        default: "Not possible."
+        }
+    }
+}
+
+extension APIOperation {
+    package static let json = "application/json"
+
+    /// A page of the console.
+    package static func page(_ summary: String, problems: [Int] = [404]) -> APIOperation {
+        one(
+            summary, "text/html", APISchema.string, problems: problems, form: .page)
+    }
+
+    /// From where on a proof shows that the log was only added to.
+    package static let since = Parameter(
+        name: "since",
+        summary: "An earlier size of the log, from which the proof's checkpoint is to go on.",
+        schema: APISchema.count)
+}
+
+extension APIOperation {
+    /// `wait=final` of every write.
+    package static let wait = Parameter(
+        name: "wait", summary: "Wait until a quorum has cosigned what was written.",
+        schema: .object([("type", .text("string")), ("enum", .list([.text("final")]))]))
+}

@@ -1,0 +1,54 @@
+package import LedgerCore
+
+/// Coded values as the API's JSON writes them.
+package enum Wording {
+    package static func scheme(_ scheme: StampScheme) -> String {
+        switch scheme {
+        case .ed25519: "ed25519"
+        case .p256: "p256"
+        case .mldsa65: "ml-dsa-65"
+        case .webauthn: "webauthn"
+        }
+    }
+
+    package static func purpose(_ purpose: StampPurpose) -> String {
+        switch purpose {
+        case .author: "author"
+        case .onBehalf: "on-behalf"
+        case .handOver: "hand-over"
+        case .accept: "accept"
+        case .approve: "approve"
+        case .refuse: "refuse"
+        }
+    }
+
+    package static func standing(_ standing: WireErasureStanding) -> String {
+        switch standing {
+        case .asked: "asked"
+        case .refused: "refused"
+        case .appealed: "appealed"
+        case .approved: "approved"
+        case .done: "done"
+        case .unspecified, .UNRECOGNIZED: "unknown"
+        }
+    }
+}
+
+/// Names of contracts, as intents carry them.
+package enum LedgerContract {
+    package static let records = "records"
+    package static let people = "people"
+    package static let approvals = "approvals"
+    package static let emergency = "emergency"
+    /// Contracts that change who may do what.
+    package static let governing: Set<String> = ["members", people]
+    /// Whose commands take their author's own stamp, and say themselves who may give them: where
+    /// acts wait for stamps, where anybody may ask for an erasure, where members share, where
+    /// patients permit, where officers review emergencies, where those whom a policy names agree.
+    package static let byAuthors: Set<String> = [
+        approvals, "basis", emergency, "erasure", "release", "sharing",
+    ]
+    /// Those of them for which a node looks up whether records are the author's, before anybody has
+    /// checked the stamps: whoever hands them in has to be the author.
+    package static let byAuthorsAlone: Set<String> = ["basis", "erasure", "release"]
+}

@@ -1,0 +1,153 @@
+import FHIR
+import FeatureKit
+import HTTPKit
+package import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NIOCore
+import NodeSupport
+import Replication
+import Synchronization
+
+/// GET /api/v1/ledger/{channel}/events: the chain's head as it moves, as server-sent events.
+///
+/// `block` events have the height as their id. It begins with the newest block, or with `missed=N`
+/// with the newest N; who comes back with `Last-Event-ID` gets every block after that one, or the
+/// newest N of them. `checkpoint` events say which members signed.
+extension Handlers {
+    func events(_ call: Call) throws -> Response {
+        try requireChannel(call)
+        let query = try LedgerQuery(call, ["blocks", "missed"])
+        let blocks = try query.number("blocks")
+        guard blocks != 0 else {
+            throw NodeError(.badRequest, "blocks is a number from 1 on")
+        }
+        let missed = try query.number("missed")
+        let newest = try node.head().header.height
+        var next = newest + 1 - min(newest + 1, missed ?? 1)
+        if let last = call.header(.lastEventID) {
+            guard let height = UInt64(last) else {
+                throw NodeError(.badRequest, "Last-Event-ID is the height of a block")
+            }
+            next = max(min(height, newest) + 1, missed == nil ? 0 : next)
+        }
+        let tenant = try call.requireCaller().tenant(at: node.identity.member)
+        guard let place = live.enter(tenant) else {
+            throw NodeError(.busy, "too many live streams are open", hint: "try again later")
+        }
+        let follower = LiveFollower(
+            node: node, lifecycle: lifecycle, place: place, next: next, blocksLeft: blocks,
+            caller: try call.requireCaller(), session: call.session, clock: clock)
+        return Response(
+            status: .ok,
+            headers: [
+                .contentType: "text/event-stream", .cacheControl: "no-store",
+                .xContentTypeOptions: "nosniff", .accelBuffering: "no",
+            ],
+            body: ResponseBody { writer in try await follower.run(&writer) })
+    }
+}
+
+extension HTTPField.Name {
+    package static let lastEventID = own("Last-Event-ID")
+    /// With `no` a proxy hands on what comes as it comes: nginx waits for some pages of it else.
+    package static let accelBuffering = own("X-Accel-Buffering")
+}
+
+/// One stream.
+struct LiveFollower: Sendable {
+    let node: CairnNode
+    let lifecycle: GatewayLifecycle
+    let place: LiveStreams.Place
+    let next: UInt64
+    let blocksLeft: UInt64?
+    let caller: Caller
+    let session: Session?
+    let clock: @Sendable () -> UInt64
+
+    /// Between two looks at the head.
+    private static let pauseMs = 200
+    /// Looks between two signs of life, so that proxies keep the stream open.
+    private static let quietLooksMax = 75
+    /// After this long a stream ends and the client comes back: roles are looked at anew.
+    private static let lifetimeMs: UInt64 = 900_000
+    /// Blocks that are told between two looks at the head. Each is read when the one before is on
+    /// its way, so that who missed a million costs the memory of one.
+    private static let pageBlocks: UInt64 = 64
+
+    /// Tells until the client is gone, may not ask any more, or the node stops.
+    func run(_ writer: inout any ResponseBodyWriter) async throws {
+        var next = next
+        var left = blocksLeft ?? .max
+        var note = ""
+        var quiet = 0
+        let endMs = min(clock() + LiveFollower.lifetimeMs, session?.endsMs ?? .max)
+        try await write("retry: 1000\n\n", to: &writer)
+        while left > 0, lifecycle.phase != .stopping, clock() < endMs,
+            try node.people.canAct(caller.person, by: caller.key)
+        {
+            let head = try node.head()
+            let end = min(head.header.height + 1, next + min(left, LiveFollower.pageBlocks))
+            while next < end {
+                try await write(try event(next), to: &writer)
+                next += 1
+                left -= 1
+                quiet = 0
+            }
+            if head.checkpoint.note != note {
+                note = head.checkpoint.note
+                try await write(try checkpoint(head), to: &writer)
+                quiet = 0
+            }
+            // There is more to tell.
+            if left == 0 || next <= head.header.height { continue }
+            quiet += 1
+            if quiet >= LiveFollower.quietLooksMax {
+                try await write(":\n\n", to: &writer)
+                quiet = 0
+            }
+            try await Task.sleep(for: .milliseconds(LiveFollower.pauseMs))
+        }
+        try await writer.finish(nil)
+    }
+
+    private func write(_ text: String, to writer: inout any ResponseBodyWriter) async throws {
+        try await writer.write(ByteBuffer(string: text))
+    }
+
+    private func event(_ height: UInt64) throws -> String {
+        let data = String(decoding: try BlockSummary(height, node.reader).json, as: UTF8.self)
+        return "event: block\nid: \(height)\ndata: \(data)\n\n"
+    }
+
+    private func checkpoint(_ head: ChannelHead) throws -> String {
+        let checkpoint = head.checkpoint
+        let cosigners = checkpoint.cosigners(try node.reader.directory.members())
+        let behind = try node.finality.blocksBehind()
+        var writer = JSONWriter(capacityBytes: 1_024)
+        writer.beginObject()
+        writer.key("height")
+        writer.integer(Int(clamping: head.header.height))
+        writer.key("size")
+        writer.integer(Int(clamping: checkpoint.size))
+        writer.member("root", "\(checkpoint.root)")
+        writer.key("members")
+        writer.beginArray()
+        for cosigner in cosigners {
+            writer.beginObject()
+            writer.member("id", "\(cosigner.member.id)")
+            writer.member("name", cosigner.member.name)
+            writer.member("lag", FollowWords.cosignature(behind[cosigner.member.id]))
+            if let seconds = cosigner.atSeconds {
+                writer.key("atMs")
+                writer.integer(Int(clamping: CosignedTime.milliseconds(seconds)))
+            }
+            writer.endObject()
+        }
+        writer.endArray()
+        writer.endObject()
+        return "event: checkpoint\ndata: \(String(decoding: writer.bytes, as: UTF8.self))\n\n"
+    }
+}

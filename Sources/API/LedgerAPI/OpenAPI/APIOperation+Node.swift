@@ -1,0 +1,93 @@
+import HTTPKit
+
+extension APIOperation {
+    private static func proof(_ summary: String) -> APIOperation {
+        one(
+            summary, "application/octet-stream", APISchema.binary,
+            query: [
+                Parameter(
+                    name: "version", summary: "The newest by default.",
+                    schema: APISchema.number(1, Int(UInt32.max))),
+                Parameter(
+                    name: "opening", summary: "Whether the content goes along.",
+                    schema: APISchema.flag),
+                Parameter(
+                    name: "state", summary: "Whether what the state says goes along.",
+                    schema: APISchema.flag),
+                since,
+            ],
+            problems: [404, 410, 422, 503])
+    }
+
+    static var livez: APIOperation {
+        one("The process answers.", "text/plain", APISchema.string)
+    }
+
+    static var readyz: APIOperation {
+        APIOperation(
+            summary: "Whether the node takes work.",
+            answers: [
+                (200, [("text/plain", APISchema.string)]),
+                (503, [("text/plain", APISchema.string)]),
+            ])
+    }
+
+    static var metrics: APIOperation {
+        one("Figures for Prometheus.", "text/plain", APISchema.string)
+    }
+
+    static var discovery: APIOperation {
+        one("Network, node and keys.", json, APISchema.named("Discovery"))
+    }
+
+    static var memberDocument: APIOperation {
+        one("The member's did:web document.", json, APISchema.any, problems: [404])
+    }
+
+    static var issueToken: APIOperation {
+        APIOperation(
+            summary: "A bearer token, for a request under one's own key.",
+            body: [(json, APISchema.object([]))], bodyIsRequired: false,
+            answers: [(200, [(json, APISchema.named("Token"))])], problems: [413, 429, 503])
+    }
+
+    static var people: APIOperation {
+        one("Everybody on the ledger.", json, APISchema.named("People"))
+    }
+
+    static var oneself: APIOperation {
+        one("Who asks.", json, APISchema.named("Person"), problems: [404])
+    }
+
+    static var person: APIOperation {
+        one("One person.", json, APISchema.named("Person"), problems: [404])
+    }
+
+    static var invite: APIOperation {
+        one(
+            "Invites a member, under one's own key.", json, APISchema.named("Invitation"),
+            status: 201, problems: [409, 429])
+    }
+
+    static var joinRequests: APIOperation {
+        one("Who waits to be admitted.", json, APISchema.named("JoinRequests"))
+    }
+
+    static var genesis: APIOperation {
+        one(
+            "The file that founded the network.", "application/octet-stream",
+            APISchema.binary)
+    }
+
+    static var openAPI: APIOperation {
+        one("This document.", json, APISchema.any)
+    }
+
+    static var proofOfRecord: APIOperation {
+        proof("A proof of a record (docs/reference/proof-format.md).")
+    }
+
+    static var proofOfResource: APIOperation {
+        proof("A proof of a resource (docs/reference/proof-format.md).")
+    }
+}

@@ -1,0 +1,51 @@
+package import ArgumentParser
+package import CLIKit
+package import Identity
+import NodeSupport
+
+/// The file that `cairn client` keeps.
+package struct ClientFileOptions: ParsableArguments {
+    @Option(help: "The node's data directory.")
+    var data = "./data"
+
+    @OptionGroup package var output: OutputOptions
+
+    package init() {}
+
+    /// What the node knows.
+    package func read() throws -> ClientRegistry {
+        let directory = DataDirectory(data)
+        guard FileSystem.exists(directory.path) else {
+            throw CommandFailure.usage(
+                "there is no folder \(data)", hint: "name the node's with --data DIR")
+        }
+        guard FileSystem.exists(directory.clientsFile) else { return ClientRegistry() }
+        let bytes = try FileWriting.read(
+            directory.clientsFile, bytesMax: ClientRegistry.bytesMax)
+        guard let registry = try? ClientRegistry(json: bytes) else {
+            throw CommandFailure.usage(
+                "\(directory.clientsFile) is not as cairn client writes it",
+                hint: "move it away, and add the applications anew")
+        }
+        return registry
+    }
+
+    /// Changes the file.
+    package func change(_ change: (inout ClientRegistry) throws -> Void) throws {
+        var registry = try read()
+        try change(&registry)
+        let bytes = try registry.json()
+        guard bytes.count <= ClientRegistry.bytesMax else {
+            throw CommandFailure.usage(
+                "there are too many applications", hint: "remove those that nobody uses")
+        }
+        let directory = DataDirectory(data)
+        try FileWriting.write(bytes, to: directory.clientsFile)
+        directory.giveToNode(directory.clientsFile)
+    }
+
+    /// Says what was done.
+    package func tell(_ id: String, _ done: String) {
+        output.tell("\(id): \(done)", [("client", id), ("done", done)])
+    }
+}

@@ -1,0 +1,111 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+import LedgerCore
+
+/// `cairn disclose RECORD --only PATHS --out FILE`
+struct DiscloseCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "disclose",
+        abstract: "Save some elements of a record with the proof of their stamp, and nothing else.",
+        discussion: """
+            Whoever gets the file can check offline who stamped these elements and when, and \
+            learns nothing of the others but how many there are at most. The type of the resource \
+            always goes along.
+
+            A path is written as in FHIRPath. It takes everything below it, and all elements of a \
+            list unless it gives a number, from 0 on. What is left out can change what is shown: \
+            take `status` and modifier elements along where the reader needs them.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn disclose Observation/7f3a --only code valueQuantity --out bp.part
+                          cairn disclose Patient/7f3a --only name[0].family --out name.part
+                          cairn verify --disclosure bp.part --trust members.keys
+                        """))
+
+    @Argument(help: "Type/ID, or a record's 32 hexadecimal digits.")
+    var record: String
+
+    @Option(parsing: .upToNextOption, help: "Paths of the elements to show.")
+    var only: [String]
+
+    @Option(help: "The file to write.")
+    var out: String
+
+    @Option(help: "A version; without it the newest.")
+    var version: Int?
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard !only.isEmpty else { throw ValidationError("name what to show with --only") }
+        if case .relative(_, _, nil) = ReferenceTarget(record) {
+        } else if Identifier(hex: record) == nil {
+            throw ValidationError("\(record) is neither Type/ID nor 32 hexadecimal digits")
+        }
+        if let version, version < 1 { throw ValidationError("versions begin at 1") }
+    }
+
+    func run() async throws {
+        let (record, out, asJSON) = (record, out, output.json)
+        let version = version.map { "&version=\($0)" } ?? ""
+        let paths = only.flatMap { $0.split(separator: ",").map(String.init) }
+        try await server.withClient { client, _ in
+            // The whole record comes here; what goes into the file is decided here.
+            let answer = try await client.send(
+                ClientRequest(.get, "/api/v1/proofs/\(record)?opening=true\(version)"))
+            let made = try DiscloseCommand.make(answer.body, only: paths)
+            try FileWriting.write(made.file, to: out, isPrivate: true)
+            guard asJSON else {
+                return Output.line(
+                    "\(out): \(made.shown) elements shown, \(made.hidden) hidden, "
+                        + "\(made.file.count) bytes")
+            }
+            var writer = JSONWriter()
+            writer.beginObject()
+            writer.member("file", out)
+            for (name, value) in [
+                ("shown", made.shown), ("hidden", made.hidden), ("bytes", made.file.count),
+            ] {
+                writer.key(name)
+                writer.integer(value)
+            }
+            writer.endObject()
+            Output.json(writer.bytes)
+        }
+    }
+
+    private static func make(
+        _ proof: [UInt8], only paths: [String]
+    ) throws -> DisclosureMaker.Made {
+        do {
+            return try DisclosureMaker.make(proof: proof, only: paths)
+        } catch let problem as DisclosureMaker.Problem {
+            switch problem {
+            case .selection(let problem):
+                throw CommandFailure.usage(problem.message, hint: problem.hint)
+            case .notByElements:
+                throw CommandFailure(
+                    .usage, "not-by-elements",
+                    "this version was stamped as a whole: no part of it can be shown alone",
+                    hint:
+                        "write it anew where the ledger runs version 2 of records, or give all of "
+                        + "it away with cairn proof --with-content")
+            case .notOpened:
+                throw CommandFailure(
+                    .checkFailed, "opening-mismatch",
+                    "the server sent another content than was stamped",
+                    hint: "run cairn verify on the node's data")
+            }
+        } catch is MalformedBytes {
+            throw ClientError.unexpected(what: "it is no proof")
+        }
+    }
+}

@@ -1,0 +1,62 @@
+import CLIKit
+import CairnClient
+import FHIR
+import LedgerCore
+
+/// `cairn verify --disclosure`, apart from the command line.
+enum DisclosureChecking {
+    static func run(
+        _ path: String, _ trust: String, witnesses: [NoteKey], record: String?,
+        notBeforeMs: UInt64?, _ output: OutputOptions
+    ) throws {
+        let report = try check(path, trust, witnesses, notBeforeMs: notBeforeMs)
+        guard record == nil || record == report.proof.record else {
+            throw CommandFailure(
+                .checkFailed, "another-record",
+                "the disclosure holds, but of record \(report.proof.record)",
+                hint: "ask for one of the record that you mean")
+        }
+        guard !output.json else { return Output.json(json(report)) }
+        // Of the whole content nothing is said here.
+        for step in report.proof.steps where step.name != "content" {
+            Output.line("ok  \(step.name): \(step.value)")
+        }
+        Output.line("ok  elements: \(report.shown) shown, of at most \(report.leaves)")
+        Output.line("the disclosure holds, and shows:")
+        Output.json(PrettyJSON.format(try JSONDocument(parsing: report.resource).root))
+    }
+
+    private static func check(
+        _ path: String, _ trust: String, _ witnesses: [NoteKey], notBeforeMs: UInt64?
+    ) throws -> DisclosureReport {
+        let verifier = DisclosureVerifier(
+            trust: try SnapshotChecking.trust(trust), witnesses: witnesses)
+        do {
+            return try verifier.verify(
+                try FileWriting.read(path, bytesMax: WireLimit.proofBytes),
+                notBeforeMs: notBeforeMs)
+        } catch let refusal as DisclosureRefusal {
+            throw CommandFailure(
+                .checkFailed, refusal.reason.rawValue,
+                "the disclosure does not hold: \(refusal.message)",
+                hint: "do not rely on it; ask for a new one")
+        }
+    }
+
+    static func json(_ report: DisclosureReport) -> [UInt8] {
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.key("holds")
+        writer.boolean(true)
+        writer.key("elementsShown")
+        writer.integer(report.shown)
+        writer.key("elementsMax")
+        writer.integer(report.leaves)
+        writer.key("resource")
+        writer.raw(report.resource)
+        writer.key("proof")
+        writer.raw(ProofChecking.json(report.proof))
+        writer.endObject()
+        return writer.bytes
+    }
+}

@@ -1,0 +1,64 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+
+/// `cairn get Type/ID`
+struct GetCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "get",
+        abstract: "Read a resource, one of its versions, or the content of a Binary.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn get Patient/7f3a
+                  cairn get Patient/7f3a/_history/2
+                  cairn get Binary/91c0 > scan.dcm
+                """))
+
+    @Argument(help: "Type/ID, with /_history/VERSION for an earlier one.")
+    var resource: String
+
+    @Flag(help: "The bytes exactly as the server sends them.")
+    var raw = false
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard case .relative = ReferenceTarget(resource) else {
+            throw ValidationError("\(resource) is not of the form Type/ID")
+        }
+    }
+
+    func run() async throws {
+        let isBinary = resource.hasPrefix("Binary/")
+        let request = ClientRequest(
+            .get, RequestTarget.encoded("/fhir/\(resource)"),
+            headers: [("Accept", "application/fhir+json")])
+        let (isRaw, name) = (raw, resource)
+        try await server.withClient { client, _ in
+            guard !isBinary else {
+                return try await FileReceiver(client: client).receive(request.target) {
+                    try GetCommand.show($0, of: name)
+                }
+            }
+            let body = try await client.send(request).body
+            guard !isRaw else { return Output.raw(body) }
+            Output.json(PrettyJSON.format(try JSONDocument(parsing: body).root))
+        }
+    }
+
+    /// Hands a piece of a file on, as long as somebody reads.
+    private static func show(_ piece: [UInt8], of name: String) throws {
+        // Whoever sent the file could write over the screen.
+        guard !Output.isTerminal || TerminalText.isPlain(piece) else {
+            throw CommandFailure.usage(
+                "\(name) is more than text, and not for a terminal",
+                hint: "write it to a file: cairn get \(name) > FILE")
+        }
+        Output.raw(piece)
+        if Output.isUnread { throw QuietExit(status: .done) }
+    }
+}

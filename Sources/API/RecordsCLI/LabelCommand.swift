@@ -1,0 +1,169 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import Contracts
+import FHIR
+
+/// `cairn label`
+struct LabelCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "label",
+        abstract: "Say how sensitive records are that are there already.",
+        discussion: """
+            Every record is labelled when it is written. To change that takes a privacy officer \
+            who may write records, too. docs/guides/sensitivity.md says what a label does.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn label set Observation/7f3a hiv
+                          cairn label show Observation/7f3a
+                          cairn label renew
+                        """),
+        subcommands: [LabelSetCommand.self, LabelShowCommand.self, LabelRenewCommand.self])
+}
+
+/// `cairn label set`
+struct LabelSetCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set",
+        abstract: "Say of one record how sensitive it is; what is derived from it follows.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn label set Observation/7f3a hiv,psy
+                  cairn label set Observation/7f3a none
+                """))
+
+    @Argument(help: "Type/ID.")
+    var record: String
+
+    @Argument(
+        help: """
+            Its classes, by commas: \
+            \(Sensitivity.allCases.map(\.rawValue).joined(separator: ", ")); or none.
+            """)
+    var classes: String
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws { _ = try choice() }
+
+    func run() async throws {
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.member("record", record)
+        writer.key("classes")
+        writer.beginArray()
+        for code in try choice().codes { writer.string(code) }
+        writer.endArray()
+        writer.endObject()
+        let (body, asJSON) = (writer.bytes, output.json)
+        try await server.withClient { client, _ in
+            let answer = try await client.relabel(body)
+            guard !asJSON else { return Output.json(answer.body) }
+            let lines = try Relabelling.lines(JSONDocument(parsing: answer.body).root)
+            for line in lines { Output.line(line) }
+            if lines.isEmpty { Output.error("it has that label already\n") }
+        }
+    }
+
+    private func choice() throws -> Choice<Sensitivity> {
+        Choice(bits: try SensitivityOption.bits(classes))
+    }
+}
+
+/// `cairn label show`
+struct LabelShowCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "show",
+        abstract: "Show who said when how sensitive a record is.",
+        discussion: CommandStatus.discussion(examples: "  cairn label show Observation/7f3a"))
+
+    @Argument(help: "Type/ID.")
+    var record: String
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard case .relative(_, _, nil) = ReferenceTarget(record) else {
+            throw ValidationError("\(record) names no record; write it as Type/ID")
+        }
+    }
+
+    func run() async throws {
+        try await server.show("/api/v1/labels/\(record)", output)
+    }
+}
+
+/// `cairn label renew`
+struct LabelRenewCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "renew",
+        abstract: "Judge all records anew, as after a change of the rules.",
+        discussion: """
+            The rules change with `cairn person policy --unknown`, and with a new version of \
+            Cairn. What was said by hand stays. It may be stopped and run again at any time.
+
+
+            """ + CommandStatus.discussion(examples: "  cairn label renew"))
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        let asJSON = output.json
+        try await server.withClient { client, _ in
+            var (last, count) = ("", 0)
+            repeat {
+                var writer = JSONWriter()
+                writer.beginObject()
+                writer.member("after", last)
+                writer.endObject()
+                let answer = try await client.relabel(writer.bytes)
+                let root = try JSONDocument(parsing: answer.body).root
+                let lines = Relabelling.lines(root)
+                if !asJSON { for line in lines { Output.line(line) } }
+                count += lines.count
+                last = root["last"]?.string ?? ""
+            } while !last.isEmpty
+            guard asJSON else { return Output.error("\(count) relabelled\n") }
+            var writer = JSONWriter()
+            writer.beginObject()
+            writer.key("relabelled")
+            writer.integer(count)
+            writer.endObject()
+            Output.json(writer.bytes)
+        }
+    }
+}
+
+private enum Relabelling {
+    /// What changed, a line for each record.
+    static func lines(_ answer: JSONView) -> [String] {
+        (answer["relabelled"]?.elements.map { $0 } ?? []).map { one in
+            let words = ["from", "to"].map { name in
+                let codes = one[name]?.elements.compactMap(\.string) ?? []
+                return codes.isEmpty ? "none" : codes.joined(separator: ",")
+            }
+            return "\(one["record"]?.string ?? ""): \(words[0]) -> \(words[1])"
+        }
+    }
+}
+
+extension CairnHTTPClient {
+    fileprivate func relabel(_ body: [UInt8]) async throws -> ClientResponse {
+        try await send(
+            ClientRequest(
+                .post, "/api/v1/labels", headers: [("Content-Type", "application/json")],
+                body: .bytes(body, digest: nil)))
+    }
+}

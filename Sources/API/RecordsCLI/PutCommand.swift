@@ -1,0 +1,117 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+import Identity
+import LedgerCore
+import Synchronization
+
+/// `cairn put FILE`
+struct PutCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "put",
+        abstract: "Store one file of any size as a Binary.",
+        discussion: """
+            The file goes in parts, and goes on where the connection or the server broke off. \
+            Should this command end before it is done, --resume goes on with the same file; the \
+            upload's id is told at the beginning.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn put study.dcm
+                          cairn put study.dcm --resume 4f0c66a1d2f84b7fb1c1c3a3a0f3a5d2
+                          cairn put --id scan-1 --type image/tiff scan.tif
+                        """))
+
+    @Argument(help: "The file.")
+    var file: String
+
+    @Option(help: "The Binary's FHIR id; one that exists gets another version.")
+    var id: String?
+
+    @Option(help: "The media type; without it, what bytes and name look like.")
+    var type: String?
+
+    @Option(help: "An unfinished upload of this file to go on with.")
+    var resume: String?
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        if let id, !ReferenceTarget.isID(id) {
+            throw ValidationError("--id is a FHIR id, without `Binary/`")
+        }
+        guard resume == nil || id == nil && type == nil else {
+            throw ValidationError("--resume goes without --id and --type: the upload has them")
+        }
+    }
+
+    func run() async throws {
+        let name = file.split(separator: "/").last.map(String.init) ?? file
+        let head = try OpenFile(file).read(max: MediaType.headBytes)
+        let sent = FileSender.File(
+            path: file, mediaType: type ?? MediaType.of(name: name, head: head), id: id)
+        let display = PutDisplay(file: file, isSilent: output.json)
+        let (resume, asJSON) = (resume, output.json)
+        let answer = try await server.withClient { client, wallet in
+            let network = try await client.discover()
+            guard network.network == wallet.network else {
+                throw CommandFailure.usage(
+                    "the wallet belongs to another network than the server",
+                    hint: "choose another --wallet or --server")
+            }
+            let sender = FileSender(
+                client: client,
+                stamps: StampBuilder(
+                    wallet: wallet, channel: network.channel,
+                    nowMs: await client.stampClock(network.channel)))
+            defer { display.clear() }
+            return try await sender.send(sent, resuming: resume) { display.show($0) }
+        }
+        let parts = (answer.header("location") ?? "").split(separator: "/").map(String.init)
+        guard parts.count == 5 else {
+            throw ClientError.unexpected(what: "a stored file has no Location")
+        }
+        guard asJSON else { return Output.line("\(parts[1])/\(parts[2]), version \(parts[4])") }
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.member("resource", "\(parts[1])/\(parts[2])")
+        writer.member("version", parts[4])
+        writer.member("transaction", answer.header("cairn-transaction") ?? "")
+        writer.endObject()
+        Output.json(writer.bytes)
+    }
+}
+
+/// Shows how far a file is: its upload's id first, then a share on a terminal.
+private final class PutDisplay: Sendable {
+    private let file: String
+    private let isSilent: Bool
+    private let isBegun = Atomic(false)
+
+    init(file: String, isSilent: Bool) {
+        self.file = file
+        self.isSilent = isSilent
+    }
+
+    func show(_ progress: FileSender.Progress) {
+        guard !isSilent else { return }
+        if !isBegun.exchange(true, ordering: .relaxed) {
+            let command = TerminalText.escaped(
+                "cairn put \(TerminalText.argument(file)) --resume \(progress.upload)")
+            Output.error("should it break off: \(command)\n")
+        }
+        guard Output.isErrorTerminal, progress.totalBytes > 0 else { return }
+        let share = progress.sentBytes * 100 / progress.totalBytes
+        Output.error("\r\u{1b}[2K\(share) % of \(progress.totalBytes >> 20) MiB")
+    }
+
+    func clear() {
+        if isBegun.load(ordering: .relaxed), Output.isErrorTerminal { Output.error("\r\u{1b}[2K") }
+    }
+}

@@ -1,0 +1,268 @@
+import AccessPolicy
+import FHIR
+import FeatureKit
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+package import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Replication
+
+/// Tokens for applications (RFC 6749, 7009, 7662; SMART App Launch 2.2).
+extension Handlers {
+    private var applications: AuthorizationServer { authenticator.applications }
+
+    /// The applications that an operator has registered, as the file says at this moment.
+    package func clients() throws -> ClientRegistry {
+        let path = node.configuration.directory.clientsFile
+        guard FileSystem.exists(path) else { return ClientRegistry() }
+        do {
+            return try ClientRegistry(
+                json: try FileSystem.read(path, limitBytes: ClientRegistry.bytesMax))
+        } catch {
+            throw NodeError(
+                .unavailable, "the list of applications cannot be read",
+                hint: "tell the operator: cairn client list")
+        }
+    }
+
+    /// The address for which assertions and proofs are made.
+    func publicBase(_ call: Call) throws -> String {
+        guard let base = authenticator.address.base(call.head) else {
+            throw NodeError(
+                .notFound, "applications cannot sign in here: the node does not know its address",
+                hint: "start it with --public-url https://HOST")
+        }
+        return base
+    }
+
+    /// Answers a form with JSON; what OAuth names a failure looks as RFC 6749 section 5.2 has it.
+    func formAnswer(
+        _ call: Call, _ answer: (OAuthForm, Call) async throws -> [UInt8]
+    ) async throws -> Response {
+        do {
+            let body = try await call.body.collect(limitBytes: GatewayLimits.formBodyBytesMax) {
+                guard let text = String(validating: $0, as: UTF8.self) else {
+                    throw OAuthError(.invalidRequest, "the form is not valid UTF-8")
+                }
+                return try await answer(try OAuthForm(text), call)
+            }
+            // SMART App Launch asks for it beside Cache-Control, and tests of conformance look.
+            return Answer.json(body, isFHIR: false, headers: [.own("Pragma"): "no-cache"])
+        } catch let error as OAuthError {
+            var writer = JSONWriter()
+            writer.beginObject()
+            writer.member("error", error.code.rawValue)
+            writer.member("error_description", error.message)
+            writer.endObject()
+            return Answer.json(
+                writer.bytes, status: error.code == .busy ? .tooManyRequests : .badRequest,
+                isFHIR: false)
+        }
+    }
+
+    /// POST /oauth/token
+    func issue(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
+        let client = try await client(form, call)
+        let nowMs = clock()
+        // Nobody remembers it: it comes with something that counts once, and a stranger could fill
+        // the memory in which everybody's signatures are.
+        let proof = try authenticator.proof(call.head, token: nil)
+        try proof?.requireFresh(nowSeconds: Int64(clamping: nowMs / 1_000))
+        let key = proof?.key
+        let issued: IssuedTokens
+        switch try form.require("grant_type") {
+        case "authorization_code":
+            issued = try applications.exchange(
+                code: try form.require("code"), verifier: try form.require("code_verifier"),
+                redirect: try form.require("redirect_uri"), client: client.id, key: key,
+                nowMs: nowMs)
+        case "refresh_token":
+            issued = try applications.refresh(
+                try form.require("refresh_token"), client: client.id, key: key,
+                isProven: client.isConfidential, nowMs: nowMs)
+        case "client_credentials":
+            issued = try applications.issue(
+                try serviceGrant(client, form["scope"] ?? "", key), nowMs: nowMs)
+        default:
+            throw OAuthError(
+                .unsupportedGrantType,
+                "grant_type is authorization_code, refresh_token or client_credentials")
+        }
+        let grant = issued.grant
+        // Tokens that open nothing would have the application ask for the next ones, on and on.
+        guard grant.registration == client.registration,
+            try authenticator.holder(of: grant, nowMs: nowMs) != nil
+        else {
+            try applications.end(issued.access, client: client.id)
+            throw OAuthError(
+                .invalidGrant,
+                "its person, or the key that let it in, is no longer known here, or the "
+                    + "application was registered anew")
+        }
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.member("access_token", issued.access)
+        writer.member("token_type", grant.key == nil ? "Bearer" : "DPoP")
+        writer.key("expires_in")
+        writer.integer(Int(clamping: (grant.endsMs - min(nowMs, grant.endsMs)) / 1_000))
+        writer.member("scope", grant.words.joined(separator: " "))
+        if let refresh = issued.refresh { writer.member("refresh_token", refresh) }
+        if let patient = grant.scope.patient { writer.member("patient", patient) }
+        if form["grant_type"] == "authorization_code", let token = try idToken(grant, call) {
+            writer.member("id_token", token)
+        }
+        writer.endObject()
+        return writer.bytes
+    }
+
+    /// Who let an application in, where it may know; it is told once.
+    private func idToken(_ grant: ApplicationGrant, _ call: Call) throws -> String? {
+        guard let introduction = grant.introduction else { return nil }
+        let base = try publicBase(call)
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.member("iss", base)
+        writer.member("sub", "\(grant.person)")
+        writer.member("aud", grant.scope.client)
+        writer.key("iat")
+        writer.integer(Int(clamping: clock() / 1_000))
+        writer.key("exp")
+        writer.integer(Int(clamping: grant.endsMs / 1_000))
+        if let nonce = introduction.nonce { writer.member("nonce", nonce) }
+        if let profile = introduction.profile {
+            writer.member("fhirUser", "\(base)/fhir/\(profile)")
+        }
+        writer.endObject()
+        return try authenticator.idTokens.sign(writer.bytes)
+    }
+
+    /// What an application may do that acts by itself: what its person may, and no more.
+    private func serviceGrant(
+        _ client: OAuthClient, _ scopes: String, _ key: Digest?
+    ) throws -> ApplicationGrant {
+        guard client.isConfidential, let id = client.person.flatMap({ Identifier(hex: $0) }),
+            let person = try node.people.person(id), person.member == node.identity.member
+        else {
+            throw OAuthError(.unauthorizedClient, "the client acts for nobody at this member")
+        }
+        let asked = AskedScopes(scopes, for: .service, isSearch: records.limits)
+        guard !asked.grants.isEmpty else {
+            throw OAuthError(
+                .invalidScope, "ask for something like system/*.read: nothing in scope is that")
+        }
+        return ApplicationGrant(
+            person: id, scope: TokenScope(client: client.id, grants: asked.grants, patient: nil),
+            words: asked.words, key: key, registration: client.registration)
+    }
+
+    /// POST /oauth/introspect: what a token is worth; of others' where the client proves who it is,
+    /// for services to which applications show them.
+    func introspect(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
+        let client = try await client(form, call)
+        let grant = applications.grant(ofAccess: try form.require("token"), nowMs: clock())
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.key("active")
+        guard let grant, grant.scope.client == client.id || client.isConfidential,
+            try authenticator.holder(of: grant, nowMs: clock()) != nil
+        else {
+            writer.boolean(false)
+            writer.endObject()
+            return writer.bytes
+        }
+        writer.boolean(true)
+        writer.member("client_id", grant.scope.client)
+        writer.member("token_type", grant.key == nil ? "Bearer" : "DPoP")
+        if let key = grant.key {
+            // Whoever is shown the token compares it with the proof's (RFC 9449 section 6.2).
+            writer.key("cnf")
+            writer.beginObject()
+            writer.member("jkt", Base64.encodeURL(key.bytes))
+            writer.endObject()
+        }
+        writer.member("scope", grant.words.joined(separator: " "))
+        writer.member("sub", "\(grant.person)")
+        writer.key("exp")
+        writer.integer(Int(clamping: grant.endsMs / 1_000))
+        if let patient = grant.scope.patient { writer.member("patient", patient) }
+        if let introduction = grant.introduction {
+            let base = try publicBase(call)
+            writer.member("iss", base)
+            if let profile = introduction.profile {
+                writer.member("fhirUser", "\(base)/fhir/\(profile)")
+            }
+        }
+        writer.endObject()
+        return writer.bytes
+    }
+
+    /// POST /oauth/revoke: ends all that hangs on a token; of others' tokens it says nothing.
+    func revoke(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
+        let client = try await client(form, call)
+        try applications.end(try form.require("token"), client: client.id)
+        return Array("{}".utf8)
+    }
+
+    /// Who asks. A client that has keys proves it with an assertion; one without can be anybody,
+    /// and gets nothing but for a code or token that only it has.
+    private func client(_ form: OAuthForm, _ call: Call) async throws -> OAuthClient {
+        let clients = try clients()
+        let refusal = OAuthError(
+            .invalidClient, "the client is not registered here, or did not prove who it is")
+        guard let text = form["client_assertion"] else {
+            guard let client = clients.client(try clientID(form)), !client.isConfidential else {
+                throw refusal
+            }
+            return client
+        }
+        guard form["client_assertion_type"] == ClientAssertion.type else {
+            throw OAuthError(
+                .invalidRequest, "client_assertion_type is not \(ClientAssertion.type)")
+        }
+        let assertion = try ClientAssertion(text)
+        guard let client = clients.client(assertion.client),
+            (form["client_id"] ?? client.id) == client.id
+        else { throw refusal }
+        let keys = try await keys(of: client, for: assertion)
+        let nowMs = clock()
+        let nowSeconds = Int64(clamping: nowMs / 1_000)
+        try assertion.check(
+            keys, audience: "\(try publicBase(call))/oauth/token", nowSeconds: nowSeconds)
+        // It may come again until it expires: remembered as if it were made then.
+        try authenticator.admit(
+            assertion.id, of: .sha256(Array("client \(client.id)".utf8)),
+            created: nowSeconds + ReplayGuard.windowSeconds, nowMs: nowMs, or: .invalidClient)
+        return client
+    }
+
+    /// What a client is called that proves nothing. Many leave that out when they refresh a token,
+    /// as they may (RFC 6749 section 6).
+    private func clientID(_ form: OAuthForm) throws(OAuthError) -> String {
+        guard form["client_id"] == nil, form["grant_type"] == "refresh_token" else {
+            return try form.require("client_id")
+        }
+        return try applications.client(ofRefresh: try form.require("refresh_token"))
+    }
+
+    /// Those that an operator registered, or that stand at the address which they registered.
+    private func keys(
+        of client: OAuthClient, for assertion: ClientAssertion
+    ) async throws -> [JWK] {
+        // Whoever makes an assertion does not choose where this node looks.
+        guard assertion.keysURL == nil || assertion.keysURL == client.keysURL else {
+            throw OAuthError(
+                .invalidClient, "jku is not the address that is registered for the client's keys")
+        }
+        guard let url = client.keysURL else { return client.keys }
+        let keys = await authenticator.publishedKeys.keys(
+            at: url, for: assertion.keyID, over: configuration.outside, nowMs: clock())
+        guard !keys.isEmpty else {
+            throw OAuthError(
+                .invalidClient, "no keys for ES384 or RS384 can be read at the client's address")
+        }
+        return keys
+    }
+}

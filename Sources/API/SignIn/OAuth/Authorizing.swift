@@ -1,0 +1,264 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import FeatureKit
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// A person lets an application in, or not.
+extension Handlers {
+    /// All that has an application's question in its address.
+    func answerQuestion(_ call: Call) async throws -> Response {
+        do {
+            switch call.operation {
+            case "authorize": return try authorize(call)
+            case "applicationRequest": return try await applicationRequest(call)
+            case "leaveToSignIn": return try leaveToSignIn(call)
+            default: return try await answerApplication(call)
+            }
+        } catch let back as SentBack {
+            // A script asked, which goes there by itself.
+            guard call.operation != "answerApplication" else { return place(back.location) }
+            return Answer.redirect(back.location, status: .found)
+        }
+    }
+
+    /// GET /oauth/authorize: where applications send people.
+    private func authorize(_ call: Call) throws -> Response {
+        try call.body.requireNone()
+        _ = try applicationQuestion(call)
+        return leadOn(to: "/oauth/request?\(call.query ?? "")")
+    }
+
+    /// A page that goes on to the next one by itself.
+    ///
+    /// The session's cookie does not come along when another site sends somebody here, nor where
+    /// such a request is redirected. From a page of our own it does.
+    func leadOn(to next: String) -> Response {
+        let page = ConsolePage(
+            title: "One moment", kind: "login", network: node.identity.genesis.body.name)
+        var response = Answer.page(
+            page.html { html in
+                html.element("section", [("class", "notice")]) { html in
+                    html.element("p") { $0.element("a", [("href", next)], "Go on") }
+                }
+            })
+        response.headers[.own("Refresh")] = "0; url=\(next)"
+        return response
+    }
+
+    /// GET /oauth/request: what the application asks for, and two buttons.
+    private func applicationRequest(_ call: Call) async throws -> Response {
+        try call.body.requireNone()
+        if let page = try await choosePatient(call) { return page }
+        let (request, asked) = try await requested(call)
+        let page = await page(call, title: request.client.name, kind: "application")
+        return Answer.page(
+            page.html { html in
+                html.element("section", [("class", "notice")]) { html in
+                    html.element("h1", "Let \(request.client.name) in?")
+                    html.element("p", "It asks to do this in your name:")
+                    html.element("ul") { html in
+                        if asked.scopes.isIdentified {
+                            html.element("li", "Know who you are")
+                        }
+                        for grant in asked.scopes.grants {
+                            html.element("li", AskedOfPerson.words(grant, asked.name))
+                        }
+                        if asked.scopes.isOffline {
+                            html.element("li", "Go on while you are away")
+                        }
+                    }
+                    html.element(
+                        "p",
+                        "It sees no more than you do, and each read is on record with its name. "
+                            + asked.end)
+                    html.element("p") { html in
+                        for (act, words) in [("allow", "Let it in"), ("deny", "Do not let it in")] {
+                            html.element(
+                                "button",
+                                [("type", "button"), ("class", "plain"), ("data-do", act)], words)
+                            html.text(" ")
+                        }
+                    }
+                    html.element(
+                        "p", [("class", "quiet")], "Either leads back to \(request.destination).")
+                }
+            })
+    }
+
+    /// POST /oauth/request: the person's answer, and where it is to be taken.
+    private func answerApplication(_ call: Call) async throws -> Response {
+        let (request, asked) = try await requested(call)
+        let isAllowed = try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) {
+            try AskedOfPerson.isAllowed(body: $0)
+        }
+        let caller = try call.requireCaller()
+        guard call.session != nil || caller.tier == .ownKey else {
+            throw NodeError(
+                .forbidden, "a token lets nobody else in",
+                hint: "answer in the browser, or sign the request with a wallet key")
+        }
+        var location = request.location("error", "access_denied")
+        if isAllowed {
+            let grant = ApplicationGrant(
+                person: caller.person,
+                scope: TokenScope(
+                    client: request.client.id, grants: asked.grants, patient: asked.patient),
+                words: asked.scopes.words,
+                introduction: asked.scopes.isIdentified
+                    ? ApplicationGrant.Introduction(
+                        nonce: request.nonce,
+                        profile: asked.scopes.isProfiled ? asked.profile : nil) : nil,
+                admittedBy: caller.key, registration: request.client.registration,
+                isOffline: asked.scopes.isOffline)
+            do throws(OAuthError) {
+                location = request.location(
+                    "code",
+                    try authenticator.applications.authorize(
+                        grant, challenge: request.challenge, redirect: request.redirect,
+                        isRefreshable: asked.scopes.isRefreshable, nowMs: clock()))
+            } catch { throw NodeError(.busy, error.message) }
+        }
+        return place(location)
+    }
+
+    /// Where the page is to go.
+    private func place(_ location: String) -> Response {
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.member("location", location)
+        writer.endObject()
+        return Answer.json(writer.bytes, isFHIR: false)
+    }
+
+    /// Where a patient's page opens applications: their names and addresses.
+    package func launches(_ call: Call, patient: String) throws -> [(name: String, address: String)]
+    {
+        guard call.session != nil, let base = authenticator.address.base(call.head) else {
+            return []
+        }
+        return try clients().clients.compactMap { client in
+            client.launch.map { launch in
+                let mark = launch.contains("?") ? "&" : "?"
+                let issuer = SearchLinks.encoded("\(base)/fhir")
+                return (client.name, "\(launch)\(mark)iss=\(issuer)&launch=\(patient)")
+            }
+        }
+    }
+
+    /// What an application asks, as it stands in the query.
+    func applicationQuestion(_ call: Call) throws -> ApplicationRequest {
+        try ApplicationRequest(call.query ?? "", try clients(), base: try publicBase(call))
+    }
+
+    private func requested(_ call: Call) async throws -> (ApplicationRequest, AskedOfPerson) {
+        let request = try applicationQuestion(call)
+        let caller = try call.requireCaller()
+        guard caller.member == node.identity.member else {
+            throw NodeError(
+                .forbidden, "your records and roles are at another member",
+                hint: "open the application with that member's address")
+        }
+        var patient = request.launch
+        if patient == nil, caller.holds(.patient) {
+            patient = try records.patients(ofPerson: caller.person).first?.fhirID
+        }
+        // Whoever may not read the patient's own page has nothing to hand on.
+        var name: String?
+        if let patient {
+            let stored = try await reader(call).read(type: "Patient", id: patient)
+            name = try JSONDocument(parsing: try stored.served()).root["name"]?.humanName
+        }
+        let profile = await profile(of: caller)
+        // Nothing says here when a work account ends: what outlasts the day has to end with a key.
+        let wanted =
+            caller.key == nil
+            ? request.scopes.replacing("offline_access", with: "online_access") : request.scopes
+        let scopes = AskedScopes(
+            wanted, for: .person(patient: patient, profile: profile),
+            isSearch: records.limits)
+        guard !scopes.grants.isEmpty || scopes.isIdentified else {
+            throw request.sentBack(
+                OAuthError(.invalidScope, "nothing in scope is what this person could give"))
+        }
+        return (
+            request,
+            AskedOfPerson(
+                scopes: scopes, patient: patient, name: name ?? "No name", profile: profile)
+        )
+    }
+
+    /// The resource that says who somebody is.
+    private func profile(of caller: Caller) async -> String? {
+        for type in ["Practitioner", "Patient", "RelatedPerson"] {
+            if let stored = try? await records.introduction(type, of: caller.person) {
+                return stored.row.reference
+            }
+        }
+        return nil
+    }
+}
+
+/// What a person is asked to let an application do.
+struct AskedOfPerson {
+    let scopes: AskedScopes
+    /// Whose record the application is opened with, by FHIR id.
+    let patient: String?
+    let name: String
+    /// `Type/id` of the resource that says who the person is.
+    let profile: String?
+
+    /// What the application may do. Where it is told which resource the person is, it may read that
+    /// one: SMART App Launch has it do so, whatever else it asks for.
+    var grants: [TokenScope.Grant] {
+        let parts = scopes.isProfiled ? profile?.split(separator: "/") ?? [] : []
+        guard parts.count == 2 else { return scopes.grants }
+        let own = TokenScope.Grant(
+            context: "user", type: String(parts[0]), interactions: .read, query: "_id=\(parts[1])")
+        return scopes.grants + [own]
+    }
+
+    /// When it is over.
+    var end: String {
+        scopes.isOffline
+            ? "Its access lasts until you end it under “Your keys”, or it was not used for 90 days."
+            : "Its access ends after eight hours at the latest."
+    }
+
+    /// A grant as a sentence.
+    static func words(_ grant: TokenScope.Grant, _ name: String) -> String {
+        var acts = grant.interactions.isDisjoint(with: .reading) ? [] : ["read"]
+        let writing: [(TokenScope.Interactions, String)] = [
+            (.create, "add"), (.update, "change"), (.delete, "delete"),
+        ]
+        acts += writing.filter { grant.interactions.contains($0.0) }.map(\.1)
+        let last = acts.removeLast()
+        let all = acts.isEmpty ? last : "\(acts.joined(separator: ", ")) and \(last)"
+        let act = all.prefix(1).uppercased() + all.dropFirst()
+        var what = grant.type == "*" ? "any records" : "records of the kind \(grant.type)"
+        if let query = grant.query, let pairs = try? QueryString.pairs(query) {
+            what += " with \(pairs.map { "\($0.name) \($0.value)" }.joined(separator: " and "))"
+        }
+        return grant.context == "patient"
+            ? "\(act) \(what) of \(name)" : "\(act) \(what) that you may see"
+    }
+
+    /// Reads `{"answer": "allow"}`, or `deny`.
+    static func isAllowed(body: [UInt8]) throws -> Bool {
+        guard let answer = try? JSONDocument(parsing: body).root["answer"]?.string,
+            ["allow", "deny"].contains(answer)
+        else {
+            throw NodeError(
+                .badRequest, "the body holds no answer",
+                hint: #"send {"answer": "allow"} or {"answer": "deny"}"#)
+        }
+        return answer == "allow"
+    }
+}

@@ -1,0 +1,60 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// An application that staff, or a guardian, did not open from a patient's page may want a patient
+/// all the same: they say which.
+extension Handlers {
+    /// The page on which they do so; `nil` where there is nothing to choose.
+    func choosePatient(_ call: Call) async throws -> Response? {
+        let request = try applicationQuestion(call)
+        let caller = try call.requireCaller()
+        guard request.launch == nil, request.wantsPatient, caller.member == node.identity.member,
+            caller.roles.contains(where: Permissions.authors.union([.guardian]).contains)
+        else { return nil }
+        let parameters = try call.parameters()
+        let question = parameters.filter { $0.name != "q" }
+        let words = FHIRParameters(parameters).value("q") ?? ""
+        let (found, _, isAll) = try await found(words, try reader(call))
+        let link = question.map { "\($0.name)=\(SearchLinks.encoded($0.value))" }
+            .joined(separator: "&")
+        let page = await page(call, title: request.client.name, kind: "find")
+        return Answer.page(
+            page.html { html in
+                html.element("h1", "For whom do you open \(request.client.name)?")
+                html.element("form", [("action", "/oauth/request"), ("class", "stack")]) { html in
+                    for (name, value) in question {
+                        html.void("input", [("type", "hidden"), ("name", name), ("value", value)])
+                    }
+                    html.element("label") { html in
+                        html.text("Name, identifier or date of birth")
+                        html.void(
+                            "input",
+                            [
+                                ("name", "q"), ("type", "search"), ("value", words),
+                                ("maxlength", "100"),
+                            ])
+                    }
+                    html.element("button", [("class", "plain")], "Find")
+                }
+                FindPage.count(&html, words, found.count, isAll: isAll)
+                html.element("ol", [("class", "people"), ("id", "results")]) { html in
+                    for stored in found {
+                        guard let document = try? JSONDocument(parsing: stored.served()) else {
+                            continue
+                        }
+                        FindPage.row(
+                            &html, "/oauth/request?\(link)&launch=\(stored.row.fhirID)",
+                            document.root, nowMs: clock())
+                    }
+                }
+            })
+    }
+}

@@ -1,0 +1,108 @@
+import FHIR
+import FeatureKit
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+package import Identity
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// Applications that go on while the people who let them in are away.
+extension Handlers {
+    /// One of them, with what people call it.
+    package typealias LastingApplication = (name: String, lasting: LastingGrant)
+
+    /// GET /api/v1/people/{id}/applications
+    func lastingApplications(_ call: Call) throws -> Response {
+        try requireNoQuery(call)
+        let all = try lastingApplications(of: try personOfApplications(call))
+        var writer = JSONWriter(capacityBytes: 1_024)
+        writer.beginObject()
+        writer.key("applications")
+        writer.beginArray()
+        for (name, lasting) in all {
+            writer.beginObject()
+            writer.member("id", "\(lasting.name)")
+            writer.member("client", lasting.grant.scope.client)
+            writer.member("name", name)
+            writer.member("scope", lasting.grant.words.joined(separator: " "))
+            for (key, ms) in [
+                ("sinceMs", lasting.sinceMs), ("usedMs", lasting.usedMs),
+                ("endsMs", lasting.endsMs),
+            ] {
+                writer.key(key)
+                writer.integer(Int(clamping: ms))
+            }
+            writer.endObject()
+        }
+        writer.endArray()
+        writer.endObject()
+        return Answer.json(writer.bytes, isFHIR: false)
+    }
+
+    /// DELETE /api/v1/people/{id}/applications/{grant}: it is out at once.
+    func endApplication(_ call: Call) throws -> Response {
+        try requireNoQuery(call)
+        try call.body.requireNone()
+        let person = try personOfApplications(call)
+        let applications = authenticator.applications
+        guard let name = Identifier(hex: call.argument(1)),
+            applications.lasting(of: person).contains(where: { $0.name == name })
+        else {
+            throw NodeError(
+                .notFound, "no application of this id goes on while this person is away")
+        }
+        do throws(OAuthError) {
+            try applications.end(name)
+        } catch { throw NodeError(.busy, error.message) }
+        return Answer.empty(.noContent)
+    }
+
+    /// What goes on for a person, but for applications that were removed since.
+    package func lastingApplications(of person: Identifier) throws -> [LastingApplication] {
+        let clients = try clients()
+        let nowMs = clock()
+        return try authenticator.applications.lasting(of: person).compactMap {
+            lasting -> LastingApplication? in
+            let grant = lasting.grant
+            guard let client = clients.client(grant.scope.client),
+                client.registration == grant.registration, lasting.endsMs > nowMs,
+                try !authenticator.isOver(grant)
+            else { return nil }
+            return (name: client.name, lasting: lasting)
+        }
+    }
+
+    private func personOfApplications(_ call: Call) throws -> Identifier {
+        guard let id = Identifier(hex: call.argument(0)) else {
+            throw NodeError(
+                .badRequest, "this is no person id", hint: "it has 32 lowercase hex digits")
+        }
+        guard try node.people.person(id) != nil else {
+            throw NodeError(.notFound, "the ledger knows no such person")
+        }
+        return id
+    }
+
+    /// Between two looks at all of them, where nobody's roles or keys change: ten minutes.
+    private static let tendingSeconds = 600
+
+    /// Ends what is over, until it is cancelled: what ended with somebody's last role does not go
+    /// on with their next one. What fails is tried again.
+    package func tendApplications() async {
+        let applications = authenticator.applications
+        while !Task.isCancelled {
+            let changes = node.people.changes
+            for one in applications.lasting() {
+                let isOver = (try? authenticator.isOver(one.grant)) ?? false
+                if isOver || one.endsMs <= clock() { try? applications.end(one.name) }
+                await Task.yield()
+            }
+            for _ in 0..<Self.tendingSeconds {
+                try? await Task.sleep(for: .seconds(1))
+                if Task.isCancelled || node.people.changes != changes { break }
+            }
+        }
+    }
+}

@@ -1,0 +1,202 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import FeatureKit
+package import HTTPKit
+import HTTPTypes
+package import Hummingbird
+package import Identity
+package import LedgerCore
+import LedgerRuntime
+package import NodeSupport
+
+/// Staff who log in with the account that they have elsewhere (OpenID Connect).
+extension Handlers {
+    /// Where that is; `nil` where no operator has said it.
+    func accountProvider() throws -> OpenIDProvider? {
+        let path = node.configuration.directory.accountsFile
+        guard FileSystem.exists(path) else { return nil }
+        guard
+            let provider = OpenIDProvider(
+                json: try FileSystem.read(path, limitBytes: OpenIDProvider.bytesMax))
+        else {
+            throw NodeError(
+                .unavailable, "the list of accounts cannot be read",
+                hint: "tell the operator: docs/guides/applications.md shows what stands in it")
+        }
+        return provider
+    }
+
+    /// Where the log-in page leads those who have an account; `nil` where nobody has one. An
+    /// application's question, which that page stands in place of, goes along.
+    package func accountLink(from target: RequestTarget? = nil) -> String? {
+        guard configuration.outside != nil,
+            FileSystem.exists(node.configuration.directory.accountsFile)
+        else { return nil }
+        guard let target, target.path == Handlers.question, let query = target.query else {
+            return "/console/account"
+        }
+        return "/console/account?\(query)"
+    }
+
+    /// The page on which people answer applications.
+    private static let question = "/oauth/request"
+
+    /// GET /console/account: sends somebody to their provider, with an application's question as
+    /// the query where one waits for them.
+    func leaveToSignIn(_ call: Call) throws -> Response {
+        if call.query != nil { _ = try applicationQuestion(call) }
+        let (provider, back) = try requireProvider(call)
+        let attempt = OpenIDAttempt()
+        var response = Answer.redirect(Handlers.place(of: attempt, at: provider, back))
+        response.headers[.setCookie] = cookie.away.setAway(
+            attempt.secret, question: call.query, isSecure: call.isSecure)
+        return response
+    }
+
+    /// Where an attempt begins.
+    ///
+    /// - Parameter isAnew: whether the provider asks who they are although it knows.
+    package static func place(
+        of attempt: OpenIDAttempt, at provider: OpenIDProvider, _ back: String,
+        isAnew: Bool = false
+    ) -> String {
+        let fields = [
+            ("response_type", "code"), ("scope", "openid"), ("client_id", provider.client),
+            ("redirect_uri", back), ("state", attempt.state), ("nonce", attempt.nonce),
+            ("code_challenge", PKCE.challenge(attempt.verifier) ?? ""),
+            ("code_challenge_method", "S256"),
+        ]
+        let anew = isAnew ? [("prompt", "login"), ("max_age", "0")] : []
+        let mark = provider.authorize.contains("?") ? "&" : "?"
+        return "\(provider.authorize)\(mark)\(Handlers.form(fields + anew))"
+    }
+
+    /// GET /console/account/back: where the provider sends them with a code.
+    func returnFromSignIn(_ call: Call) async throws -> Response {
+        try call.body.requireNone()
+        let parameters = try call.parameters()
+        func value(_ name: String) -> String? { parameters.first { $0.name == name }?.value }
+        guard let (secret, question) = cookie.away.held(call.head.headerFields),
+            value("state") == OpenIDAttempt(secret: secret).state
+        else {
+            throw NodeError(
+                .badRequest, "this log-in did not begin in this browser, or took over ten minutes",
+                hint: "begin again at the start page")
+        }
+        guard let code = value("code") else {
+            throw NodeError(
+                .forbidden, "the service with your account did not let you in",
+                hint: "begin again at the start page, or ask whoever looks after your account")
+        }
+        let (provider, back) = try requireProvider(call)
+        let attempt = OpenIDAttempt(secret: secret)
+        let confirmations = node.features.all((any SignInConfirmation.Type).self)
+        if let confirmation = confirmations.first(where: { $0.question == question }) {
+            return try await confirmation.resume(call, code, attempt, provider, back, self)
+        }
+        let person = try await signedIn(code, attempt, provider, back).person
+        guard let known = try node.people.person(person), known.member == node.identity.member,
+            known.canAct(atMs: clock(), by: nil)
+        else { throw Handlers.strangeAccount }
+        let session = try beginSession(of: person)
+        var response = leadOn(to: question.map { "\(Handlers.question)?\($0)" } ?? "/")
+        response.headers[.setCookie] = cookie.set(session, isSecure: call.isSecure)
+        return response
+    }
+
+    /// Exchanges the code for an ID token, and that for a person; gives its digest, too.
+    ///
+    /// - Parameter start: since when they must have signed in; `nil`: they may have before.
+    package func signedIn(
+        _ code: String, _ attempt: OpenIDAttempt, _ provider: OpenIDProvider, _ back: String,
+        since start: ContinuousClock.Instant? = nil
+    ) async throws -> (person: Identifier, evidence: Digest) {
+        let form = Handlers.form(
+            [
+                ("grant_type", "authorization_code"), ("code", code), ("redirect_uri", back),
+                ("code_verifier", attempt.verifier),
+            ] + (provider.secret == nil ? [("client_id", provider.client)] : []))
+        // The one way that every provider takes a secret (RFC 6749 section 2.3.1).
+        let credentials = provider.secret.map { secret in
+            let both = [provider.client, secret].map(SearchLinks.encoded).joined(separator: ":")
+            return "Basic \(Base64.encode(Array(both.utf8)))"
+        }
+        let answer = try? await configuration.outside?.post(
+            provider.token, "application/x-www-form-urlencoded", Array(form.utf8),
+            GatewayLimits.formBodyBytesMax, credentials)
+        // The provider's times are whole seconds.
+        let ageSeconds: Double? = start.map { $0.duration(to: .now) / .seconds(1) + 1 }
+        guard let answer, answer.status == 200,
+            let token = try? JSONDocument(parsing: answer.body).root["id_token"]?.string,
+            let account = provider.account(
+                token, nonce: attempt.nonce, nowMs: clock(), signedInWithin: ageSeconds)
+        else {
+            throw NodeError(
+                .unavailable, "the service with your account did not confirm who you are",
+                hint: "try again, or do it without that: by a log-in link, or a key of your own")
+        }
+        guard let person = provider.person(of: account) else { throw Handlers.strangeAccount }
+        return (person, Digest.sha256(Array(token.utf8)))
+    }
+
+    package static let strangeAccount = NodeError(
+        .forbidden, "your account is nobody's at this member",
+        hint: "ask whoever looks after the accounts of this node")
+
+    package func requireProvider(_ call: Call) throws -> (OpenIDProvider, back: String) {
+        guard let provider = try accountProvider(), configuration.outside != nil else {
+            throw NodeError(
+                .notFound, "nobody logs in here with an account from elsewhere",
+                hint: "use a log-in link")
+        }
+        return (provider, "\(try publicBase(call))/console/account/back")
+    }
+
+    private static func form(_ fields: [(String, String)]) -> String {
+        fields.map { "\($0.0)=\(SearchLinks.encoded($0.1))" }.joined(separator: "&")
+    }
+}
+
+extension SessionCookie {
+    /// The cookie of somebody who is away to log in elsewhere.
+    package var away: SessionCookie { SessionCookie(name: "\(name)-account") }
+
+    /// What browsers keep of one cookie.
+    private static let bytesMax = 4_000
+
+    /// Sets it for ten minutes. It comes along when another site sends them back.
+    ///
+    /// - Parameter question: an application's, for afterwards. One that is too long is left out.
+    package func setAway(_ secret: String, question: String?, isSecure: Bool) -> String {
+        let all = secret + (question.map { "." + Base64.encodeURL(Array($0.utf8)) } ?? "")
+        let value = all.utf8.count <= Self.bytesMax ? all : secret
+        return "\(name)=\(value); Path=/console/account; HttpOnly; SameSite=Lax; Max-Age=600"
+            + (isSecure ? "; Secure" : "")
+    }
+
+    /// What was set.
+    fileprivate func held(_ fields: HTTPFields) -> (secret: String, question: String?)? {
+        guard let value = value(fields, bytesMax: Self.bytesMax) else { return nil }
+        let parts = value.split(separator: ".", maxSplits: 1)
+        guard let secret = parts.first else { return nil }
+        let question = parts.count == 2 ? Base64.decodeURL(String(parts[1])) : nil
+        // Nothing that would end the header field in which it stands next.
+        guard let question, question.allSatisfy({ (0x21...0x7e).contains($0) }) else {
+            return (String(secret), nil)
+        }
+        return (String(secret), String(decoding: question, as: UTF8.self))
+    }
+}
+
+/// A feature that has people confirm an action by signing in again at their OpenID provider.
+package protocol SignInConfirmation: Feature {
+    /// What the browser keeps meanwhile, in place of an application's question.
+    static var question: String { get }
+
+    /// Answers the provider's redirect, whose code has not been redeemed yet.
+    static func resume(
+        _ call: Call, _ code: String, _ attempt: OpenIDAttempt, _ provider: OpenIDProvider,
+        _ back: String, _ handlers: Handlers
+    ) async throws -> Response
+}

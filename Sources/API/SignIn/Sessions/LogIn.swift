@@ -1,0 +1,239 @@
+import ConsoleKit
+import FHIR
+import FeatureKit
+package import HTTPKit
+import HTTPTypes
+package import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+package import NodeSupport
+import RecordStore
+
+/// Links, sessions and the start page.
+extension Handlers {
+    /// POST /console/links: a one-time link for oneself; in a sample network an administrator makes
+    /// them for others too.
+    func makeLink(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let caller = try call.requireCaller()
+        let whom = try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) {
+            try LinkRequest(body: $0).person
+        }
+        let person = try linked(whom ?? caller.person, by: caller)
+        let token: String
+        do {
+            token = try sessions.makeLink(
+                for: person, by: person == caller.person ? caller.key : nil, nowMs: clock())
+        } catch {
+            throw NodeError(.busy, "too many log-in links wait to be used", hint: "try again soon")
+        }
+        var writer = JSONWriter(capacityBytes: 512)
+        writer.beginObject()
+        writer.member("person", "\(person)")
+        // Behind the #: browsers send it to no server, and no proxy logs it.
+        writer.member("path", "/#login=\(token)")
+        writer.key("expiresInSeconds")
+        writer.integer(Int(Sessions.linkLifetimeMs / 1_000))
+        writer.endObject()
+        return Answer.json(writer.bytes, isFHIR: false)
+    }
+
+    /// Whom a caller may make a link for. Whoever could make one for somebody else could act as
+    /// them unnoticed: that is for sample people alone.
+    private func linked(_ person: Identifier, by caller: Caller) throws -> Identifier {
+        guard person == caller.person || node.identity.genesis.body.parameters.sample else {
+            throw NodeError(
+                .forbidden, "a log-in link for somebody else exists in sample networks only",
+                hint: "let them run `cairn link` with their own wallet")
+        }
+        guard person == caller.person || caller.holds(.administrator) else {
+            throw NodeError(
+                .forbidden, "a log-in link for a sample person takes an administrator",
+                hint: "use an administrator's wallet")
+        }
+        guard let found = try node.people.person(person) else {
+            throw NodeError(.notFound, "the ledger knows no such person")
+        }
+        guard found.member == node.identity.member, caller.member == found.member else {
+            throw NodeError(
+                .forbidden, "this person belongs to another member",
+                hint: "make the link at a node of that member")
+        }
+        return found.id
+    }
+
+    /// POST /console/session: uses a link up.
+    func openSession(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        guard SessionGuard.isSameOrigin(call.head) else {
+            throw NodeError(
+                .forbidden, "another site asked for this session",
+                hint: "open the log-in link itself")
+        }
+        let token = try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) {
+            try LinkRequest.token(body: $0)
+        }
+        do {
+            let (secret, session) = try sessions.begin(link: token, nowMs: clock())
+            guard let person = try node.people.person(session.person),
+                person.canAct(atMs: clock(), by: session.key)
+            else {
+                sessions.end(session)
+                throw SessionProblem.unknownLink
+            }
+            return Answer.empty(
+                .noContent,
+                headers: [.setCookie: cookie.set(secret, isSecure: call.isSecure)])
+        } catch SessionProblem.busy {
+            throw NodeError(.busy, "too many sessions are open", hint: "try again later")
+        } catch is SessionProblem {
+            throw NodeError(
+                .unauthorized,
+                "this log-in link was used already, is older than ten minutes, or another node's",
+                hint: "make a new one with cairn link")
+        }
+    }
+
+    /// The secret of a session for somebody who has shown who they are.
+    ///
+    /// - Parameter key: the one that showed it; `nil` where none did.
+    func beginSession(of person: Identifier, by key: Digest? = nil) throws -> String {
+        do {
+            let link = try sessions.makeLink(for: person, by: key, nowMs: clock())
+            return try sessions.begin(link: link, nowMs: clock()).secret
+        } catch {
+            throw NodeError(.busy, "too many sessions are open", hint: "try again later")
+        }
+    }
+
+    /// DELETE /console/session: ends the session by which it is asked.
+    func closeSession(_ call: Call) throws -> Response {
+        try requireNoQuery(call)
+        if let session = call.session { sessions.end(session) }
+        return Answer.empty(
+            .noContent, headers: [.setCookie: cookie.removal(isSecure: call.isSecure)])
+    }
+
+    /// GET /: where a person of each role begins; the log-in page for everyone else.
+    package func home(_ call: Call) async throws -> Response {
+        guard let caller = call.caller else {
+            return LogInPage.answer(
+                network: node.identity.genesis.body.name,
+                problem: authenticator.leftAlone(call.head), accountLink: accountLink())
+        }
+        let isHere = caller.member == node.identity.member
+        if isHere, caller.roles.contains(where: Permissions.authors.contains) {
+            return Answer.redirect("/patients")
+        }
+        if isHere, caller.holds(.guardian), let wards = try await wards(call) { return wards }
+        if isHere, caller.holds(.patient) {
+            let own = try records.patients(ofPerson: caller.person)
+            // Whoever was registered twice has something in each.
+            if own.count > 1, let all = try await wards(call) { return all }
+            if let first = own.first { return Answer.redirect("/patients/\(first.fhirID)") }
+        }
+        return Answer.redirect("/network")
+    }
+
+    /// Leads to whom somebody acts for, and to their own record where they are a patient, too;
+    /// `nil` where there is none of these.
+    private func wards(_ call: Call) async throws -> Response? {
+        let found = try await found("", try reader(call)).versions
+        guard let first = found.first else { return nil }
+        guard found.count > 1 else { return Answer.redirect("/patients/\(first.row.fhirID)") }
+        let page = await page(call, title: "Whose records?", kind: "find")
+        return Answer.page(
+            page.html { html in
+                html.element("h1", "Whose records?")
+                FindPage.list(&html, found, nowMs: clock())
+            })
+    }
+}
+
+extension Call {
+    /// Whether the browser came by https, as far as the proxy in between says.
+    package var isSecure: Bool { origin.hasPrefix("https:") }
+}
+
+/// The bodies of the log-in routes: JSON objects with one member, or none.
+struct LinkRequest {
+    /// For whom; `nil` for oneself.
+    let person: Identifier?
+
+    init(body: [UInt8]) throws {
+        guard !body.isEmpty else {
+            person = nil
+            return
+        }
+        let root = try LinkRequest.object(body, only: "person", hint: "send {} or {\"person\": ID}")
+        guard let value = root["person"] else {
+            person = nil
+            return
+        }
+        guard let id = value.string.flatMap({ Identifier(hex: $0) }) else {
+            throw NodeError(
+                .badRequest, "this is no person id", hint: "it has 32 lowercase hex digits")
+        }
+        person = id
+    }
+
+    /// The secret of a link.
+    static func token(body: [UInt8]) throws -> String {
+        let hint = "send {\"token\": what stands behind #login= in the link}"
+        let root = try object(body, only: "token", hint: hint)
+        guard let token = root["token"]?.string, (1...64).contains(token.utf8.count) else {
+            throw NodeError(.badRequest, "the body names no log-in token", hint: hint)
+        }
+        return token
+    }
+
+    private static func object(_ body: [UInt8], only name: String, hint: String) throws -> JSONView
+    {
+        guard let root = try? JSONDocument(parsing: body).root, root.kind == .object,
+            root.members.allSatisfy({ $0.key.string == name })
+        else { throw NodeError(.badRequest, "the body is not what this takes", hint: hint) }
+        return root
+    }
+}
+
+/// The page for whom the node does not know.
+package enum LogInPage {
+    /// - Parameter accountLink: leads staff to the account that they have elsewhere.
+    package static func answer(
+        network: String, problem: NodeError? = nil, accountLink: String?
+    ) -> Response {
+        let page = ConsolePage(title: "Log in", kind: "login", network: network)
+        let html = page.html { html in
+            html.element("section", [("class", "notice")]) { html in
+                html.element("h1", "Welcome to \(network)")
+                html.element("p", [("id", "state"), ("role", "status")]) { html in
+                    if let problem {
+                        html.text("\(ConsolePage.sentence(problem.message)) ")
+                    }
+                    html.text("You get in with a passkey, or with a log-in link: ")
+                    html.text("it works once, for ten minutes.")
+                }
+                html.element("p") { html in
+                    html.element(
+                        "button", [("type", "button"), ("class", "first"), ("id", "passkey")],
+                        "Log in with a passkey")
+                }
+                if let accountLink {
+                    html.element("p") { html in
+                        html.element(
+                            "a", [("href", accountLink)], "Log in with your work account")
+                    }
+                }
+                html.element("p", [("class", "quiet")]) { html in
+                    html.text("With a wallet on this machine, make one: ")
+                    html.element("code", "cairn link")
+                    html.text(". Otherwise ask whoever looks after your account.")
+                }
+                html.raw("<noscript><p>Logging in needs JavaScript: ")
+                html.raw("the link's secret never reaches a server's log that way.</p></noscript>")
+            }
+        }
+        return Answer.page(html, status: problem == nil ? .ok : .unauthorized)
+    }
+}

@@ -1,0 +1,174 @@
+import AccessPolicy
+import CLIKit
+import CairnClient
+import CairnServer
+import Contracts
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// Whether somebody may read a record, decided in process: again and again for the same person, for
+/// whom the rules are in memory then; and for somebody else each time, for whom they come from the
+/// query index. Each patient gave a thousand consents, to people and to a role at one of forty
+/// members; and one of them a thousand that all are for who asks and for this purpose, each about
+/// another record, of which the last permits.
+enum DecisionBench {
+    private static let consentsOfPatient = 1_000
+    private static let members = 40
+    /// Decisions between two looks at the clock.
+    private static let round = 1_000
+
+    /// - Parameter consents: how many are in force, of all patients.
+    static func run(seconds: Int, consents: Int, folder: BenchFolder) async throws -> BenchResult {
+        let node = try await CairnNode.open(
+            NodeConfiguration(directory: DataDirectory(folder.path + "/data")),
+            clock: WallClock.nowMs)
+        let rules = node.access.rules
+        var random = SystemRandomNumberGenerator()
+        let members =
+            [node.identity.member] + (1..<members).map { _ in Identifier(using: &random) }
+        let subjects = (0..<max(1, consents / consentsOfPatient)).map { _ in
+            Identifier(using: &random)
+        }.sorted()
+        try fill(rules, subjects, members)
+        let house = PolicyEnvironment(member: members[0])
+        func question() -> AccessQuestion {
+            let caller = AccessCaller(
+                person: Identifier(using: &random), member: members[0], roles: [.practitioner],
+                attributes: [])
+            return AccessQuestion(
+                caller, .treat, .read, record: subjects[0], custodian: members[0], timeMs: 1)
+        }
+        let third = Duration.seconds(seconds) / 3
+        let known = question()
+        let found = try rules.rules(of: subjects[0], for: known.caller)
+        let warm = try rate(third) {
+            Access.decide(
+                known, at: house, under: try rules.rules(of: subjects[0], for: known.caller))
+        }
+        let bound = try rate(third) { Access.decide(known, at: house, under: found) }
+        let weighed = try weigh(rules, known, house, for: third / 3)
+        func somebodyNew() throws -> Latencies {
+            var latencies = Latencies()
+            let clock = ContinuousClock()
+            let end = clock.now + third
+            while clock.now < end {
+                let (question, subject) = (question(), subjects[Int.random(in: subjects.indices)])
+                let start = clock.now
+                let rules = try rules.rules(of: subject, for: question.caller)
+                try check(Access.decide(question, at: house, under: rules))
+                latencies.add(clock.now - start)
+            }
+            return latencies
+        }
+        // What nobody has read for a while, a system may have let go.
+        let index = folder.path + "/data/index/index.sqlite"
+        let (stored, page) = (try somebodyNew(), Machine.pageReads(file: index))
+        Machine.readThrough(file: index)
+        let cold = try somebodyNew()
+        node.stop()
+        try await node.run()
+        try node.close()
+        return BenchResult(
+            name: "decision", value: warm.perSecond, unit: "decisions/s", bound: bound.perSecond,
+            boundName: "the same without looking the rules up", p50Ms: cold.percentile(0.5),
+            p99Ms: cold.percentile(0.99),
+            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 4 << 10),
+            sample: warm.done, seconds: warm.seconds,
+            details: [
+                microseconds("warm_us", "with the rules in memory:", 1_000 / warm.perSecond),
+                microseconds(
+                    "weighed_us", "where a thousand concern who asks:", 1_000 / weighed.perSecond),
+                microseconds("cold_p50_us", "with the rules from the index: p50", cold, 0.5),
+                microseconds("cold_p99_us", "with the rules from the index: p99", cold, 0.99),
+                microseconds(
+                    "stored_p50_us", "before the system had the index in memory: p50", stored, 0.5),
+                microseconds("page_p50_us", "a page of 4 KiB from the disk: p50", page, 0.5),
+            ])
+    }
+
+    private static func microseconds(
+        _ name: String, _ words: String, _ latencies: Latencies, _ part: Double
+    ) -> BenchResult.Detail {
+        microseconds(name, words, latencies.percentile(part))
+    }
+
+    private static func microseconds(
+        _ name: String, _ words: String, _ milliseconds: Double
+    ) -> BenchResult.Detail {
+        .init(name: name, words: words, value: milliseconds * 1_000, unit: "µs")
+    }
+
+    /// Decides where a thousand consents are for who asks, each but the last about another record.
+    private static func weigh(
+        _ rules: RuleTable, _ question: AccessQuestion, _ house: PolicyEnvironment,
+        for duration: Duration
+    ) throws -> Measured {
+        var random = SystemRandomNumberGenerator()
+        let subject = Identifier(using: &random)
+        let sources = (0..<consentsOfPatient).map { _ in
+            Digest.sha256(Identifier(using: &random).bytes)
+        }.sorted()
+        try rules.put(
+            sources.map { source in
+                var rule = AccessRule(
+                    .consent, source: source,
+                    .init(.role(.practitioner, at: question.caller.member)))
+                rule.provision.purposes = Choice([.treat])
+                rule.records = [
+                    source == sources.last ? question.record : Identifier(using: &random)
+                ]
+                return ([rule], source, subject)
+            })
+        return try rate(duration) {
+            Access.decide(
+                question, at: house, under: try rules.rules(of: subject, for: question.caller))
+        }
+    }
+
+    /// In the order of the tables, which is the quickest.
+    private static func fill(
+        _ rules: RuleTable, _ subjects: [Identifier], _ members: [Identifier]
+    ) throws {
+        var random = SystemRandomNumberGenerator()
+        var number: UInt64 = 0
+        for subject in subjects {
+            try rules.put(
+                (0..<consentsOfPatient).map { place in
+                    number += 1
+                    let bytes = withUnsafeBytes(of: number.bigEndian) { [UInt8]($0) }
+                    let source =
+                        Digest(bytes + Array(repeating: 0, count: 21) + bytes.suffix(3)) ?? .zero
+                    let whom: AccessRule.Whom =
+                        place % 2 == 0
+                        ? .role(.practitioner, at: members[place / 2 % members.count])
+                        : .people([Identifier(using: &random)])
+                    return ([AccessRule(.consent, source: source, .init(whom))], source, subject)
+                })
+        }
+    }
+
+    private static func rate(
+        _ duration: Duration, _ decide: () throws -> AccessDecision
+    ) throws -> Measured {
+        let clock = ContinuousClock()
+        let start = clock.now
+        var measured = Measured()
+        while clock.now - start < duration {
+            for _ in 0..<round { try check(decide()) }
+            measured.done += round
+        }
+        measured.seconds = (clock.now - start).inSeconds
+        return measured
+    }
+
+    /// What is measured is the way to a consent.
+    private static func check(_ decision: AccessDecision) throws {
+        guard decision.step == .consent else {
+            throw CommandFailure(
+                .checkFailed, "not-decided", "a consent did not permit what it says",
+                hint: "tell the maintainers")
+        }
+    }
+}

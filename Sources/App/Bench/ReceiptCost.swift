@@ -1,0 +1,157 @@
+import AccessAudit
+import AccessPolicy
+import CLIKit
+import CairnClient
+import CairnServer
+import FeatureKit
+import Gateway
+import HTTPKit
+import Identity
+import LedgerRuntime
+import Logging
+import NodeSupport
+import ServiceLifecycle
+import Synchronization
+
+/// What a receipt costs a read over HTTP: one server keeps them and keeps none, in turn.
+///
+/// It runs in this process, for no option of `cairn serve` turns receipts off.
+enum ReceiptCost {
+    /// So often with and without.
+    private static let rounds = 5
+    /// What one receipt takes in the journal.
+    private static let receiptBytes = 256
+
+    /// Whether reads leave receipts at the moment, and how long that takes.
+    private final class Keeping: Sendable {
+        let isOn = Atomic<Bool>(true)
+        /// Of the group commits of reads that are alone; `nil` while there are many.
+        let commits = Mutex<Latencies?>(nil)
+
+        func keep(_ request: AccessRequest, _ notes: [AccessNote], in log: AccessLog) async throws {
+            guard isOn.load(ordering: .relaxed) else { return }
+            let start = ContinuousClock.now
+            try await log.keep(request, notes)
+            commits.withLock { $0?.add(.now - start) }
+        }
+    }
+
+    /// - Parameter seconds: for reads on all connections; a quarter more goes to reads on one.
+    static func measure(seconds: Int, in folder: String) async throws -> [BenchResult.Detail] {
+        let node = try await CairnNode.open(
+            NodeConfiguration(directory: DataDirectory(folder)), clock: WallClock.nowMs)
+        let keeping = Keeping()
+        let (ports, found) = AsyncStream<Int>.makeStream()
+        let sink = LogSink(
+            path: node.configuration.directory.log + "/cairn.log", echoesToStderr: false)
+        let logger = JSONLogHandler.logger("cairn", sink: sink, clock: WallClock.nowMs)
+        let server = GatewayServer(
+            node: node, configuration: GatewayConfiguration(port: 0, version: Installation.release),
+            logger: logger, clock: WallClock.nowMs, onReady: { found.yield($0) },
+            trail: { AccessTrail { try await keeping.keep($0, $1, in: node.access.log) } })
+        let group = ServiceGroup(configuration: .init(services: [server], logger: logger))
+        let details = try await withThrowingTaskGroup(of: Void.self) { tasks in
+            tasks.addTask { try await node.run() }
+            tasks.addTask {
+                defer {
+                    found.finish()
+                    node.stop()
+                }
+                try await group.run()
+            }
+            var ready = ports.makeAsyncIterator()
+            let port = await ready.next() ?? 0
+            let details = try await compare(port, node, keeping, seconds: seconds)
+            await group.triggerGracefulShutdown()
+            try await tasks.waitForAll()
+            return details
+        }
+        try node.close()
+        return details
+    }
+
+    private static func compare(
+        _ port: Int, _ node: CairnNode, _ keeping: Keeping, seconds: Int
+    ) async throws -> [BenchResult.Detail] {
+        guard port > 0, let address = ServerAddress("http://127.0.0.1:\(port)") else {
+            throw CommandFailure(
+                .server, "cannot-start", "the server did not start", hint: "run it again")
+        }
+        let folder = node.configuration.directory
+        let wallet = try WalletFile.read(folder.administratorWallet).unlock(passphrase: nil)
+        let (token, targets) = try await CairnHTTPClient.with(
+            server: address, credentials: .wallet(wallet)
+        ) { client in
+            (try await client.token().token, try await ReadBench.load(client))
+        }
+        let requests = PreparedRequests(
+            server: address, headers: [("Authorization", "Bearer \(token)")])
+        let slice = Duration.milliseconds(seconds * 1_000 / (2 * rounds))
+        // The first ones find nothing in memory.
+        _ = try await ReadBench.get(targets, for: slice, requests)
+        var (all, alone, commits) = (Turns(), Turns(), [Double]())
+        let clock = ContinuousClock()
+        for round in 0..<rounds {
+            // Each comes first as often, for the machine may become busier.
+            let order = round % 2 == 0 ? [true, false] : [false, true]
+            for isKept in order {
+                keeping.isOn.store(isKept, ordering: .relaxed)
+                let start = clock.now
+                var measured = try await ReadBench.get(targets, for: slice, requests)
+                // What is left to be taken over into the map is a part of the cost.
+                _ = try node.access.log.receipts(of: node.identity.node, newest: 0)
+                measured.seconds = (clock.now - start).inSeconds
+                all.add(measured, isKept)
+                keeping.commits.withLock { $0 = Latencies() }
+                alone.add(
+                    try await ReadBench.get(targets, on: 1, for: slice / 4, requests), isKept)
+                let took = keeping.commits.withLock { $0.take() }
+                if isKept, let took { commits.append(took.percentile(0.5)) }
+            }
+        }
+        let writes = Machine.fsync(folder: folder.path, bytes: receiptBytes)
+        let committed = spread(
+            "commit_ms", "the group commit of such a read takes: p50", commits, "ms")
+        return details(all, alone) + committed + [
+            BenchResult.Detail(
+                name: "write_ms", words: "one write to a disk that never rests takes: p50",
+                value: writes.percentile(0.5), unit: "ms")
+        ]
+    }
+
+    private static func details(_ all: Turns, _ alone: Turns) -> [BenchResult.Detail] {
+        let (kept, unkept) = (all.kept.map(\.perSecond), all.unkept.map(\.perSecond))
+        let added = zip(alone.kept, alone.unkept).map { kept, unkept in
+            kept.latencies.percentile(0.5) - unkept.latencies.percentile(0.5)
+        }
+        return spread("kept", "reads with receipts, in turn:", kept, "a second")
+            + spread("unkept", "and without:", unkept, "a second")
+            + spread(
+                "cost", "by that a read with a receipt costs:",
+                zip(kept, unkept).map { $1 / max($0, 1) }, "times one without")
+            + spread("added_ms", "it takes longer on one connection, p50 by:", added, "ms")
+    }
+
+    /// The median, the smallest and the largest.
+    private static func spread(
+        _ name: String, _ words: String, _ values: [Double], _ unit: String
+    ) -> [BenchResult.Detail] {
+        let sorted = values.sorted()
+        guard let low = sorted.first, let high = sorted.last else { return [] }
+        return [
+            .init(name: name, words: words, value: sorted[sorted.count / 2], unit: unit),
+            .init(name: name + "_low", words: "  at least:", value: low, unit: unit),
+            .init(name: name + "_high", words: "  at most:", value: high, unit: unit),
+        ]
+    }
+
+    /// What was measured with receipts and without, turn by turn.
+    private struct Turns {
+        var kept: [Measured] = []
+        var unkept: [Measured] = []
+
+        mutating func add(_ measured: Measured, _ isKept: Bool) {
+            if isKept { kept.append(measured) } else { unkept.append(measured) }
+        }
+    }
+}

@@ -1,0 +1,207 @@
+import CLIKit
+import CairnClient
+import FHIR
+import Identity
+import LedgerCore
+import Synchronization
+
+/// Whether the time of an answer tells what is hidden from what never was. A server process has
+/// patients whom the one who asks does not treat. Who asks draws one of them, or an id that nobody
+/// has, again and again, and guesses by each answer's time which it was.
+enum TimingBench {
+    private static let patients = 500
+    /// Few, so that answers do not wait for each other.
+    private static let connections = 4
+
+    static func run(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
+        let server = try ServerProcess(data: folder.path + "/data")
+        defer { server.stop() }
+        let wallet = try server.administrator()
+        let (hidden, absent) = (ids(), ids())
+        let token = try await CairnHTTPClient.with(
+            server: try server.address(), credentials: .wallet(wallet)
+        ) { client in
+            try await load(hidden, client)
+            try await hide(client, wallet)
+            return try await client.token().token
+        }
+        let requests = PreparedRequests(
+            server: try server.address(), headers: [("Authorization", "Bearer \(token)")])
+        let clock = ContinuousClock()
+        let start = clock.now
+        let whole = Duration.seconds(seconds)
+        let read = try await ask(
+            paths("Patient/", hidden), paths("Patient/", absent), whole * 0.45, requests)
+        let search = try await ask(
+            paths("Patient?_id=", hidden), paths("Patient?_id=", absent), whole * 0.45, requests)
+        // What may be seen leaves at once: the same guess must be able to tell.
+        let seen = try await ask(
+            [visible], paths("Patient/", absent), whole * 0.1, requests, isSeen: true)
+        let guess = (read: TimeGuess(read), search: TimeGuess(search), seen: TimeGuess(seen))
+        let absences = latencies(read)
+        return BenchResult(
+            name: "timing", value: guess.read.right * 100, unit: "% of guesses right", bound: 50,
+            boundName: "a coin", p50Ms: absences.percentile(0.5), p99Ms: absences.percentile(0.99),
+            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 4 << 10),
+            sample: guess.read.sample, seconds: (clock.now - start).inSeconds,
+            details: details("read", "reads of what is hidden:", guess.read)
+                + details("search", "searches for it:", guess.search) + [
+                    percent("seen", "reads of what may be seen:", guess.seen.right),
+                    BenchResult.Detail(
+                        name: "seen_p50_ms", words: "these take: p50",
+                        value: latencies(seen.filter(\.isThere)).percentile(0.5), unit: "ms"),
+                ])
+    }
+
+    private static func details(
+        _ name: String, _ words: String, _ guess: TimeGuess
+    ) -> [BenchResult.Detail] {
+        [
+            percent(name, words, guess.right),
+            percent(name + "_low", "  at least, with 95 % confidence:", guess.low),
+            percent(name + "_high", "  at most:", guess.high),
+        ]
+    }
+
+    private static func percent(
+        _ name: String, _ words: String, _ part: Double
+    ) -> BenchResult.Detail { .init(name: name, words: words, value: part * 100, unit: "%") }
+
+    private static func latencies(_ answers: [TimedAnswer]) -> Latencies {
+        var latencies = Latencies()
+        for answer in answers { latencies.add(answer.took) }
+        return latencies
+    }
+
+    // MARK: What is there
+
+    /// About nobody, so that all staff see it.
+    private static let visible = "/fhir/Organization/bench"
+
+    private static func ids() -> [String] { (0..<patients).map { _ in "\(Fresh.identifier())" } }
+
+    private static func paths(_ before: String, _ ids: [String]) -> [String] {
+        ids.map { "/fhir/" + before + $0 }
+    }
+
+    private static func load(_ ids: [String], _ client: CairnHTTPClient) async throws {
+        let resources = ids.map { ("Patient", $0) } + [("Organization", "bench")]
+        let entries = resources.map { type, id in
+            let more = type == "Organization" ? #","name":"Bench""# : ""
+            return #"{"resource":{"resourceType":"\#(type)","id":"\#(id)"\#(more)},"#
+                + #""request":{"method":"PUT","url":"\#(type)/\#(id)"}}"#
+        }.joined(separator: ",")
+        let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#
+        _ = try await client.send(
+            ClientRequest(
+                .post, "/fhir", headers: [("Content-Type", "application/fhir+json")],
+                body: .bytes(Array(bundle.utf8), digest: nil)))
+    }
+
+    /// Has staff see whom they treat, and nobody else.
+    private static func hide(_ client: CairnHTTPClient, _ wallet: Wallet) async throws {
+        let officer = PeopleCommand.grantRole(
+            person: wallet.person, role: Role.privacyOfficer.rawValue)
+        let intent = try StampedIntent(
+            contract: "people", command: officer.bytes, channel: "main", wallet: wallet,
+            nowMs: WallClock.nowMs(), nonce: Fresh.identifier(), version: officer.version)
+        _ = try await client.submit([intent], channel: "main")
+        var policy = WireAccessPolicy()
+        policy.needsRelationship = true
+        policy.relationshipDays = 30
+        _ = try await ConsentAct.policy(policy).submit(client, wallet, witness: nil, "main")
+    }
+
+    // MARK: Asking
+
+    /// What one connection was answered, and what it asked for last.
+    private final class Asked: Sendable {
+        let state = Mutex((isThere: false, answers: [TimedAnswer]()))
+    }
+
+    /// Asks for what is there and for what is not, in random order.
+    ///
+    /// - Parameter isSeen: whether what is there is shown, or hidden.
+    private static func ask(
+        _ there: [String], _ absent: [String], _ duration: Duration, _ requests: PreparedRequests,
+        isSeen: Bool = false
+    ) async throws -> [TimedAnswer] {
+        let asked = (0..<connections).map { _ in Asked() }
+        let deadline = ContinuousClock.now + duration
+        try await requests.send(connections: connections) { connection in
+            guard ContinuousClock.now < deadline else { return nil }
+            let isThere = Bool.random()
+            asked[connection].state.withLock { $0.isThere = isThere }
+            let targets = isThere ? there : absent
+            return .init(targets[Int.random(in: targets.indices)])
+        } take: { connection, answer in
+            let isThere = asked[connection].state.withLock { state in
+                state.answers.append(TimedAnswer(isThere: state.isThere, took: answer.took))
+                return state.isThere
+            }
+            guard try hasFound(answer) == (isSeen && isThere) else {
+                throw CommandFailure(
+                    .checkFailed, "not-hidden", "the server showed what it should hide, or failed",
+                    hint: "run it again; where it stays so, this is a defect of Cairn")
+            }
+        }
+        return asked.flatMap { $0.state.withLock { $0.answers } }
+    }
+
+    /// Whether an answer shows something; `nil` where it is none.
+    private static func hasFound(_ answer: PreparedRequests.Answer) throws -> Bool? {
+        switch answer.status {
+        case 200: try JSONDocument(parsing: answer.body).root["total"]?.numberText != "0"
+        case 404: false
+        default: nil
+        }
+    }
+}
+
+/// How long an answer took, and whether what was asked for was there.
+struct TimedAnswer: Sendable {
+    let isThere: Bool
+    let took: Duration
+}
+
+/// How often somebody is right who guesses by the time of a single answer whether something is
+/// there: it takes longer than a limit, or shorter. Every other answer teaches them the limit and
+/// the side, and the rest is guessed.
+struct TimeGuess: Sendable {
+    /// A part of the guesses, 0 to 1, between the bounds of its 95 % confidence interval (Wilson).
+    let right: Double
+    let low: Double
+    let high: Double
+    /// How many guesses there were.
+    let sample: Int
+
+    init(_ answers: [TimedAnswer]) {
+        let taught = answers.enumerated().filter { $0.offset % 2 == 0 }.map(\.element)
+        let guessed = answers.enumerated().filter { $0.offset % 2 == 1 }.map(\.element)
+        let (limit, isLonger) = TimeGuess.limit(taught)
+        let hits = guessed.count { ($0.took >= limit) == ($0.isThere == isLonger) }
+        sample = guessed.count
+        let (count, z) = (Double(max(1, sample)), 1.96)
+        right = Double(hits) / count
+        let middle = right + z * z / (2 * count)
+        let reach = z * (right * (1 - right) / count + z * z / (4 * count * count)).squareRoot()
+        low = (middle - reach) / (1 + z * z / count)
+        high = (middle + reach) / (1 + z * z / count)
+    }
+
+    /// The limit by which most answers are told apart, and whether what is there takes longer.
+    private static func limit(_ answers: [TimedAnswer]) -> (Duration, isLonger: Bool) {
+        let sorted = answers.sorted { $0.took < $1.took }
+        // Right guesses where all that is there takes longer than the first ones.
+        var hits = sorted.count(where: \.isThere)
+        var best = (hits: 0, limit: Duration.zero, isLonger: true)
+        for answer in sorted {
+            for (count, isLonger) in [(hits, true), (sorted.count - hits, false)]
+            where count > best.hits {
+                best = (count, answer.took, isLonger)
+            }
+            hits += answer.isThere ? -1 : 1
+        }
+        return (best.limit, best.isLonger)
+    }
+}

@@ -1,0 +1,175 @@
+import CLIKit
+import Crypto
+import LedgerCore
+import Vault
+import VaultSharing
+import struct LedgerCore.Digest
+
+/// What the keys of 10,000 records cost, all of one patient: when they are shared, and when one of
+/// the records is erased. In process; the ledger takes no part.
+enum VaultKeysBench {
+    private static let records = 10_000
+    private static let batch = 500
+
+    // MARK: Sharing
+
+    /// From the word that they are shared until another member's node has the key to all of them
+    /// and has opened one with it. Copying them there takes longer and comes after that.
+    static func share(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
+        let stage = try await Stage(folder)
+        defer { stage.vault.close() }
+        let grantee = try Grantee()
+        let sync = Machine.fsync(folder: folder.path, bytes: 4_096)
+        var hpke = Latencies()
+        for _ in 0..<200 { hpke.add(try timed { try grantee.sealAndOpen() }) }
+        var measured = Measured()
+        while measured.seconds < Double(seconds) {
+            measured.add(try timed { try stage.share(with: grantee) })
+        }
+        // The key of the share, and its terms.
+        let bound = hpke.percentile(0.5) + 2 * sync.percentile(0.5)
+        return result(
+            "vault-share", "shares/s", measured, boundMs: bound,
+            boundName: "sealing to X-Wing, opening, and two syncs of the disk", sync)
+    }
+
+    // MARK: Erasing
+
+    /// From the word that a record is erased until no key that exists opens it, whatever copies of
+    /// keystore and sealed bytes there are. The keys of all others are sealed anew for that.
+    static func erase(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
+        let stage = try await Stage(folder)
+        defer { stage.vault.close() }
+        let sync = Machine.fsync(folder: folder.path, bytes: 64 * 1024)
+        let sealing = try await VaultBound.keys(records)
+        var (measured, bytes) = (Measured(), Latencies())
+        for locator in stage.locators where measured.seconds < Double(seconds) {
+            var work: ErasureWork?
+            let took = try timed {
+                work = try stage.vault.destroyKeys(
+                    of: [locator], for: .sha256(locator.bytes), plan: [])
+            }
+            measured.add(took)
+            guard let work else { continue }
+            let start = ContinuousClock.now
+            guard try await stage.vault.removeBytes(of: work) else {
+                throw CommandFailure(
+                    .checkFailed, "not-erased", "a folder has not let go of a fragment",
+                    hint: "this is a defect of Cairn")
+            }
+            bytes.add(ContinuousClock.now - start)
+            try stage.vault.finish(work)
+        }
+        // Two states of the group's key, in two places each, and the rows.
+        let bound = sealing * 1_000 + 5 * sync.percentile(0.5)
+        var figure = result(
+            "vault-erase", "erasures/s", measured, boundMs: bound,
+            boundName: "sealing as many keys anew on all cores, and five syncs of the disk", sync)
+        figure.details = [
+            BenchResult.Detail(
+                name: "bytes_p50_ms", words: "then its sealed bytes, at six folders: p50",
+                value: bytes.percentile(0.5), unit: "ms")
+        ]
+        return figure
+    }
+
+    private static func timed(_ body: () throws -> Void) rethrows -> Duration {
+        let start = ContinuousClock.now
+        try body()
+        return ContinuousClock.now - start
+    }
+
+    private static func result(
+        _ name: String, _ unit: String, _ measured: Measured, boundMs: Double, boundName: String,
+        _ sync: Latencies
+    ) -> BenchResult {
+        BenchResult(
+            name: name, value: measured.perSecond, unit: unit, bound: 1_000 / boundMs,
+            boundName: boundName, p50Ms: measured.latencies.percentile(0.5),
+            p99Ms: measured.latencies.percentile(0.99), fsyncP99Ms: sync.percentile(0.99),
+            sample: measured.done, seconds: measured.seconds)
+    }
+
+    /// A custodian's vault with a patient's records.
+    private struct Stage {
+        let vault: Vault
+        let compartment: KeyScope
+        let locators: [Identifier]
+        private let node = SigningKey.ed25519(Curve25519.Signing.PrivateKey())
+
+        init(_ folder: BenchFolder) async throws {
+            vault = try VaultBench.Bench(folder).vault
+            var random = SystemRandomNumberGenerator()
+            let compartment = try vault.keystore.compartment(
+                patient: Identifier(using: &random), sensitivityClass: 0)
+            var locators: [Identifier] = []
+            for _ in 0..<records / batch {
+                let versions = VaultSmallBench.records(batch, compartment)
+                _ = try await vault.put(versions)
+                locators += versions.map(\.locator)
+            }
+            self.compartment = compartment
+            self.locators = locators
+        }
+
+        /// What both members' nodes do with keys when a patient's records are shared.
+        func share(with grantee: Grantee) throws {
+            var random = SystemRandomNumberGenerator()
+            var terms = WireShareTerms()
+            terms.secret =
+                (Identifier(using: &random).bytes + Identifier(using: &random).bytes)
+                .field
+            terms.patient = compartment.subject.bytes.field
+            let termsBytes = Wire.encode(terms)
+            let digest = Domain.shareTerms.digest(termsBytes)
+            var kept = WireKeptTerms()
+            kept.terms = termsBytes.field
+            kept.handle = compartment.handle.bytes.field
+            try vault.keystore.keep(kept, under: vault.keystore.makeGrant())
+            guard let ring = try vault.keystore.ring(compartment.handle) else { return }
+            var place = KeyringPlace(
+                network: .zero, channel: "main", handle: ring.handle, epoch: ring.epoch,
+                recipient: grantee.node, basis: digest)
+            let signed = try WireSignedKeyring(
+                ring.sealed(to: grantee.recipient, place: place, terms: termsBytes),
+                node: compartment.subject, signingWith: node)
+            // At the other node: nothing came before.
+            place.epoch = 0
+            let opened = try Ring.open(
+                signed.read(key: ParsedKey(node.publicKey())), with: grantee.keys, place: place,
+                terms: digest)
+            let locator = locators[0]
+            _ = try ArrivingVersion(
+                slot: vault.slot(of: locator, under: ring), locator: locator, ring: opened.ring)
+        }
+    }
+
+    /// Another member's node.
+    private struct Grantee {
+        let node: Identifier
+        let keys: SealingKeys
+        private let key: XWingMLKEM768X25519.PrivateKey
+
+        init() throws {
+            var random = SystemRandomNumberGenerator()
+            node = Identifier(using: &random)
+            key = try .generate()
+            keys = SealingKeys(xWing: key)
+        }
+
+        var recipient: SealingRecipient { .xWing([UInt8](key.publicKey.rawRepresentation)) }
+
+        /// The library's part alone.
+        func sealAndOpen() throws {
+            let suite = HPKE.Ciphersuite.XWingMLKEM768X25519_SHA256_AES_GCM_256
+            let info = node.bytes.field
+            var sender = try HPKE.Sender(
+                recipientKey: key.publicKey, ciphersuite: suite, info: info)
+            let sealed = try sender.seal(info)
+            var recipient = try HPKE.Recipient(
+                privateKey: key, ciphersuite: suite, info: info,
+                encapsulatedKey: sender.encapsulatedKey)
+            _ = try recipient.open(sealed)
+        }
+    }
+}

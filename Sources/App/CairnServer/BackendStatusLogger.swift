@@ -1,0 +1,48 @@
+import FeatureKit
+import Logging
+import RecordStore
+
+/// Says in the log when a provider stays away and comes back, and which one gave wrong bytes or has
+/// lost fragments.
+struct BackendStatusLogger {
+    let logger: Logger
+    private var before: [String: StorageReport.Provider] = [:]
+    /// Why the holder of the token index does not have what it should.
+    private var unheld: String?
+
+    init(logger: Logger) { self.logger = logger }
+
+    /// Looks at the node and says what is new.
+    mutating func tell(_ node: CairnNode) {
+        for provider in StorageReport(node, counting: false).providers {
+            let last = before.updateValue(provider, forKey: provider.name)
+            tell(provider, last)
+        }
+        guard unheld != node.tokens?.problem else { return }
+        unheld = node.tokens?.problem
+        if let unheld {
+            logger.warning("the token index is behind", metadata: ["why": "\(unheld)"])
+        }
+    }
+
+    private func tell(_ provider: StorageReport.Provider, _ last: StorageReport.Provider?) {
+        let who: Logger.Metadata = ["provider": "\(provider.name)"]
+        func tell(_ what: String, _ now: Int, _ last: Int?) {
+            guard now > last ?? 0 else { return }
+            let more: Logger.Metadata = [
+                "times": "\(now - (last ?? 0))", "last": "\(provider.lastFragment ?? "")",
+            ]
+            logger.warning("\(what)", metadata: who.merging(more) { $1 })
+        }
+        tell("a provider gave wrong bytes", provider.wrong, last?.wrong)
+        tell("a provider has lost fragments", provider.missing, last?.missing)
+        guard provider.problem != last?.problem else { return }
+        if let problem = provider.problem {
+            logger.warning(
+                "a provider is away: records open without it",
+                metadata: who.merging(["why": "\(problem)"]) { $1 })
+        } else if last?.problem != nil {
+            logger.notice("a provider is back", metadata: who)
+        }
+    }
+}

@@ -1,0 +1,62 @@
+import ArgumentParser
+import CLIKit
+
+/// Options of `cairn serve` about fragments of other members, and whose law this one is under. The
+/// file of --config has the same.
+package struct HostingOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            """
+            Keep sealed fragments for other members, up to SIZE for each, such as 20GiB. Needs \
+            --peer-listen. (default: none)
+            """, valueName: "size"))
+    var hostFragments: String?
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            At the first start: whose law the member is under, an ISO 3166-1 code such as DE. It \
+            goes onto the ledger.
+            """, valueName: "code"))
+    var jurisdiction: String?
+
+    init() {}
+
+    /// Bytes for each other member; `nil` where nothing is kept.
+    ///
+    /// - Throws: `CommandFailure` with status 2.
+    func bytes(_ settings: ServeConfiguration, isReached: Bool) throws -> Int? {
+        guard let text = hostFragments ?? settings.hostFragments else { return nil }
+        guard isReached else {
+            throw CommandFailure.usage(
+                "--host-fragments goes with --peer-listen", hint: "add --peer-listen HOST:PORT")
+        }
+        guard let bytes = Self.bytes(text) else {
+            throw CommandFailure.usage(
+                "\(text) is no size", hint: "write a number with MiB, GiB or TiB, such as 20GiB")
+        }
+        return bytes
+    }
+
+    /// Reads `20GiB`; `nil` where it is no size.
+    static func bytes(_ text: String) -> Int? {
+        let units = [("MiB", 20), ("GiB", 30), ("TiB", 40)]
+        guard let (unit, shift) = units.first(where: { text.hasSuffix($0.0) }),
+            let count = Int(text.dropLast(unit.count)), (1...1_000_000).contains(count)
+        else { return nil }
+        return count << shift
+    }
+
+    /// An ISO 3166-1 code, or nothing.
+    ///
+    /// - Throws: `CommandFailure` with status 2.
+    func jurisdiction(_ settings: ServeConfiguration) throws -> String {
+        let code = jurisdiction ?? settings.jurisdiction ?? ""
+        let isCode = code.utf8.count == 2 && code.utf8.allSatisfy { (0x41...0x5a).contains($0) }
+        guard code.isEmpty || isCode else {
+            throw CommandFailure.usage(
+                "\(code) is no jurisdiction", hint: "write an ISO 3166-1 code such as DE")
+        }
+        return code
+    }
+}

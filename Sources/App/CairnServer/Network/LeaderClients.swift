@@ -1,0 +1,111 @@
+import CLIKit
+import CairnClient
+import FeatureKit
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Ordering
+import Replication
+import Synchronization
+
+/// The ways to the node that orders.
+///
+/// Its keys are on the ledger, and may have been replaced in blocks that this node has yet to take.
+/// So blocks come over a connection of their own, from whoever is at the address: each is signed
+/// with a key that this node knows by then. Everything else goes to the node that the ledger names.
+struct LeaderClients: Sendable {
+    let known: PeerClient
+    let blocks: PeerClient
+    /// Refuses unless the blocks come from that node, too, by the ledger as it is here now.
+    let confirm: @Sendable () async throws -> Void
+
+    /// Who was last at the other end of the connection for blocks.
+    private final class Seen: Sendable {
+        let certificate = Mutex<[UInt8]?>(nil)
+    }
+
+    /// `nil` where this node orders itself.
+    init?(_ node: CairnNode, hosts: [String]) throws {
+        guard let membership = node.identity.membership,
+            let server = ServerAddress(membership.url)
+        else { return nil }
+        let certificates = try PeerWiring.certificates(node.identity, hosts: hosts)
+        let check: @Sendable ([UInt8]) async throws -> Void = {
+            [peers = node.peers, leader = node.identity.leader] der in
+            guard try await peers.peer(certificate: der, at: Date()).id == leader else {
+                throw PeerRefusal(.unknownKey, "the node that answers is another member's")
+            }
+        }
+        let seen = Seen()
+        known = try PeerClient(
+            server: server, certificate: { certificates.current }, check: check)
+        blocks = try PeerClient(
+            server: server, silenceSeconds: PeerClient.streamSilenceSeconds,
+            certificate: { certificates.current }
+        ) { der in
+            seen.certificate.withLock { $0 = der }
+        }
+        confirm = { if let der = seen.certificate.withLock({ $0 }) { try await check(der) } }
+    }
+
+    /// Closes all connections.
+    func shutdown() async {
+        await known.shutdown()
+        await blocks.shutdown()
+    }
+}
+
+extension PeerWiring {
+    /// What the node does over that client.
+    static func transport(_ leader: LeaderClients) -> PeerTransport {
+        let client = leader.known
+        return PeerTransport(
+            follow: { height, take in
+                do {
+                    try await leader.blocks.stream(
+                        "/peer/v1/blocks?from=\(height)", messageBytesMax: BlockMessage.bytesMax,
+                        take)
+                } catch let error as PeerError {
+                    throw words(error)
+                }
+            },
+            confirm: leader.confirm,
+            submit: { bytes in
+                do throws(PeerError) {
+                    _ = try await client.post("/peer/v1/submissions", bytes)
+                    return .taken
+                } catch {
+                    return forwarded(error)
+                }
+            },
+            checkpoints: {
+                let answer = try Wire.decode(
+                    WireCheckpointAnswer.self, from: try await client.get("/peer/v1/checkpoint"),
+                    what: "checkpoints", limitBytes: 2 * Checkpoint.noteBytesMax + 64)
+                guard let newest = String(validating: answer.newest, as: UTF8.self),
+                    let final = String(validating: answer.final, as: UTF8.self)
+                else { throw MalformedBytes("checkpoints", .badField) }
+                return (newest, final.isEmpty ? nil : final)
+            },
+            cosign: { note in
+                _ = try await client.post("/peer/v1/cosignatures", Array(note.utf8))
+            },
+            showLost: { block in
+                _ = try await client.post("/peer/v1/lost", Wire.encode(block.wire))
+            })
+    }
+
+    /// What became of a submission that was not answered well. Only what is known not to have been
+    /// taken counts as that.
+    static func forwarded(_ error: PeerError) -> FollowedOrdering.Forwarded {
+        switch error {
+        case .unreachable, .stranger: .unreachable
+        case .broken: .uncertain
+        case .refused(429, _): .full
+        case .refused(503, _): .unreachable
+        case .refused(let status, let answer):
+            status < 500 ? .refused(reason: answer.code) : .uncertain
+        }
+    }
+}

@@ -1,0 +1,98 @@
+import CLIKit
+import CairnClient
+import FeatureKit
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Sharing
+import Synchronization
+
+/// The ways to nodes of members with whom this one shares records: the node that orders, where it
+/// follows one, and those that `--partner` names.
+final class PartnerClients: Sendable {
+    let transports: [SharingTransport]
+    /// Those of `--partner` alone.
+    private let clients: [PeerClient]
+
+    /// - Parameter leader: the way to the node that orders.
+    init(_ node: CairnNode, leader: PeerClient?, urls: [ServerAddress], hosts: [String]) throws {
+        var transports: [SharingTransport] = []
+        if let leader {
+            transports.append(
+                PartnerClients.transport(leader) {
+                    [peers = node.peers, leader = node.identity.leader] in
+                    let found = try peers.nodes().first { !$0.isRetired && $0.id == leader }
+                    guard let found else {
+                        throw PeerRefusal(.unknownKey, "the ledger has no node that orders")
+                    }
+                    return found
+                })
+        }
+        var clients: [PeerClient] = []
+        for url in urls {
+            let certificates = try PeerWiring.certificates(node.identity, hosts: hosts)
+            let seen = Seen()
+            let client = try PeerClient(server: url, certificate: { certificates.current }) {
+                [peers = node.peers] der in
+                // Whoever it is: what is sealed to it opens nowhere else.
+                seen.peer = try await peers.peer(certificate: der, at: Date()).id
+            }
+            clients.append(client)
+            transports.append(
+                PartnerClients.transport(client) { [peers = node.peers] in
+                    if seen.peer == nil { _ = try await client.get("/peer/v1/checkpoint") }
+                    // A connection stands for months, and its keys may be others by now.
+                    guard let id = seen.peer, let peer = try peers.node(id) else {
+                        throw PeerRefusal(.malformed, "the partner showed no certificate")
+                    }
+                    return peer
+                })
+        }
+        self.transports = transports
+        self.clients = clients
+    }
+
+    /// Who was last at the other end.
+    private final class Seen: Sendable {
+        private let node = Mutex<Identifier?>(nil)
+        var peer: Identifier? {
+            get { node.withLock { $0 } }
+            set { node.withLock { $0 = newValue } }
+        }
+    }
+
+    private static func transport(
+        _ client: PeerClient, peer: @escaping @Sendable () async throws -> PeerDirectory.Node
+    ) -> SharingTransport {
+        SharingTransport(
+            peer: {
+                do { return try await peer() } catch let error as PeerError {
+                    throw PeerWiring.words(error)
+                }
+            },
+            fetch: { try await post("/peer/v1/shares", $0, client) },
+            hand: { try await post("/peer/v1/copies", $0, client) },
+            list: { try await post("/peer/v1/directory", $0, client) })
+    }
+
+    /// A connection that was idle may just have been closed; either message may come twice.
+    private static func post(
+        _ target: String, _ body: [UInt8], _ client: PeerClient
+    ) async throws -> [UInt8] {
+        let limit = ShareSender.messageBytesMax
+        do throws(PeerError) {
+            return try await client.post(target, body, answerBytesMax: limit)
+        } catch {
+            guard case .broken = error, !Task.isCancelled else { throw PeerWiring.words(error) }
+        }
+        do throws(PeerError) {
+            return try await client.post(target, body, answerBytesMax: limit)
+        } catch {
+            throw PeerWiring.words(error)
+        }
+    }
+
+    /// Closes the connections that are its own.
+    func shutdown() async { for client in clients { await client.shutdown() } }
+}

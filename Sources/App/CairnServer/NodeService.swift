@@ -1,0 +1,173 @@
+import BreakGlass
+import CLIKit
+import CairnClient
+import Erasure
+import FeatureKit
+import KeyEscrow
+import LedgerRuntime
+import Logging
+import NodeSupport
+import RecordStore
+import Replication
+import ServiceLifecycle
+import Sharing
+
+/// The node as a service: told to stop, it finishes what was accepted.
+struct NodeService: Service {
+    let node: CairnNode
+    /// The way to the node that orders; `nil` where this one does.
+    let client: LeaderClients?
+    /// The ways to members with whom records are shared.
+    let partners: PartnerClients
+    /// The way to witnesses and timestamp authorities.
+    let outside: OutsideClient
+    let logger: Logger
+
+    func run() async throws {
+        if let problem = node.access.emergencies.problem {
+            logger.error(
+                "a journal of emergencies is lost, and another one is used",
+                metadata: ["why": "\(problem)"])
+        }
+        if node.lostVersions > 0 {
+            logger.warning(
+                "records are lost, and no search finds them: cairn verify names them",
+                metadata: ["versions": "\(node.lostVersions)"])
+        }
+        if !node.hasCurrentIndex {
+            logger.warning(
+                """
+                an earlier version made the query index: visits open no records to other members, \
+                and emergency sets lack advance directives
+                """,
+                metadata: ["hint": "stop the node, and remove index/index.sqlite"])
+        }
+        node.openEmergencySets(EscrowWiring.connect(node))
+        do {
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                group.addTask { await Memory.releaseRegularly() }
+                group.addTask { await watch() }
+                group.addTask { await keepEscrow() }
+                group.addTask { await node.emergencySets.run(EscrowWiring.connect(node)) }
+                // Also when the group cancels it because the gateway failed.
+                try await withTaskCancellationOrGracefulShutdownHandler {
+                    try await node.run(
+                        client.map(PeerWiring.transport), outside: OutsideTransport(outside),
+                        partners: partners.transports)
+                } onCancelOrGracefulShutdown: {
+                    node.stop()
+                }
+                group.cancelAll()
+            }
+        } catch {
+            await partners.shutdown()
+            await client?.shutdown()
+            await outside.shutdown()
+            throw error
+        }
+        await partners.shutdown()
+        await client?.shutdown()
+        await outside.shutdown()
+    }
+
+    /// Has other members keep this one's keys, where its operator wants that.
+    private func keepEscrow() async {
+        await node.escrowKeeper.run(EscrowWiring.connect(node)) { problem in
+            guard let problem else { return logger.notice("other members keep this one's keys") }
+            logger.warning("keys are not with all who keep them", metadata: ["why": "\(problem)"])
+        }
+    }
+
+    /// Says in the log when the node that orders comes and goes, what was collected, and why this
+    /// one halts.
+    private func watch() async {
+        var before: (connected: Bool, problem: String?) = (false, nil)
+        var isHalted = false
+        var collected = OrphanCollector.Tally()
+        var problem: String?
+        var unfinished: String?
+        var unreplaced: String?
+        var unshared: String?
+        var waited = false
+        var telling = OutsideStatusLogger(logger: logger)
+        var machine = MachineStatusLogger(logger: logger)
+        var providers = BackendStatusLogger(logger: logger)
+        var scrub = ScrubStatusLogger(logger: logger)
+        while !Task.isCancelled {
+            if let status = node.follower?.status {
+                let now = (connected: status.isConnected, problem: status.problem)
+                if now.connected, !before.connected {
+                    logger.notice(
+                        "following the ordering node",
+                        metadata: ["height": "\(status.leaderHeight)"])
+                } else if let problem = now.problem, now.problem != before.problem {
+                    logger.warning(
+                        "cannot follow the ordering node", metadata: ["why": "\(problem)"])
+                }
+                before = now
+            }
+            tellOrphans(&collected, &problem)
+            if unfinished != node.eraser.problem {
+                unfinished = node.eraser.problem
+                if let unfinished {
+                    logger.warning("an erasure waits", metadata: ["why": "\(unfinished)"])
+                }
+            }
+            let stale = node.secrets.problem ?? node.unknownKeys?.message
+            if unreplaced != stale {
+                unreplaced = stale
+                if let stale {
+                    logger.warning("a key cannot be replaced", metadata: ["why": "\(stale)"])
+                }
+            }
+            if unshared != node.sharing.problem {
+                unshared = node.sharing.problem
+                if let unshared {
+                    logger.warning("records that are shared wait", metadata: ["why": "\(unshared)"])
+                }
+            }
+            telling.tell(node)
+            machine.tell(node)
+            providers.tell(node)
+            scrub.tell(node)
+            if !isHalted, let halted = node.engine.halted, halted.code == .halted {
+                isHalted = true
+                logger.critical(
+                    "\(halted.message)", metadata: ["hint": "\(halted.hint ?? "")"])
+            }
+            let waits = node.engine.isWaitingForSpace
+            if waits != waited {
+                waited = waits
+                if waits {
+                    logger.error(
+                        "no space is left for the ordering node's next block",
+                        metadata: ["hint": "free space on this disk; the node goes on by itself"])
+                } else {
+                    logger.notice("there is space for blocks again")
+                }
+            }
+            try? await Task.sleep(for: .milliseconds(200))
+        }
+        tellOrphans(&collected, &problem)
+    }
+
+    private func tellOrphans(_ before: inout OrphanCollector.Tally, _ problem: inout String?) {
+        let now = node.orphans.tally
+        if now != before {
+            logger.notice(
+                "collected orphans",
+                metadata: [
+                    "versions": "\(now.versions - before.versions)",
+                    "packs": "\(now.packs - before.packs)",
+                    "fragments": "\(now.fragments - before.fragments)",
+                ])
+            before = now
+        }
+        if problem != node.orphans.problem {
+            problem = node.orphans.problem
+            if let problem {
+                logger.warning("cannot collect orphans", metadata: ["why": "\(problem)"])
+            }
+        }
+    }
+}

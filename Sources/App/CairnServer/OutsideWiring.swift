@@ -1,0 +1,107 @@
+import CLIKit
+import CairnClient
+import FHIR
+import LedgerCore
+import NodeSupport
+
+extension OutsideTransport {
+    /// Over a client.
+    init(_ client: OutsideClient) {
+        self.init { url, mediaType, body, limitBytes, authorization in
+            let answer = try await client.post(
+                url, mediaType: mediaType, body, limitBytes: limitBytes,
+                authorization: authorization)
+            return OutsideAnswer(status: answer.status, body: answer.body)
+        }
+        read = { url, limitBytes in
+            let answer = try await client.notices.get(url, limitBytes: limitBytes)
+            return OutsideAnswer(
+                status: answer.status, body: answer.body, keptSeconds: answer.keptSeconds)
+        }
+        var notices = NoticeTransport { call in
+            do {
+                return try await client.notices.post(
+                    call.url, mediaType: NoticeCall.mediaType, call.body,
+                    authorization: call.authorization, within: call.seconds, sign: call.sign)
+            } catch let refusal as NoticeClient.Refusal {
+                throw NodeError(.forbidden, refusal.rawValue)
+            }
+        }
+        if let mail = client.mail { notices.mail = { try await NewsMail.send(to: $0, by: mail) } }
+        self.notices = notices
+    }
+}
+
+/// What people are written: the same each time, and nothing of what it is about.
+private enum NewsMail {
+    private static let lines = [
+        "This address is told when something happens that concerns you. Log in as you always do,",
+        "and look into your inbox.", "",
+        "Anybody on the way can read mail, so this one does not say what it is. It has no link:",
+        "do not follow one in a mail that looks like this.", "",
+        "You get this because somebody named your address for it, who can end it there, or because",
+        "it is the one that we have of you.",
+    ]
+
+    static func send(to text: String, by server: MailServer) async throws {
+        guard let receiver = MailAddress(text) else {
+            throw NodeError(.forbidden, "this is no mail address")
+        }
+        var random = SystemRandomNumberGenerator()
+        do {
+            try await server.send(
+                to: receiver, subject: "Look into your inbox", lines,
+                date: HTTPDate.format(Int64(clamping: WallClock.nowMs())),
+                id: "\(Identifier(using: &random))")
+        } catch let refusal as MailServer.Refusal {
+            throw NodeError(.unavailable, refusal.description)
+        }
+    }
+}
+
+extension ServeConfiguration {
+    private static let passwordBytesMax = 1_024
+    private static let certificatesBytesMax = 256 * 1_024
+
+    /// The mail server that the file names; `nil`: none.
+    ///
+    /// - Throws: `CommandFailure` with status 2.
+    func mail() throws -> MailServer? {
+        guard let mailServer else {
+            guard mailStartTLS == nil,
+                [mailFrom, mailUser, mailPassword, mailCertificates].allSatisfy({ $0 == nil })
+            else { throw CommandFailure.usage("no mailServer is named", hint: "add it") }
+            return nil
+        }
+        guard let address = ListenAddress(mailServer), address.port > 0,
+            let sender = mailFrom.flatMap(MailAddress.init)
+        else {
+            throw CommandFailure.usage(
+                "mailServer and mailFrom are no HOST:PORT and mail address",
+                hint: "write for example smtp.hospital.example:465 and cairn@hospital.example")
+        }
+        guard (mailUser == nil) == (mailPassword == nil) else {
+            throw CommandFailure.usage(
+                "mailUser and mailPassword go together", hint: "the second names a file")
+        }
+        var account: (user: String, password: String)?
+        if let mailUser, let mailPassword {
+            let bytes = try FileWriting.read(
+                mailPassword, bytesMax: ServeConfiguration.passwordBytesMax)
+            let line = bytes.prefix { $0 != 0x0a && $0 != 0x0d }
+            account = (mailUser, String(decoding: line, as: UTF8.self))
+        }
+        let certificates = try mailCertificates.map {
+            try FileWriting.read($0, bytesMax: ServeConfiguration.certificatesBytesMax)
+        }
+        do {
+            return try MailServer(
+                host: address.host, port: address.port, startTLS: mailStartTLS, sender: sender,
+                account: account, certificates: certificates)
+        } catch {
+            throw CommandFailure.usage(
+                "mailCertificates names no certificates in PEM",
+                hint: "save the certificate of who issued the mail server's")
+        }
+    }
+}

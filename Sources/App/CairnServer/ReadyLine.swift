@@ -1,0 +1,54 @@
+import CLIKit
+import FeatureKit
+import LedgerRuntime
+import NodeSupport
+import ServiceLifecycle
+
+/// Says on stdout that the server is ready, and to a newcomer what to do with it.
+struct ReadyLine: Service {
+    private let node: CairnNode
+    private let address: ListenAddress
+    private let ports = AsyncStream.makeStream(of: Int.self)
+
+    init(node: CairnNode, address: ListenAddress) {
+        self.node = node
+        self.address = address
+    }
+
+    /// Requests are taken at this port.
+    func port(_ port: Int) { ports.continuation.yield(port) }
+
+    /// Ends with the server.
+    func run() async throws {
+        await cancelWhenGracefulShutdown {
+            for await port in ports.stream {
+                await node.waitForAdmission()
+                guard !Task.isCancelled else { return }
+                Output.line("ready http://\(address.urlHost):\(port)")
+                if node.isNew { welcome(port) }
+            }
+        }
+    }
+
+    private func welcome(_ port: Int) {
+        let directory = node.configuration.directory
+        let server = "http://\(address.localHost):\(port)"
+        let cairn = CommandLine.arguments[0]
+        Output.error(
+            """
+
+            A new network of one member is running, its data in \(directory.path).
+            In another terminal, try:
+
+              export CAIRN_SERVER=\(server) CAIRN_WALLET=\(directory.administratorWallet)
+              \(cairn) load FILE          # FHIR, or any other file; docs/example has some
+              \(cairn) search Patient
+              \(cairn) link               # open what it prints in a browser
+              echo "Authorization: Bearer $(\(cairn) token)" | curl -H @- \(server)/fhir/Patient
+
+            Ctrl-C stops it; the next start goes on with the same data.
+
+
+            """)
+    }
+}

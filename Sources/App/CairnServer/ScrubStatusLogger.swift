@@ -1,0 +1,69 @@
+import FeatureKit
+import Logging
+import RecordStore
+
+/// Says in the log what a look over all fragments finds, when providers are empty, and whether
+/// `providers.json` was taken in.
+struct ScrubStatusLogger {
+    let logger: Logger
+    private var isFirst = true
+    private var found: (beganMs: UInt64, count: Int) = (0, 0)
+    private var endedMs: UInt64?
+    private var drained: [String] = []
+    private var problem: String?
+    private var fileProblem: String?
+    private var fileChanges = 0
+
+    init(logger: Logger) { self.logger = logger }
+
+    /// Looks at the node and says what is new.
+    mutating func tell(_ node: CairnNode) {
+        let report = node.upkeep.report
+        defer { isFirst = false }
+        tellFindings(report)
+        for name in report.drained where !drained.contains(name) && !isFirst {
+            logger.notice("a provider is drained", metadata: ["provider": "\(name)"])
+        }
+        drained = report.drained
+        if report.fileChanges != fileChanges {
+            logger.notice("took the changed providers.json in")
+        }
+        fileChanges = report.fileChanges
+        if let why = report.fileProblem, why != fileProblem {
+            logger.error(
+                "the changed providers.json cannot be used: the one before holds",
+                metadata: ["why": "\(why)"])
+        }
+        fileProblem = report.fileProblem
+        if let why = report.problem, why != problem {
+            logger.warning("the look over all fragments waits", metadata: ["why": "\(why)"])
+        }
+        problem = report.problem
+    }
+
+    private mutating func tellFindings(_ report: ScrubReport) {
+        for round in [report.last, report.current].compactMap({ $0 }) {
+            let before = round.beganMs == found.beganMs ? found.count : 0
+            guard round.beganMs >= found.beganMs else { continue }
+            // What stood there at the start was told before.
+            if !isFirst {
+                for finding in round.findings.dropFirst(before) {
+                    logger.warning(
+                        "a fragment was \(finding.kind)",
+                        metadata: [
+                            "provider": "\(finding.provider)", "fragment": "\(finding.fragment)",
+                            "madeGood": "\(finding.isMended)",
+                        ])
+                }
+            }
+            found = (round.beganMs, round.findings.count)
+        }
+        guard let last = report.last, last.endedMs != endedMs else { return }
+        endedMs = last.endedMs
+        guard !isFirst else { return }
+        logger.notice(
+            "looked all fragments over",
+            metadata: Logger.Metadata(
+                uniqueKeysWithValues: last.counts.map { ($0.name, "\($0.count)") }))
+    }
+}

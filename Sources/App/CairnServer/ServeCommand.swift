@@ -1,0 +1,370 @@
+package import ArgumentParser
+package import CLIKit
+import CairnClient
+import Contracts
+import FeatureKit
+import Gateway
+import Glibc
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Logging
+import NIOCore
+import NodeSupport
+import PeerAPI
+import ServiceLifecycle
+import UnixSignals
+
+/// `cairn serve`
+package struct ServeCommand: AsyncParsableCommand {
+    package static let configuration = CommandConfiguration(
+        commandName: "serve",
+        abstract: "Run a node.",
+        discussion: """
+            The first start founds a network of one member in DIR: genesis, the member's \
+            certificate authority, the node's keys, and DIR/wallets/administrator.wallet. Later \
+            starts go on with what is there. When requests are taken, the line \
+            `ready http://HOST:PORT` goes to stdout; logs go to stderr and to DIR/log. SIGINT and \
+            SIGTERM finish what was accepted, then stop.
+
+            With --join, the first start makes a member of another's network instead: it knocks \
+            with the invitation, waits until that network's administrator has admitted it, and \
+            follows from then on.
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn serve --data ./data --listen localhost:8080
+                          cairn serve --data /var/lib/cairn --config /etc/cairn.json
+                          cairn serve --data ./clinic --member Clinic --join URL#INVITATION
+                        """))
+
+    @Option(help: "The data directory.")
+    var data = "./data"
+
+    @Option(help: "HOST:PORT to listen on; port 0 takes any. (default: localhost:8080)")
+    var listen: String?
+
+    @Option(help: "At the first start: the member's name.")
+    var member: String?
+
+    @Option(help: "At the first start: URL#INVITATION of the network to join.")
+    var join: String?
+
+    @Option(
+        help: """
+            With --join: a snapshot of that network's ledger to begin with, instead of all its \
+            blocks.
+            """)
+    var snapshot: String?
+
+    @Flag(
+        help: """
+            At the first start: found a sample network. All people in it are invented, and its \
+            administrators make log-in links for them.
+            """)
+    var sample = false
+
+    @Option(help: "The https address of the node that this one follows, where it has moved.")
+    var leader: String?
+
+    @Option(help: "HOST:PORT at which other members' nodes reach this one, by mutual TLS.")
+    var peerListen: String?
+
+    @Option(help: "The https address of --peer-listen as others see it, where it differs.")
+    var peerURL: String?
+
+    @Option(help: "The https address at which people and applications reach this node.")
+    var publicURL: String?
+
+    @Option(
+        help: """
+            A JSON file: listen, network, member, peerListen, peerURL, publicURL, reserveMiB, \
+            cacheGiB, stateHistoryBlocks, hostFragments, jurisdiction, fileGiB, uploadHours, \
+            silenceSeconds, sharing, roles, receiptSeconds, idleMinutes, logLevel, witnesses, \
+            witnessLogs, timestampAuthority, timestampCertificates, timestampRequired, \
+            timestampIntervalSeconds, timestampWindowSeconds, partners, sealByX25519, \
+            emergencyJournal, noticeHosts, mailServer, mailStartTLS, mailFrom, mailUser, \
+            mailPassword, mailCertificates.
+            """)
+    var config: String?
+
+    @Flag(help: "At the first start, ask for a passphrase for the administrator's wallet.")
+    var passphrase = false
+
+    @OptionGroup package var keys: KeyOptions
+    @OptionGroup package var partners: PartnerOptions
+    @OptionGroup package var outside: OutsideOptions
+    @OptionGroup package var output: OutputOptions
+    @OptionGroup package var hosting: HostingOptions
+
+    package init() {}
+
+    package func validate() throws {
+        guard !sample || join == nil else {
+            throw ValidationError("--sample goes with a new network, not with --join")
+        }
+        guard snapshot == nil || join != nil else {
+            throw ValidationError("--snapshot goes with --join")
+        }
+    }
+
+    package func run() async throws {
+        OpenFiles.raiseLimit()
+        // Large sorts go there, sealed, and all of the index while it is written anew: the system's
+        // folder for temporary files may be small, or not there.
+        setenv("SQLITE_TMPDIR", DataDirectory(data).index, 0)
+        let settings = try configuration()
+        // One for all that open the keys: passphrase or PIN is asked for once.
+        let directory = keys.directory(data)
+        let address = try listenAddress(settings)
+        let peers = try PeerListening(
+            listen: peerListen ?? settings.peerListen, url: peerURL ?? settings.peerURL)
+        let publicURL = try settings.publicAddress(self.publicURL)
+        let link = try joinLink()
+        let leader = try leaderAddress()
+        let urls = try partners.urls(settings)
+        let notices = try self.outside.notices(settings)
+        let mail = try settings.mail()
+        let base = try nodeConfiguration(settings, directory)
+        if link != nil, member == nil, settings.member == nil,
+            !FileSystem.exists(DataDirectory(data).membership)
+        {
+            throw CommandFailure.usage(
+                "the member that joins has no name", hint: "add --member NAME, as others know it")
+        }
+        try DataFolder.check(data)
+        // Before anything is founded: a start that fails leaves nothing behind.
+        try await ServeCommand.requireFree(address, option: "--listen")
+        if let address = peers.listen {
+            try await ServeCommand.requireFree(address, option: "--peer-listen")
+        }
+        do {
+            let joining = joinRun(settings, peers, directory)
+            if let leader { try joining.move(to: leader) }
+            try await joining.run(link)
+        } catch let error as NodeError {
+            throw ServeCommand.failure(error)
+        }
+        let keepers = FragmentClients(hosts: peers.hosts)
+        let node = try await openNode(settings, base) {
+            $0.fragmentPeers = keepers.peers
+            $0.hostedBytesMax = try hosting.bytes(settings, isReached: peers.listen != nil)
+        }
+        let logger = ServeCommand.logger(node, settings.logLevel)
+        logger.notice(
+            node.isNew ? "founded a network" : "opened the network",
+            metadata: [
+                "network": "\(node.identity.genesis.digest)", "node": "\(node.identity.node)",
+                "height": "\(node.engine.head.tip.height)",
+                "recoveredBlocks": "\(node.recoveredBlocks)",
+            ])
+        try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
+        let outside = OutsideClient(notices: notices, mail: mail)
+        let ready = ReadyLine(node: node, address: address)
+        let gateway = GatewayServer(
+            node: node,
+            configuration: GatewayConfiguration(
+                host: address.host, port: address.port, version: Installation.release,
+                peerURL: { await peers.address() }, publicURL: publicURL,
+                outside: OutsideTransport(outside), idleMinutes: settings.idleMinutes),
+            logger: logger, clock: WallClock.nowMs,
+            onReady: { ready.port($0) })
+        let listener = try peers.server(node, logger)
+        let client = try LeaderClients(node, hosts: peers.hosts)
+        let partners = try PartnerClients(
+            node, leader: client?.known, urls: urls, hosts: peers.hosts)
+        try await serve(
+            node, [gateway, ready], listener, client, partners, outside, logger)
+        await keepers.shutdown()
+    }
+
+    private static func logger(_ node: CairnNode, _ level: Logger.Level) -> Logger {
+        JSONLogHandler.logger(
+            "cairn", sink: LogSink(path: node.configuration.directory.log + "/cairn.log"),
+            level: level, clock: WallClock.nowMs)
+    }
+
+    /// Tells the operator what they may not have meant.
+    private func warn(
+        _ address: ListenAddress, _ directory: DataDirectory, _ unheeded: [String],
+        _ logger: Logger
+    ) throws {
+        if !unheeded.isEmpty {
+            logger.warning(
+                "settings have no effect: the network keeps what its first start said",
+                metadata: ["settings": "\(unheeded.joined(separator: ", "))"])
+        }
+        if keys.secretsFrom != nil, try directory.keysFile.protection() == .file {
+            logger.warning(
+                "the node's keys are under no passphrase: `cairn secrets protect` puts them there")
+        }
+        if !address.isLoopback {
+            logger.warning(
+                "this is plain HTTP that other machines reach: it belongs behind a proxy with TLS",
+                metadata: ["listen": "\(address.urlHost):\(address.port)"])
+        }
+    }
+
+    private func serve(
+        _ node: CairnNode, _ gateway: [any Service], _ listener: PeerServer?,
+        _ client: LeaderClients?,
+        _ partners: PartnerClients, _ outside: OutsideClient, _ logger: Logger
+    ) async throws {
+        var quiet = logger
+        quiet.logLevel = .error
+        // Stopped in reverse: the gateway first, so that the node has answered everything by then.
+        let services: [any Service] =
+            [
+                NodeService(
+                    node: node, client: client, partners: partners, outside: outside,
+                    logger: logger)
+            ] + (listener.map { [$0] } ?? []) + gateway
+        let group = ServiceGroup(
+            configuration: ServiceGroupConfiguration(
+                services: services.map {
+                    $0 is NodeService
+                        ? .init(service: $0)
+                        : .init(
+                            service: $0, successTerminationBehavior: .gracefullyShutdownGroup,
+                            failureTerminationBehavior: .gracefullyShutdownGroup)
+                }, gracefulShutdownSignals: [.sigint, .sigterm], logger: quiet))
+        do {
+            try await group.run()
+        } catch let failure as ListenFailure {
+            try? node.close()
+            throw CommandFailure(failure, option: "--listen")
+        } catch let error as SocketAddressError.UnknownHost {
+            try? node.close()
+            throw CommandFailure(error, option: "--listen")
+        } catch {
+            let failure = CommandFailure(ended: error)
+            logger.critical("\(failure.message)", metadata: ["hint": "\(failure.hint)"])
+            throw failure
+        }
+        try node.close()
+        logger.notice("stopped")
+    }
+
+    private static func requireFree(_ address: ListenAddress, option: String) async throws {
+        do {
+            try await ListenFailure.requireFree(host: address.host, port: address.port)
+        } catch let failure as ListenFailure {
+            throw CommandFailure(failure, option: option)
+        } catch let error as SocketAddressError.UnknownHost {
+            throw CommandFailure(error, option: option)
+        }
+    }
+
+    private func configuration() throws -> ServeConfiguration {
+        guard let config else { return ServeConfiguration() }
+        return try ServeConfiguration(
+            json: try FileWriting.read(config, bytesMax: ServeConfiguration.bytesMax), path: config)
+    }
+
+    private func joinLink() throws -> JoinLink? {
+        guard let join else { return nil }
+        guard let link = JoinLink(join) else {
+            throw CommandFailure(
+                .usage, "invitation-malformed", "--join is no URL#INVITATION",
+                hint: "copy the whole line that cairn network invite printed, in quotes")
+        }
+        return link
+    }
+
+    private func leaderAddress() throws -> ServerAddress? {
+        try leader.map {
+            guard join == nil, let address = ServerAddress($0), address.scheme == "https" else {
+                throw CommandFailure.usage(
+                    "--leader is an https address, and does not go with --join",
+                    hint: "write it as https://host:port, as the other node's --peer-listen has it")
+            }
+            return address
+        }
+    }
+
+    private func joinRun(
+        _ settings: ServeConfiguration, _ peers: PeerListening, _ directory: DataDirectory
+    ) -> JoinRun {
+        let asks = passphrase
+        return JoinRun(
+            directory: directory, member: member ?? settings.member ?? "Member",
+            hosts: peers.hosts, snapshot: snapshot,
+            passphrase: { asks ? try WalletOpening.newPassphrase() : nil },
+            jurisdiction: { [hosting] in try hosting.jurisdiction(settings) })
+    }
+
+    private func listenAddress(_ settings: ServeConfiguration) throws -> ListenAddress {
+        let text = listen ?? settings.listen ?? "localhost:8080"
+        guard let address = ListenAddress(text) else {
+            throw CommandFailure.usage(
+                "\(text) is no HOST:PORT", hint: "write for example --listen localhost:8080")
+        }
+        return address
+    }
+
+    private func nodeConfiguration(
+        _ settings: ServeConfiguration, _ directory: DataDirectory
+    ) throws -> NodeConfiguration {
+        var configuration = NodeConfiguration(directory: directory)
+        partners.apply(settings, to: &configuration)
+        try outside.apply(settings, to: &configuration)
+        return configuration
+    }
+
+    private func openNode(
+        _ settings: ServeConfiguration, _ base: NodeConfiguration,
+        configure: (inout NodeConfiguration) throws -> Void
+    ) async throws -> CairnNode {
+        var plan = FoundingPlan()
+        plan.network = settings.network ?? plan.network
+        plan.member = member ?? settings.member ?? plan.member
+        plan.sample = sample
+        plan.jurisdiction = try hosting.jurisdiction(settings)
+        plan.sharing = settings.sharing ?? plan.sharing
+        plan.roles = settings.roles
+        plan.silenceMaxMs = settings.silenceSeconds.map { UInt64($0) * 1_000 }
+        let directory = DataDirectory(data)
+        if passphrase, !FileSystem.exists(directory.genesis) {
+            plan.passphrase = try WalletOpening.newPassphrase()
+        }
+        var configuration = base
+        configuration.founding = plan
+        try configure(&configuration)
+        if let reserve = settings.reserveMiB { configuration.reserveBytes = UInt64(reserve) << 20 }
+        if let cache = settings.cacheGiB { configuration.cacheBytesMax = cache << 30 }
+        if let blocks = settings.stateHistoryBlocks {
+            configuration.stateHistoryBlocks = UInt64(blocks)
+        }
+        if let seconds = settings.receiptSeconds {
+            configuration.accessCommitMs = UInt64(seconds) * 1_000
+        }
+        if let size = settings.fileGiB { configuration.files.bytesMax = UInt64(size) << 30 }
+        if let hours = settings.uploadHours {
+            configuration.files.uploadSeconds = UInt64(hours) * 3_600
+        }
+        do {
+            return try await CairnNode.open(configuration, clock: WallClock.nowMs)
+        } catch let error as NodeError {
+            throw ServeCommand.failure(error)
+        } catch let error as KeyFileError where error.path == directory.nodeKeys {
+            throw CommandFailure(keys: error)
+        } catch let error as KeyFileError {
+            throw error
+        } catch let error as CommandFailure {
+            throw error
+        } catch {
+            throw CommandFailure(
+                .checkFailed, "cannot-open", "the data in \(data) cannot be opened: \(error)",
+                hint: "check that its disks have space, and that this user may write there; then "
+                    + "run cairn verify --data \(data), which names what is damaged. cairn vault "
+                    + "rebuild makes a lost catalogue anew")
+        }
+    }
+
+    private static func failure(_ error: NodeError) -> CommandFailure {
+        let exit: CommandStatus = error.code == .conflict ? .usage : .checkFailed
+        return CommandFailure(exit, error.code.rawValue, error.message, hint: error.hint ?? "")
+    }
+}

@@ -1,0 +1,318 @@
+import CLIKit
+import CairnClient
+import Contracts
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import Logging
+
+/// The file of `cairn serve --config`: JSON, every key optional, unknown keys refused.
+struct ServeConfiguration: Sendable, Equatable {
+    /// HOST:PORT; the option --listen goes before it.
+    var listen: String?
+    /// Name of the network, at the first start.
+    var network: String?
+    /// Name of the member, at the first start.
+    var member: String?
+    /// HOST:PORT for other members' nodes, and its address as they see it.
+    var peerListen: String?
+    var peerURL: String?
+    /// The https address at which people and applications reach the node.
+    var publicURL: String?
+    /// What is kept for each other member, such as 20GiB; whose law this one is under.
+    var hostFragments: String?
+    var jurisdiction: String?
+    /// MiB that are kept free on the disk: below that, writes are refused.
+    var reserveMiB: Int?
+    /// GiB of sealed local copies.
+    var cacheGiB: Int?
+    /// For how many blocks back the state can be proved.
+    var stateHistoryBlocks: Int?
+    /// GiB of the largest file, and hours for which an upload may be unfinished.
+    var fileGiB: Int?
+    var uploadHours: Int?
+    /// For how long members read each other's records without hearing from a majority of them: the
+    /// ledger keeps what its first start says.
+    var silenceSeconds: Int?
+    /// On what staff share records with other members: the ledger keeps it as well.
+    var sharing: PolicyEnvironment.Model?
+    /// Roles that the network defines, each with the built-in one whose permissions it has:
+    /// likewise.
+    var roles: [String: Role] = [:]
+    /// How often at most a root over the receipts of reads goes onto the ledger.
+    var receiptSeconds: Int?
+    /// After how long without use the console's sessions end.
+    var idleMinutes: Int?
+    /// The least that the log has: trace, debug, info, notice, warning, error, critical.
+    var logLevel = Logger.Level.info
+    /// "KEY URL" of witnesses, and the keys of logs that this node is a witness of.
+    var witnesses: [String] = []
+    var witnessLogs: [String] = []
+    /// URL of an RFC 3161 authority, and the PEM file with its certificates.
+    var timestampAuthority: String?
+    var timestampCertificates: String?
+    /// Whether writes end while a timestamp is late.
+    var timestampRequired = false
+    /// How often a checkpoint is stamped, and how long a block may stand without.
+    var timestampIntervalSeconds: Int?
+    var timestampWindowSeconds: Int?
+
+    /// HOST:PORT inside the operator's network where people may be told.
+    var noticeHosts: [String] = []
+    /// HOST:PORT of a mail server, from whom mail comes, and the server's account: a name, and a
+    /// file with the password. A PEM file with who may issue the server's certificate.
+    var mailServer: String?
+    var mailFrom: String?
+    var mailUser: String?
+    var mailPassword: String?
+    var mailCertificates: String?
+    /// Whether that server begins in the clear and goes over to TLS; not set: as is usual at its
+    /// port.
+    var mailStartTLS: Bool?
+    /// Https addresses of nodes with which records are shared, and how keys are sealed for them.
+    var partners: [String] = []
+    var sealByX25519 = false
+    /// Where emergencies are noted when the node's own disk is full.
+    var emergencyJournal: String?
+
+    /// Largest file.
+    static let bytesMax = 64 * 1024
+
+    private enum Key: String, CaseIterable, CodingKey {
+        case hostFragments, jurisdiction
+        case listen, network, member, peerListen, peerURL, publicURL, reserveMiB, cacheGiB
+        case stateHistoryBlocks, fileGiB, uploadHours, silenceSeconds, sharing, roles
+        case receiptSeconds, idleMinutes, logLevel
+        case witnesses, witnessLogs, timestampAuthority, timestampCertificates, timestampRequired
+        case timestampIntervalSeconds, timestampWindowSeconds
+        case partners, sealByX25519, emergencyJournal, noticeHosts
+        case mailServer, mailStartTLS, mailFrom, mailUser, mailPassword, mailCertificates
+    }
+
+    init() {}
+
+    /// Reads the file's text.
+    init(json: [UInt8], path: String) throws {
+        do {
+            self = try JSONDecoder().decode(Strict.self, from: Data(json)).configuration
+        } catch let problem as Strict.Problem {
+            throw CommandFailure.usage("\(path): \(problem.text)", hint: Strict.hint)
+        } catch let error as DecodingError {
+            throw CommandFailure.usage("\(path): \(Strict.words(error))", hint: Strict.hint)
+        } catch {
+            throw CommandFailure.usage("\(path) is not a configuration", hint: Strict.hint)
+        }
+    }
+
+    /// Decodes and refuses keys that are not known: a mistyped one must not pass silently.
+    private struct Strict: Decodable {
+        let configuration: ServeConfiguration
+
+        struct Problem: Error { let text: String }
+
+        static let hint =
+            "it is one JSON object with any of: "
+            + Key.allCases.map(\.rawValue).joined(separator: ", ")
+
+        static func words(_ error: DecodingError) -> String {
+            switch error {
+            case .typeMismatch(_, let context), .valueNotFound(_, let context):
+                "\(context.codingPath.first?.stringValue ?? "it") is of another kind: numbers, "
+                    + "true and false stand without quotes, and text with them"
+            case .dataCorrupted(let context) where !context.codingPath.isEmpty:
+                "\(context.codingPath[0].stringValue) has a value that cannot be used"
+            default: "it is no JSON"
+            }
+        }
+
+        private struct AnyKey: CodingKey {
+            let stringValue: String
+            var intValue: Int? { nil }
+            init?(stringValue: String) { self.stringValue = stringValue }
+            init?(intValue: Int) { nil }
+        }
+
+        init(from decoder: any Decoder) throws {
+            for key in try decoder.container(keyedBy: AnyKey.self).allKeys
+            where Key(rawValue: key.stringValue) == nil {
+                throw Problem(text: "there is no setting \(key.stringValue)")
+            }
+            let values = try decoder.container(keyedBy: Key.self)
+            var result = ServeConfiguration()
+            result.listen = try values.decodeIfPresent(String.self, forKey: .listen)
+            result.network = try values.decodeIfPresent(String.self, forKey: .network)
+            result.member = try values.decodeIfPresent(String.self, forKey: .member)
+            result.peerListen = try values.decodeIfPresent(String.self, forKey: .peerListen)
+            result.peerURL = try values.decodeIfPresent(String.self, forKey: .peerURL)
+            result.publicURL = try values.decodeIfPresent(String.self, forKey: .publicURL)
+            result.hostFragments =
+                try values.decodeIfPresent(String.self, forKey: .hostFragments)
+            result.jurisdiction = try values.decodeIfPresent(String.self, forKey: .jurisdiction)
+            result.reserveMiB = try values.decodeIfPresent(Int.self, forKey: .reserveMiB)
+            result.cacheGiB = try values.decodeIfPresent(Int.self, forKey: .cacheGiB)
+            result.stateHistoryBlocks =
+                try values.decodeIfPresent(Int.self, forKey: .stateHistoryBlocks)
+            result.fileGiB = try values.decodeIfPresent(Int.self, forKey: .fileGiB)
+            result.uploadHours = try values.decodeIfPresent(Int.self, forKey: .uploadHours)
+            result.silenceSeconds = try values.decodeIfPresent(Int.self, forKey: .silenceSeconds)
+            result.receiptSeconds = try values.decodeIfPresent(Int.self, forKey: .receiptSeconds)
+            result.idleMinutes = try values.decodeIfPresent(Int.self, forKey: .idleMinutes)
+            result.logLevel = try Strict.logLevel(values)
+            result.sharing = try Strict.sharing(values)
+            result.roles = try Strict.roles(values)
+            try Strict.readOutside(values, into: &result)
+            result.mailServer = try values.decodeIfPresent(String.self, forKey: .mailServer)
+            result.mailStartTLS = try values.decodeIfPresent(Bool.self, forKey: .mailStartTLS)
+            result.mailFrom = try values.decodeIfPresent(String.self, forKey: .mailFrom)
+            result.mailUser = try values.decodeIfPresent(String.self, forKey: .mailUser)
+            result.mailPassword = try values.decodeIfPresent(String.self, forKey: .mailPassword)
+            result.mailCertificates =
+                try values.decodeIfPresent(String.self, forKey: .mailCertificates)
+            for (name, value) in [
+                ("reserveMiB", result.reserveMiB), ("cacheGiB", result.cacheGiB),
+                ("timestampIntervalSeconds", result.timestampIntervalSeconds),
+                ("timestampWindowSeconds", result.timestampWindowSeconds),
+                ("stateHistoryBlocks", result.stateHistoryBlocks),
+                ("fileGiB", result.fileGiB), ("uploadHours", result.uploadHours),
+                ("silenceSeconds", result.silenceSeconds),
+                ("receiptSeconds", result.receiptSeconds), ("idleMinutes", result.idleMinutes),
+            ] {
+                // A start after a crash may go on from a state that is so many blocks old.
+                let least =
+                    name == "stateHistoryBlocks"
+                    ? Int(NodeConfiguration.stateHistoryBlocksDefault) : 1
+                if let value, !(least...1_000_000).contains(value) {
+                    throw Problem(text: "\(name) is a number from \(least) to 1000000")
+                }
+            }
+            configuration = result
+        }
+
+        private static func logLevel(
+            _ values: KeyedDecodingContainer<Key>
+        ) throws -> Logger.Level {
+            guard let text = try values.decodeIfPresent(String.self, forKey: .logLevel) else {
+                return .info
+            }
+            guard let level = Logger.Level(rawValue: text) else {
+                let all = Logger.Level.allCases.map(\.rawValue).joined(separator: ", ")
+                throw Problem(text: "logLevel is one of: \(all)")
+            }
+            return level
+        }
+
+        private static func sharing(
+            _ values: KeyedDecodingContainer<Key>
+        ) throws -> PolicyEnvironment.Model? {
+            guard let text = try values.decodeIfPresent(String.self, forKey: .sharing) else {
+                return nil
+            }
+            guard let model = PolicyEnvironment.Model(rawValue: text) else {
+                let all = PolicyEnvironment.Model.allCases.map(\.rawValue).joined(separator: ", ")
+                throw Problem(text: "sharing is one of: \(all)")
+            }
+            return model
+        }
+
+        private static func roles(
+            _ values: KeyedDecodingContainer<Key>
+        ) throws -> [String: Role] {
+            let named = try values.decodeIfPresent([String: String].self, forKey: .roles) ?? [:]
+            return try Dictionary(
+                uniqueKeysWithValues: named.map { name, like in
+                    guard Name.isValid(name), Role(rawValue: name) == nil else {
+                        throw Problem(
+                            text:
+                                "the role \(name) is built in, or has other signs than lower-case "
+                                + "letters, digits and hyphens")
+                    }
+                    guard let role = Role.recordAuthors.first(where: { $0.rawValue == like }) else {
+                        let all = Role.recordAuthors.map(\.rawValue).joined(separator: ", ")
+                        throw Problem(
+                            text: "the role \(name) has the permissions of one of: \(all)")
+                    }
+                    return (name, role)
+                })
+        }
+
+        private static func readOutside(
+            _ values: KeyedDecodingContainer<Key>, into result: inout ServeConfiguration
+        ) throws {
+            result.witnesses =
+                try values.decodeIfPresent([String].self, forKey: .witnesses) ?? []
+            result.noticeHosts =
+                try values.decodeIfPresent([String].self, forKey: .noticeHosts) ?? []
+            result.partners = try values.decodeIfPresent([String].self, forKey: .partners) ?? []
+            result.sealByX25519 =
+                try values.decodeIfPresent(Bool.self, forKey: .sealByX25519) ?? false
+            result.emergencyJournal =
+                try values.decodeIfPresent(String.self, forKey: .emergencyJournal)
+            result.witnessLogs =
+                try values.decodeIfPresent([String].self, forKey: .witnessLogs) ?? []
+            result.timestampAuthority = try values.decodeIfPresent(
+                String.self, forKey: .timestampAuthority)
+            result.timestampCertificates = try values.decodeIfPresent(
+                String.self, forKey: .timestampCertificates)
+            result.timestampRequired =
+                try values.decodeIfPresent(Bool.self, forKey: .timestampRequired) ?? false
+            result.timestampIntervalSeconds = try values.decodeIfPresent(
+                Int.self, forKey: .timestampIntervalSeconds)
+            result.timestampWindowSeconds = try values.decodeIfPresent(
+                Int.self, forKey: .timestampWindowSeconds)
+        }
+    }
+}
+
+extension ServeConfiguration {
+    /// Where people and applications reach the node; the option goes before the file.
+    func publicAddress(_ option: String?) throws -> String? {
+        guard let text = option ?? publicURL else { return nil }
+        guard let address = ServerAddress(text), address.scheme == "https", address.prefix.isEmpty
+        else {
+            throw CommandFailure.usage(
+                "\(text) is no https address without a path",
+                hint: "write --public-url https://records.example.org")
+        }
+        return address.description
+    }
+
+    /// Settings that the network took at its first start, and that say something else now. They
+    /// have no effect, and somebody may rely on them.
+    func unheeded(by genesis: Genesis) -> [String] {
+        let parameters = genesis.body.parameters
+        let model = PolicyEnvironment.Model(rawValue: parameters.sharing) ?? .relationship
+        // Where it says nothing, it is an hour.
+        let silenceMs = parameters.silenceMaxMs > 0 ? parameters.silenceMaxMs : 3_600_000
+        let wantedMs = silenceSeconds.map { UInt64($0) * 1_000 } ?? silenceMs
+        return ((sharing ?? model) == model ? [] : ["sharing"])
+            + (wantedMs == silenceMs ? [] : ["silenceSeconds"])
+    }
+}
+
+/// HOST:PORT, with `[…]` around an IPv6 address.
+struct ListenAddress: Sendable, Equatable {
+    let host: String
+    let port: Int
+
+    init?(_ text: String) {
+        guard let colon = text.lastIndex(of: ":"),
+            let port = Int(text[text.index(after: colon)...]), (0...65_535).contains(port)
+        else { return nil }
+        var host = String(text[..<colon])
+        if host.hasPrefix("["), host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
+        guard !host.isEmpty, text.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) else {
+            return nil
+        }
+        self.host = host
+        self.port = port
+    }
+
+    /// As it stands in a URL.
+    var urlHost: String { host.contains(":") ? "[\(host)]" : host }
+
+    /// Where a client on this machine finds it: what listens on all addresses listens on this one.
+    var localHost: String { host == "0.0.0.0" || host == "::" ? "localhost" : urlHost }
+
+    /// Whether only this machine reaches it.
+    var isLoopback: Bool { host == "localhost" || host == "::1" || host.hasPrefix("127.") }
+}

@@ -1,0 +1,39 @@
+import AuditReports
+import Backup
+import BreakGlass
+import Consent
+import Directory
+import Erasure
+package import FeatureKit
+import KeyEscrow
+package import LedgerRuntime
+package import NodeSupport
+import Notifications
+import Releases
+import Sharing
+
+/// The composition root: the one list of features.
+package enum StandardFeatures {
+    /// In the order in which they open. A feature comes after those whose services it uses.
+    package static let all: [any Feature.Type] = [
+        ErasureFeature.self,
+        DirectoryFeature.self,
+        ConsentFeature.self,
+        BreakGlassFeature.self,
+        SharingFeature.self,
+        BackupFeature.self,
+        KeyEscrowFeature.self,
+        ReleasesFeature.self,
+        NotificationsFeature.self,
+        AuditReportsFeature.self,
+    ]
+}
+
+extension CairnNode {
+    /// Opens the node of a data directory with all features.
+    package static func open(
+        _ configuration: NodeConfiguration, clock: @escaping @Sendable () -> UInt64
+    ) async throws -> CairnNode {
+        try await open(configuration, features: StandardFeatures.all, clock: clock)
+    }
+}

@@ -1,0 +1,90 @@
+import ArgumentParser
+import CLIKit
+import FoundationEssentials
+import UnixSignals
+
+/// `cairn demo [--data DIR] [--port N] [--json]`
+package struct DemoCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "demo",
+        abstract: "Run a hospital and a clinic with sixty invented patients on this machine.",
+        discussion: """
+            Each member is a separate `cairn serve` process with its own keys and data, and logs \
+            to DIR/hospital.out or DIR/clinic.out. If one member exits, the other keeps running. \
+            Ctrl-C stops both; the next run continues with the same data.
+
+            With --json, the command prints one line when the network is ready and keeps running. \
+            The line lists the members (name, kind, url, wallet, pid) and the people (name, role, \
+            member, url, wallet, link, and for a patient their FHIR id as patient).
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn demo
+                          cairn demo --data demo --port 9000 --json
+                        """))
+
+    @Option(help: "The folder for all data (CAIRN_DATA; default: ./data).")
+    var data: String?
+
+    @Option(help: "The first of three consecutive ports (CAIRN_PORT; default: 8080).")
+    var port: Int?
+
+    @OptionGroup var output: OutputOptions
+
+    init() {}
+
+    private static let portDefault = 8080
+    /// Leaves room for the two ports that follow the first.
+    private static let firstPorts = 1...65_533
+
+    func validate() throws {
+        _ = try firstPort()
+        if data?.isEmpty == true { throw ValidationError("--data must name a folder") }
+    }
+
+    private func firstPort() throws -> Int {
+        guard let text = port.map(String.init) ?? Environment.value("CAIRN_PORT") else {
+            return Self.portDefault
+        }
+        guard let first = Int(text), Self.firstPorts.contains(first) else {
+            throw ValidationError(
+                "\(port == nil ? "CAIRN_PORT" : "--port") is \(text); expected a number from "
+                    + "\(Self.firstPorts.lowerBound) to \(Self.firstPorts.upperBound)")
+        }
+        return first
+    }
+
+    func run() async throws {
+        let folder = data ?? Environment.value("CAIRN_DATA") ?? "./data"
+        let layout = DemoLayout(
+            folder: URL(filePath: folder).absoluteURL.standardized.path, firstPort: try firstPort())
+        let asJSON = output.json
+        // Installed before the first child starts, so that a signal never leaves one behind.
+        let signals = await UnixSignalsSequence(trapping: .sigint, .sigterm)
+        DemoProcess.ignoreBrokenPipes()
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask { for await _ in signals { return } }
+            group.addTask { try await Self.serve(layout, asJSON: asJSON) }
+            defer { group.cancelAll() }
+            try await group.next()
+        }
+        if !asJSON {
+            Output.line("")
+            Output.line("Both stopped; their data is in \(folder).")
+        }
+    }
+
+    /// Runs the network until the task is cancelled or every member has exited.
+    private static func serve(_ layout: DemoLayout, asJSON: Bool) async throws {
+        let network = try DemoNetwork(layout)
+        defer { network.stop() }
+        try await network.start()
+        let sample = DemoSample(layout: layout)
+        try await sample.load(showingProgress: !asJSON)
+        let report = DemoReport(
+            layout: layout, members: network.processIDs, people: try await sample.enrolPeople())
+        if asJSON { Output.json(report.json) } else { report.lines.forEach(Output.line) }
+        try await network.supervise()
+    }
+}

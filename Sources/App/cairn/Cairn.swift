@@ -1,0 +1,49 @@
+import AdminCLI
+import ArgumentParser
+import Bench
+import CLIKit
+import CairnServer
+import Demo
+import RecordsCLI
+
+#if canImport(Glibc)
+    import Glibc
+#elseif canImport(Musl)
+    import Musl
+#else
+    import Darwin
+#endif
+
+/// The one executable. Each command has a file of its own.
+@main
+struct Cairn: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "cairn",
+        abstract: "One verifiable health record between members, with no one in the middle.",
+        discussion: """
+            --server and --wallet, or CAIRN_SERVER and CAIRN_WALLET, say where and as whom.
+
+            \(CommandStatus.help)
+            """,
+        version: Installation.release,
+        groupedSubcommands: Installation.commandGroups(
+            of: [ProgramCommands.self, RecordCommands.self, AdminCommands.self]
+                + StandardFeatures.all))
+
+    static func main() async {
+        leave(
+            await CommandRun<Cairn>.run(
+                Array(CommandLine.arguments.dropFirst()), features: StandardFeatures.all))
+    }
+}
+
+// `exit` inside `Cairn` is the parser's; this reaches the C library's.
+private func leave(_ status: CommandStatus) -> Never { exit(status.rawValue) }
+
+/// Commands that need the whole program.
+private enum ProgramCommands: CommandProvider {
+    static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .newcomers: [DemoCommand.self, ServeCommand.self, SampleCommand.self],
+        .operators: [BenchCommand.self],
+    ]
+}

@@ -1,0 +1,61 @@
+import Contracts
+package import LedgerCore
+import StandardContracts
+
+/// What the ledger says of a person's key.
+package enum KeyStanding: Sendable, Hashable {
+    case inForce, revoked
+    /// It is not known, or is somebody else's.
+    case unknown
+}
+
+extension CairnHTTPClient {
+    /// The state's next root comes within a second: a key that was enrolled a moment ago is not
+    /// under the newest one yet.
+    private static let standingAttemptsMax = 5
+    private static let standingPauseMs = 500
+
+    /// Asks how a person's key stands, for a proof: the node's word alone is not believed. It can
+    /// still show what was true a while ago.
+    ///
+    /// - Parameters:
+    ///   - network: digest of the genesis that is trusted.
+    ///   - channel: whose ledger.
+    /// - Throws: ``ClientError``; ``ProofRefusal`` where the proof does not hold.
+    package func standing(
+        of key: Digest, person: Identifier, network: Digest, channel: String
+    ) async throws -> KeyStanding {
+        var attempt = 1
+        while true {
+            let answer = try await send(
+                ClientRequest(.get, "/api/v1/ledger/\(channel)/state-proof/key/\(key)"))
+            let standing = try Self.standing(
+                of: key, person: person, network: network, proof: answer.body)
+            guard standing == .unknown, attempt < Self.standingAttemptsMax else { return standing }
+            attempt += 1
+            try await Task.sleep(for: .milliseconds(Self.standingPauseMs))
+        }
+    }
+
+    private static func standing(
+        of key: Digest, person: Identifier, network: Digest, proof bytes: [UInt8]
+    ) throws -> KeyStanding {
+        guard let proof = try? ProofFile.read(bytes) else {
+            throw ClientError.unexpected(what: "it is no proof")
+        }
+        let genesis = [UInt8](proof.genesis)
+        guard (try? Genesis(bytes: genesis))?.digest == network else {
+            throw ClientError.unexpected(what: "the proof is of another network")
+        }
+        let report = try ProofVerifier(trust: .genesis(genesis)).verify(bytes)
+        guard let entry = report.state, entry.key == StateEntryKind.key.key(key.bytes) else {
+            throw ClientError.unexpected(what: "the proof is about something else")
+        }
+        let state = try? entry.value.map {
+            try Wire.decode(
+                WireKeyState.self, from: $0, what: "key", limitBytes: WireLimit.transactionBytes)
+        }
+        guard let state, Identifier(state.person) == person else { return .unknown }
+        return state.revoked ? .revoked : .inForce
+    }
+}

@@ -1,0 +1,179 @@
+import Contracts
+package import Identity
+package import LedgerCore
+
+/// Checks the certificate of an erasure offline: that the ledger says what it says, and that the
+/// node of every member that held the records signed that nothing is left of them.
+///
+/// This is attested destruction: nobody can show that no copy was ever made
+/// (docs/guides/erasure.md).
+package struct ErasureVerifier: Sendable {
+    let proofs: ProofVerifier
+    /// Whose timestamps are believed; without it a stamp in the certificate is passed over.
+    let authority: TimestampAuthority?
+
+    package init(trust: ProofTrust, authority: TimestampAuthority? = nil) {
+        proofs = ProofVerifier(trust: trust)
+        self.authority = authority
+    }
+
+    /// Checks the bytes of a certificate.
+    ///
+    /// - Throws: ``ErasureRefusal``, or ``ProofRefusal`` where the proof in it does not hold.
+    package func verify(_ bytes: [UInt8]) async throws -> ProvenErasure {
+        guard let certificate = try? CertificateFile.read(bytes),
+            let id = Digest(certificate.erasure)
+        else { throw ErasureRefusal(.damaged, "not an unaltered certificate") }
+        let proof = [UInt8](certificate.proof)
+        let report = try proofs.verify(proof)
+        guard let entry = report.state, entry.key == StateKey.erasure(id).bytes,
+            let value = entry.value,
+            let state = try? Wire.decode(
+                WireErasureState.self, from: value, what: "erasure",
+                limitBytes: WireLimit.transactionBytes)
+        else { throw ErasureRefusal(.notProven, "the proof is not of erasure \(id)") }
+        guard state.standing == .done else {
+            throw ErasureRefusal(.notDone, "the ledger does not say that it was carried out")
+        }
+        guard certificate.receipts.count == state.holders.count else {
+            throw ErasureRefusal(
+                .receiptMissing,
+                "\(state.holders.count) members held the records, and "
+                    + "\(certificate.receipts.count) receipts are here")
+        }
+        let holders = try zip(state.holders, certificate.receipts).map {
+            try holder($0, $1, report)
+        }
+        try requireAll(state, holders)
+        return ProvenErasure(
+            id: id, state: state, holders: holders, proof: report,
+            stampedMs: try await stamped(certificate, proof))
+    }
+
+    /// A receipt that the ledger names, signed by the node that reported.
+    private func holder(
+        _ named: WireErasureHolder, _ signed: WireSignedReceipt, _ report: ProofReport
+    ) throws -> ProvenErasure.Holder {
+        guard Digest(named.receipt) == signed.digest else {
+            throw ErasureRefusal(.receiptInvalid, "a receipt is not the one that the ledger names")
+        }
+        guard let node = Identifier(named.node), let member = Identifier(named.member),
+            // It may have had another one since.
+            let key = report.stampKeys[node]?.lazy.compactMap({ try? ParsedKey($0) })
+                .first(where: { (try? signed.read(key: $0)) != nil }),
+            let receipt = try? signed.read(key: key), Identifier(receipt.node) == node
+        else { throw ErasureRefusal(.receiptInvalid, "a receipt is not signed by its node") }
+        return ProvenErasure.Holder(member: member, node: node, key: key, receipt: receipt)
+    }
+
+    /// Refuses where the custodian's node does not speak of every record.
+    private func requireAll(
+        _ state: WireErasureState, _ holders: [ProvenErasure.Holder]
+    ) throws {
+        let custodian = holders.first { $0.member == Identifier(state.member) }
+        let named = Set((custodian?.receipt.versions ?? []).map(\.record))
+        guard state.records.allSatisfy(named.contains) else {
+            throw ErasureRefusal(
+                .receiptInvalid, "the custodian's receipt does not speak of every record")
+        }
+    }
+
+    /// When a timestamp authority says that the ledger held it, at the latest.
+    private func stamped(
+        _ certificate: WireErasureCertificate, _ proof: [UInt8]
+    ) async throws -> UInt64? {
+        guard let authority, certificate.hasStamped else { return nil }
+        let stamped = certificate.stamped
+        guard let proof = try? ProofFile.read(proof), let newer = checkpoint(proof.checkpoint),
+            let older = checkpoint(stamped.note), older.origin == newer.origin,
+            proof.state.seal.leaf < older.size,
+            LogConsistency.holds(
+                oldSize: older.size, oldRoot: older.root, newSize: newer.size,
+                newRoot: newer.root, path: stamped.path.compactMap { Digest($0) })
+        else {
+            throw ErasureRefusal(
+                .timestampInvalid, "the stamped checkpoint is not of a log that held the erasure")
+        }
+        do {
+            return try await authority.check(
+                [UInt8](stamped.response), of: Digest.sha256([UInt8](stamped.note))
+            ).timeMs
+        } catch {
+            throw ErasureRefusal(.timestampInvalid, "the timestamp does not hold")
+        }
+    }
+
+    private func checkpoint(_ note: some Sequence<UInt8>) -> Checkpoint? {
+        String(validating: [UInt8](note), as: UTF8.self).flatMap { try? Checkpoint(note: $0) }
+    }
+}
+
+/// Why a certificate does not hold.
+package typealias ErasureRefusal = VerifierRefusal<ErasureFault>
+
+/// Stable codes.
+package enum ErasureFault: String, Sendable, CaseIterable {
+    /// The file is no certificate, or a byte of it was altered.
+    case damaged
+    /// The proof is of something else.
+    case notProven = "not-proven"
+    /// The ledger does not say that every holder has reported.
+    case notDone = "not-done"
+    case receiptMissing = "receipt-missing"
+    /// A receipt is another one, or not signed by its node, or leaves a record out.
+    case receiptInvalid = "receipt-invalid"
+    case timestampInvalid = "timestamp-invalid"
+    /// A node's answer is malformed, not signed by it, or to another question.
+    case answerInvalid = "answer-invalid"
+    /// A node says that something is left.
+    case present
+}
+
+/// An erasure as its certificate shows it.
+package struct ProvenErasure: Sendable {
+    package let id: Digest
+    /// What the ledger says: records, ground, who decided and when.
+    package let state: WireErasureState
+    package let holders: [Holder]
+    package let proof: ProofReport
+    /// The time of the timestamp, where there is one and its authority is believed.
+    package let stampedMs: UInt64?
+
+    /// A member that held the records.
+    package struct Holder: Sendable {
+        package let member: Identifier
+        package let node: Identifier
+        let key: ParsedKey
+        package let receipt: WireErasureReceipt
+
+        /// Providers that the node could not ask, and since when they are none of its own: what
+        /// they may have is sealed, and its keys are destroyed.
+        package var unasked: [(provider: String, leftMs: UInt64)] {
+            receipt.providers.filter { $0.leftMs > 0 }.map { ($0.provider, $0.leftMs) }
+        }
+
+        /// Reads what this holder's node answers now. Returns how many providers it cannot ask.
+        ///
+        /// - Throws: ``ErasureRefusal``: `present` where something is left, `answerInvalid`.
+        @discardableResult
+        package func check(_ bytes: [UInt8], nonce: Identifier) throws(ErasureRefusal) -> Int {
+            let signed = try? Wire.decode(
+                WireSignedAnswer.self, from: bytes, what: "answer",
+                limitBytes: CertificateFile.bytesMax)
+            guard let answer = try? signed?.read(key: key), answer.network == receipt.network,
+                answer.erasure == receipt.erasure, answer.node == receipt.node,
+                Identifier(answer.nonce) == nonce, answer.versions == receipt.versions.count
+            else {
+                throw ErasureRefusal(
+                    .answerInvalid, "what node \(node) answers is not signed by it, or old")
+            }
+            guard answer.present.isEmpty, answer.fragments == 0 else {
+                throw ErasureRefusal(
+                    .present,
+                    "node \(node) still has \(answer.present.count) versions and "
+                        + "\(answer.fragments) fragments")
+            }
+            return Int(answer.unasked)
+        }
+    }
+}

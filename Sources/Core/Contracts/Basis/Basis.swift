@@ -1,0 +1,150 @@
+package import LedgerCore
+
+/// Why somebody may see a member's records, or may not: consents, objections, relationships, orders
+/// and duties (docs/design/access-control.md).
+///
+/// The ledger shows member and grantee, kind, purposes and window, and who may say so. Whose
+/// records they are and who exactly may see them stands in terms that both members' nodes have. A
+/// basis towards another member is a share as well, under the same id: keys, copies and purges go
+/// the way that shares go. Where a list of purposes or operations is empty, all are meant.
+package enum Basis: LedgerContract {
+    package static let name = Contracts.Name.basis
+    package static let admitsNodes = true
+
+    /// Laws for which a member says when patients see what they demanded: a country has a handful.
+    private static let delaysMax = 64
+
+    package static func apply(
+        _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
+        state: inout StateOverlay
+    ) throws {
+        let command: WireBasisCommand = try Contracts.command(transaction.intent.command)
+        switch command.command {
+        case .open(let basis): try open(basis, transaction.id, authority, context, &state)
+        case .end(let end): try self.end(end, authority, context, &state)
+        case .policy(let policy): try set(policy, authority, &state)
+        case nil: throw Refusal(.malformed)
+        }
+    }
+
+    private static func open(
+        _ basis: WireOpenBasis, _ id: Digest, _ authority: Authority, _ context: BlockContext,
+        _ state: inout StateOverlay
+    ) throws {
+        let fromMs = max(basis.fromMs, context.timeMs)
+        guard let kind = AccessRule.Kind(rawValue: basis.kind),
+            let capacity = Capacity(rawValue: basis.capacity), capacity.kinds.contains(kind),
+            let grantee = Identifier(basis.grantee),
+            Choice<AccessOperation>(codes: basis.operations) != nil,
+            Choice<PurposeOfUse>(codes: basis.purposes) != nil,
+            basis.untilMs == 0 || basis.untilMs > fromMs, Digest(basis.terms) != nil,
+            kind == .duty ? Name.isValid(basis.statute) : basis.statute.isEmpty
+        else { throw Refusal(.malformed) }
+        let isShared = grantee != authority.member && kind != .objection
+        guard isShared ? Sharing.areHandles(basis.handles) : basis.handles.isEmpty else {
+            throw Refusal(.malformed)
+        }
+        guard try state.takesPart(grantee) else { throw Refusal(.unknownSubject) }
+        guard capacity.isHeld(by: authority) else { throw Refusal(.policyNotMet) }
+        var entry = WireBasisState()
+        entry.custodian = authority.member.bytes.field
+        entry.opened = basis
+        entry.opener = authority.author.bytes.field
+        entry.sinceMs = context.timeMs
+        state.set(.basis(id), entry)
+        guard isShared else { return }
+        var share = WireShareState()
+        share.custodian = entry.custodian
+        share.grantee = basis.grantee
+        share.handles = basis.handles
+        share.operations = basis.operations
+        // Several purposes are the basis' matter.
+        share.purpose = basis.purposes.count == 1 ? basis.purposes[0] : ""
+        share.sinceMs = fromMs
+        share.untilMs = basis.untilMs
+        share.terms = basis.terms
+        share.opener = entry.opener
+        try Sharing.add(share, id, &state)
+    }
+
+    /// Whoever may open such a basis may end it, and the grantee's staff give back what was given
+    /// to them.
+    private static func end(
+        _ end: WireEndBasis, _ authority: Authority, _ context: BlockContext,
+        _ state: inout StateOverlay
+    ) throws {
+        guard let id = Digest(end.basis), Name.isValid(end.reason) else {
+            throw Refusal(.malformed)
+        }
+        guard let basis = try state.value(.basis(id), as: WireBasisState.self),
+            let kind = AccessRule.Kind(rawValue: basis.opened.kind)
+        else { throw Refusal(.unknownBasis) }
+        let isCustodian = Identifier(basis.custodian) == authority.member
+        guard
+            isCustodian
+                || kind != .objection && Identifier(basis.opened.grantee) == authority.member
+        else { throw Refusal(.notCustodian) }
+        guard !basis.isOver(atMs: context.timeMs) else { throw Refusal(.basisOver) }
+        var capacities =
+            isCustodian ? Capacity.allCases.filter { $0.kinds.contains(kind) } : [.staff]
+        // Its node knows when somebody is a guardian no longer.
+        if isCustodian, basis.opened.capacity == Capacity.guardian.rawValue {
+            capacities.append(.node)
+        }
+        guard capacities.contains(where: { $0.isHeld(by: authority) }) else {
+            throw Refusal(.policyNotMet)
+        }
+        try close(id, because: end.reason, authority, context, &state)
+    }
+
+    /// Ends what was opened under an id: the basis, the share, or both.
+    static func close(
+        _ id: Digest, because reason: String, _ authority: Authority, _ context: BlockContext,
+        _ state: inout StateOverlay
+    ) throws {
+        let author = authority.author.bytes.field
+        if var basis = try state.value(.basis(id), as: WireBasisState.self) {
+            basis.endedBy = author
+            basis.endedMs = context.timeMs
+            basis.endedBecause = reason
+            state.set(.basis(id), basis)
+        }
+        if var share = try state.value(.share(id), as: WireShareState.self) {
+            share.endedBy = author
+            share.endedMs = context.timeMs
+            share.endedBecause = reason
+            state.set(.share(id), share)
+        }
+    }
+
+    /// What a member demands of its own staff: its privacy officer says it.
+    private static func set(
+        _ policy: WireAccessPolicy, _ authority: Authority, _ state: inout StateOverlay
+    ) throws {
+        let all = Choice<Sensitivity>.all.bits
+        guard policy.restricted & ~all == 0, policy.unknown & ~all == 0,
+            ["", "name", "role", "department"].contains(policy.readers), policy.writeTier <= 2,
+            areDelays(policy.dutyDelays)
+        else { throw Refusal(.malformed) }
+        try authority.require(.role(.privacyOfficer), at: authority.member)
+        state.set(.accessPolicy(of: authority.member), policy)
+    }
+
+    /// Some laws, sorted, each once.
+    private static func areDelays(_ delays: [WireDutyDelay]) -> Bool {
+        delays.count <= delaysMax && delays.allSatisfy { Name.isValid($0.statute) }
+            && zip(delays, delays.dropFirst()).allSatisfy { $0.statute < $1.statute }
+    }
+}
+
+extension WireBasisState {
+    /// Whether it says nothing any more.
+    package func isOver(atMs timeMs: UInt64) -> Bool {
+        !endedBy.isEmpty || opened.untilMs != 0 && opened.untilMs <= timeMs
+    }
+}
+
+extension WireDutyDelay {
+    /// Days after which patients never see a read.
+    package static let never = UInt32.max
+}

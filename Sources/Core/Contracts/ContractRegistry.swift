@@ -1,0 +1,78 @@
+package import LedgerCore
+
+/// The rules for one kind of transaction.
+///
+/// A contract must be deterministic: no clock, no randomness, no I/O, no unsorted iteration. A
+/// released version must never change, because nodes and verifiers replay old blocks with it.
+package protocol LedgerContract: Sendable {
+    /// The name in the intents that it takes.
+    static var name: Contracts.Name { get }
+    /// The versions that this code runs.
+    static var versions: ClosedRange<UInt32> { get }
+    /// Whether a node may submit commands in its own name, under its own signature alone.
+    static var admitsNodes: Bool { get }
+    /// The kinds of its state entries for which users can request a proof.
+    static var stateKinds: [StateEntryKind] { get }
+
+    /// Applies a transaction whose signatures and validity window are already checked.
+    ///
+    /// - Throws: `Refusal`, after which all its writes are undone.
+    static func apply(
+        _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
+        state: inout StateOverlay
+    ) throws
+}
+
+extension LedgerContract {
+    package static var versions: ClosedRange<UInt32> { 1...1 }
+    package static var admitsNodes: Bool { false }
+    package static var stateKinds: [StateEntryKind] { [] }
+}
+
+/// The contracts that a program can run. Nodes and verifiers must use the same registry.
+package final class ContractRegistry: Sendable {
+    /// The ledger's own contracts, which `Contracts.apply` runs itself.
+    ///
+    /// - members: 2 activates and pauses versions and binds passkeys to a site, 3 replaces node
+    ///   keys, 4 adds roles and makes the other contracts stricter.
+    /// - people: 2 adds attributes and binds passkeys to a site, 3 adds leaving and key recovery, 4
+    ///   records who vouches for attributes.
+    /// - records: 2 adds hand-overs and commitments by element.
+    private static let builtIn: [Contracts.Name: ClosedRange<UInt32>] = [
+        .members: 1...4, .people: 1...4, .records: 1...2, .approvals: 1...1,
+    ]
+
+    private let byName: [Contracts.Name: any LedgerContract.Type]
+    /// The names of all contracts, sorted.
+    package let names: [Contracts.Name]
+    /// The kinds of state entries that the registered contracts add.
+    package let stateKinds: [StateEntryKind]
+
+    /// The ledger's own contracts and these.
+    package init(_ contracts: [any LedgerContract.Type]) {
+        let all = [.members, .people, .records, .approvals] + contracts.map { $0.name }
+        precondition(Set(all).count == all.count, "two contracts have the same name")
+        byName = Dictionary(uniqueKeysWithValues: contracts.map { ($0.name, $0) })
+        names = all.sorted { $0.rawValue < $1.rawValue }
+        stateKinds = contracts.flatMap { $0.stateKinds }
+    }
+
+    subscript(name: Contracts.Name) -> (any LedgerContract.Type)? { byName[name] }
+
+    /// The versions of a contract that this program runs; `nil` for an unknown contract.
+    package func versions(of name: Contracts.Name) -> ClosedRange<UInt32>? {
+        ContractRegistry.builtIn[name] ?? byName[name]?.versions
+    }
+
+    /// Every contract with its versions: what a new network starts with.
+    package var versions: [WireContractVersion] {
+        names.compactMap { name in
+            guard let range = versions(of: name) else { return nil }
+            var version = WireContractVersion()
+            version.contract = name.rawValue
+            version.version = range.upperBound
+            version.oldest = range.lowerBound
+            return version
+        }
+    }
+}

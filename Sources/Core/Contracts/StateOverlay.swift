@@ -1,0 +1,153 @@
+package import LedgerCore
+package import SwiftProtobuf
+
+/// State as a contract sees it: the store below, and what this block has written so far.
+///
+/// A transaction runs inside `attempt`: where the contract refuses, all it wrote is undone, so that
+/// a refused transaction leaves nothing behind.
+package struct StateOverlay {
+    private let base: ([UInt8]) throws -> [UInt8]?
+    private let baseMembers: () throws -> [Identifier]
+    private var written: [ByteKey: Written] = [:]
+    /// What the running attempt replaced, oldest first.
+    private var undo: [(key: ByteKey, before: Written?)] = []
+    let memo = BlockMemo()
+    let contracts: ContractRegistry
+
+    /// An entry that the block wrote.
+    private struct Written {
+        /// `nil`: removed.
+        let value: [UInt8]?
+        /// What the applied state has there, where that is known; `.some(nil)` is nothing.
+        let applied: [UInt8]??
+    }
+
+    /// - Parameters:
+    ///   - base: reads the applied state, which must stay as it is while this overlay lives.
+    ///   - members: all members that have an entry there, in any order.
+    package init(
+        contracts: ContractRegistry, base: @escaping ([UInt8]) throws -> [UInt8]?,
+        members: @escaping () throws -> [Identifier]
+    ) {
+        self.contracts = contracts
+        self.base = base
+        baseMembers = members
+    }
+
+    /// All members, sorted.
+    func members() throws -> [Identifier] {
+        let here = written.keys.compactMap { StateKey.memberID(inKey: $0.bytes) }
+        return Set(try baseMembers() + here).sorted()
+    }
+
+    /// The value of a key, `nil` where there is none.
+    package func value(_ key: StateKey) throws -> [UInt8]? {
+        if let written = written[key.key] { return written.value }
+        let bytes = try base(key.bytes)
+        if !key.isShared { memo.applied[key.key] = .some(bytes) }
+        return bytes
+    }
+
+    /// The value decoded. State holds what contracts encoded; anything else is damage.
+    package func value<Message: SwiftProtobuf.Message>(
+        _ key: StateKey, as type: Message.Type
+    ) throws -> Message? {
+        if !key.isShared || memo.hasWrittenShared, let written = written[key.key] {
+            return try written.value.map { try decode($0) }
+        }
+        if key.isShared {
+            if let known = memo.entries[key.key] as? Message { return known }
+            if memo.absent.contains(key.key) { return nil }
+        }
+        let applied = try base(key.bytes)
+        memo.applied[key.key] = .some(applied)
+        guard let bytes = applied else {
+            if key == .contracts || key == .authorities { memo.absent.insert(key.key) }
+            return nil
+        }
+        let message: Message = try decode(bytes)
+        if key.isShared { memo.entries[key.key] = message }
+        return message
+    }
+
+    /// The same, where what the applied state holds was read already.
+    func value<Message: SwiftProtobuf.Message>(
+        _ key: StateKey, as type: Message.Type, applied: [UInt8]?
+    ) throws -> Message? {
+        if let written = written[key.key] { return try written.value.map { try decode($0) } }
+        return try applied.map { try decode($0) }
+    }
+
+    private func decode<Message: SwiftProtobuf.Message>(_ bytes: [UInt8]) throws -> Message {
+        try Wire.decode(
+            Message.self, from: bytes, what: "state entry", limitBytes: WireLimit.transactionBytes)
+    }
+
+    /// Writes an entry.
+    package mutating func set(_ key: StateKey, _ message: some SwiftProtobuf.Message) {
+        write(key, Written(value: Wire.encode(message), applied: nil))
+    }
+
+    /// Writes an entry where what the applied state holds was read already.
+    mutating func set(
+        _ key: StateKey, _ message: some SwiftProtobuf.Message, applied: [UInt8]?
+    ) {
+        write(key, Written(value: Wire.encode(message), applied: .some(applied)))
+    }
+
+    /// Removes an entry.
+    package mutating func remove(_ key: StateKey) {
+        write(key, Written(value: nil, applied: nil))
+    }
+
+    private mutating func write(_ key: StateKey, _ entry: Written) {
+        undo.append((key.key, written.updateValue(entry, forKey: key.key)))
+        if key.isShared { memo.sharedChanged() }
+    }
+
+    /// Runs `body`; where it throws, the entries are as before.
+    package mutating func attempt(_ body: (inout StateOverlay) throws -> Void) throws {
+        undo.removeAll(keepingCapacity: true)
+        do {
+            try body(&self)
+        } catch {
+            for (key, before) in undo.reversed() { written[key] = before }
+            memo.undone()
+            throw error
+        }
+    }
+
+    /// Everything written, sorted by key: what the header's digest covers.
+    package var writes: [StateWrite] {
+        sorted.map { StateWrite(key: $0.key, value: $0.entry.value) }
+    }
+
+    /// Everything written, sorted by key, with what the applied state has there.
+    func changes() throws -> [(write: StateWrite, applied: [UInt8]?)] {
+        try sorted.map { _, key, entry in
+            (StateWrite(key: key, value: entry.value), try applied(key, entry))
+        }
+    }
+
+    /// Contracts look at nearly every entry before they write it, so that this hardly ever reads.
+    private func applied(_ key: [UInt8], _ entry: Written) throws -> [UInt8]? {
+        if let known = entry.applied { return known }
+        if let known = memo.applied[ByteKey(key)] { return known }
+        return try base(key)
+    }
+
+    /// The entries in the order of their keys, each with the start of its key, by which nearly all
+    /// are told apart.
+    private var sorted: [(start: UInt64, key: [UInt8], entry: Written)] {
+        written.map { (StateOverlay.start(of: $0.key.bytes), $0.key.bytes, $0.value) }.sorted {
+            $0.start == $1.start ? $0.key.lexicographicallyPrecedes($1.key) : $0.start < $1.start
+        }
+    }
+
+    /// The first eight bytes as a number; a shorter key ends with zeros.
+    private static func start(of key: [UInt8]) -> UInt64 {
+        var start: UInt64 = 0
+        for place in 0..<8 { start = start << 8 | UInt64(place < key.count ? key[place] : 0) }
+        return start
+    }
+}

@@ -1,0 +1,176 @@
+import Crypto
+import FoundationEssentials
+import LedgerCore
+
+#if canImport(Glibc)
+    import Glibc
+#elseif canImport(Musl)
+    import Musl
+#else
+    import Darwin
+#endif
+
+/// `DIR/keys/node.keys`: open, or under a passphrase or a token (docs/operations/node-keys.md).
+///
+/// Contract:
+/// - The file is whole at any moment: a crash leaves it as it was, or as it was to be.
+/// - Whoever changes it holds a lock on its folder meanwhile: changes follow each other.
+package struct NodeKeysFile: Sendable {
+    package let path: String
+
+    package init(path: String) { self.path = path }
+
+    /// A root secret with what guards it: enough to seal other keys in place of those.
+    package struct Root: Sendable {
+        let key: SymmetricKey
+        let guarding: RootGuard
+    }
+
+    /// What the file holds.
+    package struct Opened: Sendable {
+        package var keys: NodeKeys
+        /// `nil` where the file's mode alone protects it.
+        package let root: Root?
+
+        package init(keys: NodeKeys, root: Root?) {
+            self.keys = keys
+            self.root = root
+        }
+    }
+
+    /// What protects the file; nobody is asked for anything.
+    package func protection() throws(KeyFileError) -> KeyProtection {
+        let bytes = try SecretFile.read(path)
+        guard SealedKeys.format.isVersion(of: bytes) else { return .file }
+        return try SealedKeys(bytes, path: path).guarding.protection
+    }
+
+    /// Reads the keys.
+    ///
+    /// - Throws: ``KeyFileError`` of any code but `exists`; what asking for a secret throws.
+    package func open(_ secrets: SecretSource) throws -> Opened {
+        try open(try SecretFile.read(path), secrets)
+    }
+
+    private func open(_ bytes: [UInt8], _ secrets: SecretSource) throws -> Opened {
+        guard SealedKeys.format.isVersion(of: bytes) else {
+            return Opened(keys: try NodeKeys(bytes: bytes, path: path), root: nil)
+        }
+        let sealed = try SealedKeys(bytes, path: path)
+        let root = try sealed.guarding.open(secrets, path: path)
+        guard let keys = try sealed.open(root, path: path) else {
+            throw SealedKeys.format.damaged(path)
+        }
+        return Opened(keys: keys, root: Root(key: root, guarding: sealed.guarding))
+    }
+
+    /// Puts the keys under another protection, and a new root secret.
+    ///
+    /// - Parameters:
+    ///   - secrets: opens the file as it is.
+    ///   - new: the new passphrase, or the token's PIN.
+    ///   - isRunning: whether a node runs on the keys, which is to go on by itself.
+    package func protect(
+        as protection: KeyProtection, _ secrets: SecretSource, new: SecretSource, isRunning: Bool
+    ) throws {
+        // Whoever is asked is asked before others have to wait.
+        _ = try open(secrets)
+        let root = SymmetricKey(size: .bits256)
+        let guarding = try RootGuard.seal(
+            root.withUnsafeBytes { [UInt8]($0) }, as: protection, new, path: path)
+        try locked {
+            let keys = try open(secrets).keys
+            let sealed = try guarding.map {
+                try SealedKeys(keys, root: root, $0, handedTo: isRunning ? keys.storageRoot : nil)
+            }
+            try replace(by: sealed?.rendered ?? keys.rendered)
+        }
+    }
+
+    /// Whether a new root secret waits for the node that runs.
+    package func isHandedOver() throws(KeyFileError) -> Bool {
+        let bytes = try SecretFile.read(path)
+        guard SealedKeys.format.isVersion(of: bytes) else { return false }
+        return try SealedKeys(bytes, path: path).handover != nil
+    }
+
+    /// Changes the keys of a node that runs, durably, and under whatever protects the file by now.
+    ///
+    /// - Parameters:
+    ///   - known: as the node has them.
+    ///   - change: called with the keys; `false` leaves them as they are.
+    package func change(
+        _ known: Opened, _ change: (inout NodeKeys) throws -> Bool
+    ) throws -> Opened {
+        try locked {
+            let bytes = try SecretFile.read(path)
+            var found = try reopen(bytes, known)
+            guard found.keys.rendered == known.keys.rendered else { throw changed }
+            let isChanged = try change(&found.keys)
+            let rendered =
+                try found.root.map {
+                    try SealedKeys(found.keys, root: $0.key, $0.guarding, handedTo: nil).rendered
+                } ?? found.keys.rendered
+            let isHandedOver = try found.root != nil && isHandedOver()
+            if isChanged || isHandedOver { try replace(by: rendered) }
+            return found
+        }
+    }
+
+    /// Opens the file by the root secret that the node has, or by the one that is handed over.
+    private func reopen(_ bytes: [UInt8], _ known: Opened) throws -> Opened {
+        guard SealedKeys.format.isVersion(of: bytes) else {
+            return Opened(keys: try NodeKeys(bytes: bytes, path: path), root: nil)
+        }
+        let sealed = try SealedKeys(bytes, path: path)
+        let roots = [sealed.root(handedTo: known.keys.storageRoot), known.root?.key]
+        for case let root? in roots {
+            guard let keys = try sealed.open(root, path: path) else { continue }
+            return Opened(keys: keys, root: Root(key: root, guarding: sealed.guarding))
+        }
+        throw changed
+    }
+
+    private var changed: KeyFileError {
+        KeyFileError(
+            .damaged, path: path, "was replaced while the node runs, and does not fit it any more",
+            hint: "put the right file back, or restart the node with the one that is there")
+    }
+
+    /// Puts a text in the file's place. What the file held, and what a crash has left of earlier
+    /// drafts, is written over with zeros: it may have lain there in the clear.
+    private func replace(by bytes: [UInt8]) throws {
+        let slash = path.lastIndex(of: "/") ?? path.startIndex
+        let (folder, name) = (String(path[..<slash]), path[slash...].dropFirst())
+        for draft in try FileManager.default.contentsOfDirectory(atPath: folder)
+        where draft.hasPrefix("\(name).") && draft.hasSuffix(SecretFile.draftSuffix) {
+            SecretFile.wipe("\(folder)/\(draft)") { unlink("\(folder)/\(draft)") }
+        }
+        var failure: KeyFileError?
+        var before = stat()
+        let isKnown = stat(path, &before) == 0
+        SecretFile.wipe(path) {
+            do throws(KeyFileError) {
+                try SecretFile.write(bytes, to: path, overwrite: true)
+                // Root may do this for another user's node.
+                if isKnown { lchown(path, before.st_uid, before.st_gid) }
+            } catch { failure = error }
+        }
+        if let failure { throw failure }
+    }
+
+    /// Runs alone among those who change the file, over all processes.
+    private func locked<Result>(_ body: () throws -> Result) throws -> Result {
+        let folder = String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)])
+        let descriptor = openFolder(folder)
+        guard descriptor >= 0 else { throw SecretFile.openError(folder) }
+        defer { close(descriptor) }
+        while flock(descriptor, LOCK_EX) != 0 {
+            guard errno == EINTR else { throw SecretFile.openError(folder) }
+        }
+        return try body()
+    }
+}
+
+// `open` inside `NodeKeysFile` is its own; this reaches the C library's.
+private func openFolder(_ path: String) -> Int32 { open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) }

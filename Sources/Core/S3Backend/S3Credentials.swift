@@ -1,0 +1,71 @@
+import Glibc
+import Vault
+
+/// The key of an account at an S3 service. It shows itself nowhere: not printed, not dumped.
+package struct S3Credentials: Sendable, CustomStringConvertible, CustomReflectable {
+    let keyID: String
+    let secret: String
+    /// Of credentials that end by themselves.
+    let sessionToken: String?
+
+    package var description: String { "S3 credentials" }
+    package var customMirror: Mirror { Mirror(self, children: []) }
+}
+
+/// Where credentials are. They are read for each request: a new key, or a new session token, holds
+/// from the next one on.
+package enum S3CredentialSource: Hashable, Sendable {
+    /// A file for the owner alone, with lines `aws_access_key_id = …`, `aws_secret_access_key = …`
+    /// and perhaps `aws_session_token = …`, as the tools of AWS write them.
+    case file(String)
+    /// AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and perhaps AWS_SESSION_TOKEN.
+    case environment
+
+    private static let names = ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"]
+    private static let fileBytesMax = 16 * 1024
+
+    /// Reads them. Throws `refused` where they are not there, or where others may read them.
+    package func read() throws -> S3Credentials {
+        let values: [String: String]
+        let place: String
+        switch self {
+        case .file(let path):
+            place = path
+            values = try Self.values(path)
+        case .environment:
+            place = "the environment"
+            values = Dictionary(
+                uniqueKeysWithValues: Self.names.compactMap { name in
+                    getenv(name.uppercased()).map { (name, String(cString: $0)) }
+                })
+        }
+        guard let keyID = values[Self.names[0]], let secret = values[Self.names[1]] else {
+            throw VaultError.refused("\(place) lacks \(Self.names[0]) or \(Self.names[1])")
+        }
+        // They go into headers: what is no visible character would end one.
+        guard values.values.allSatisfy({ $0.utf8.allSatisfy { (0x21...0x7e).contains($0) } }) else {
+            throw VaultError.refused("the credentials in \(place) have characters that none has")
+        }
+        return S3Credentials(keyID: keyID, secret: secret, sessionToken: values[Self.names[2]])
+    }
+
+    private static func values(_ path: String) throws(VaultError) -> [String: String] {
+        guard let bytes = try Posix.read(path, sizeMax: fileBytesMax) else {
+            throw VaultError.refused("there are no credentials at \(path)")
+        }
+        guard Posix.isPrivate(path) else {
+            throw VaultError.refused("others may read \(path); run chmod 600 on it")
+        }
+        var values: [String: String] = [:]
+        for line in String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline) {
+            let parts = line.split(separator: "=", maxSplits: 1).map {
+                $0.filter { !$0.isWhitespace }
+            }
+            guard parts.count == 2, names.contains(parts[0]), !parts[1].isEmpty else { continue }
+            guard values.updateValue(parts[1], forKey: parts[0]) == nil else {
+                throw VaultError.refused("\(path) has \(parts[0]) twice; keep one account in it")
+            }
+        }
+        return values
+    }
+}

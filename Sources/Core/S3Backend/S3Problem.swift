@@ -1,0 +1,47 @@
+import AsyncHTTPClient
+import NIOCore
+import NIOPosix
+import Vault
+
+extension S3Client.Answer {
+    /// Whether the same request may succeed a moment later.
+    var isPassing: Bool {
+        [408, 429, 500, 502, 503, 504].contains(status)
+            || ["RequestTimeout", "SlowDown", "InternalError"].contains(code ?? "")
+    }
+
+    /// Why a request was not done, for whoever runs the node. Of what the service says only its
+    /// code is told: its text may repeat what was signed.
+    func problem(_ place: String) -> VaultError {
+        let code = code ?? "no code"
+        switch (status, code) {
+        case (507, _), (_, "QuotaExceeded"), (_, "EntityTooLarge"): return .full(place: place)
+        case (_, "RequestTimeTooSkewed"):
+            return .away(place: place, reason: "its clock and this machine's differ; set the time")
+        case (401, _), (403, _):
+            return .away(place: place, reason: "it refuses the credentials (\(code))")
+        case (_, "NoSuchBucket"): return .away(place: place, reason: "there is no such bucket")
+        case (300..<400, _):
+            return .away(place: place, reason: "the bucket has another region or endpoint")
+        default: return .away(place: place, reason: "status \(status) (\(code))")
+        }
+    }
+}
+
+/// A failed connection in a few words, without names of types and without what was sent.
+enum S3Problem {
+    static func text(_ error: any Error) -> String {
+        switch error {
+        case let error as HTTPClientError where error == .connectTimeout: "connecting took too long"
+        case let error as HTTPClientError
+        where [.readTimeout, .deadlineExceeded, .getConnectionFromPoolTimeout].contains(error):
+            "it took too long"
+        case let error as HTTPClientError where error == .remoteConnectionClosed:
+            "it closed the connection"
+        case let error as NIOConnectionError:
+            error.connectionErrors.first.map { text($0.error) } ?? "its name does not resolve"
+        case let error as IOError where error.errnoCode == ECONNREFUSED: "nobody listens there"
+        default: "the connection failed"
+        }
+    }
+}

@@ -1,0 +1,179 @@
+import Glibc
+import KeyValue
+package import LedgerCore
+import Synchronization
+
+/// Catalogue and lookup store together.
+package final class Catalogue: Sendable {
+    let log: CatalogueLog
+    let locations: Locations
+    /// Keeps the lookup store in the catalogue's order.
+    let order = Mutex(())
+    /// Packs that may be merged.
+    let small = Mutex(SmallPacks())
+    /// Whether something may be left of packs whose place others have taken.
+    let hasReplaced = Atomic(true)
+    /// Whether the lookup store was built anew and does not know what is left of packs whose place
+    /// others have taken.
+    let lacksReplaced: Bool
+
+    /// Opens `DIR/catalogue` and `DIR/index/locations`, and brings the second up to the first. A
+    /// missing or damaged lookup store is built anew. One that is ahead of the catalogue means that
+    /// acknowledged records were lost: `damaged`.
+    ///
+    /// - Parameters:
+    ///   - cold: the names of cold providers.
+    ///   - today: the day since 1970.
+    init(
+        directory: String, signer: CatalogueSigner, cold: Set<String> = [],
+        today: @escaping @Sendable () -> Int = VaultConfiguration.today
+    ) throws {
+        let index = Self.index(directory)
+        var found = try Self.openLocations(index)
+        if found == nil {
+            for name in try Posix.names(in: index) { try Posix.remove("\(index)/\(name)") }
+            found = try Self.openLocations(index)
+        }
+        guard let (found, position) = found else {
+            throw VaultError.damaged(place: index, reason: "it cannot be built anew")
+        }
+        let opened = Locations(store: found.store, cold: ColdProviders(cold), today: today)
+        locations = opened
+        do {
+            let walk = CatalogueWalk(directory: Self.folder(directory), signer: signer)
+            var hasReplaced = false
+            log = try CatalogueLog(
+                directory: Self.folder(directory), signer: signer, applied: position
+            ) { place, record in
+                let old = try record.merged.map { pack in
+                    let found = try opened.record(of: pack)
+                    return try walk.record(file: found.file, offset: found.offset)
+                }
+                try opened.apply(
+                    record.pack, isCollected: record.isCollected,
+                    replacing: old + (record.replaced.map { [$0] } ?? []),
+                    isRebuilding: position == nil, at: place)
+                hasReplaced = hasReplaced || record.replaced != nil || !old.isEmpty
+            }
+            lacksReplaced = hasReplaced && position == nil
+        } catch {
+            opened.store.close()
+            throw error
+        }
+    }
+
+    static func folder(_ directory: String) -> String { "\(directory)/catalogue" }
+    static func index(_ directory: String) -> String { "\(directory)/index/locations" }
+
+    /// `nil` where the store is damaged.
+    private static func openLocations(_ path: String) throws -> (Locations, CataloguePosition?)? {
+        try Posix.makeDirectories(path)
+        let store: KeyValueStore
+        do {
+            store = try KeyValueStore.open(
+                path: path, options: Locations.options(readOnly: false))
+        } catch {
+            if error.code == .damaged { return nil }
+            return try vaultErrors { throw error }
+        }
+        let locations = Locations(store: store)
+        do { return (locations, try locations.position()) } catch {
+            store.close()
+            return nil
+        }
+    }
+
+    /// Makes packs durable in the catalogue, in order, and visible to lookups. Returns how many
+    /// records there are then. Blocking.
+    func append(_ records: [PackRecord]) throws -> UInt64 {
+        try order.withLock { _ in
+            for record in records {
+                let position = try log.append(record)
+                try take(record, at: position)
+                note(record, at: position)
+            }
+            return log.count
+        }
+    }
+
+    /// Takes a pack's record back, durably. Does nothing for a pack that is not kept. Blocking.
+    func collect(_ pack: Identifier) throws {
+        try order.withLock { _ in
+            guard try locations.keeps(pack) else { return }
+            let record = try record(of: pack)
+            try take(record, isCollected: true, at: log.append(record, isCollected: true))
+            small.withLock { $0.remove(pack) }
+        }
+    }
+
+    /// Puts a pack in another's place, or in its own with fragments that have moved, durably and in
+    /// one step. Does nothing, and returns `false`, where the other is not kept any more. Blocking.
+    func replace(_ pack: Identifier, with record: PackRecord) throws -> Bool {
+        try order.withLock { _ in
+            guard try locations.keeps(pack) else { return false }
+            let old = try self.record(of: pack)
+            let position = try log.append(record, replacing: old)
+            try take(record, replacing: [old], at: position)
+            small.withLock { $0.remove(pack) }
+            hasReplaced.store(true, ordering: .releasing)
+            note(record, at: position)
+            return true
+        }
+    }
+
+    /// Brings the lookup store up to a record that the log has. Where that fails, the next open
+    /// does; until then nobody may take the record for absent, nor may others follow it.
+    func take(
+        _ record: PackRecord, isCollected: Bool = false, replacing old: [PackRecord] = [],
+        at position: CataloguePosition
+    ) throws {
+        do {
+            try locations.apply(record, isCollected: isCollected, replacing: old, at: position)
+        } catch {
+            log.end()
+            throw error
+        }
+    }
+
+    /// Whether a failed append may have left records on disk.
+    var isUncertain: Bool { log.isUncertain }
+
+    /// The packs of a version in order, or none.
+    func version(_ locator: Identifier) throws -> [Location] { try locations.version(locator) }
+
+    /// What there is of a version that may not be whole yet, in order.
+    func begun(_ locator: Identifier) throws -> [Location] { try locations.begun(locator) }
+
+    /// The packs that hold any part of a version, also where some of it is missing.
+    func packs(holding locator: Identifier) throws -> [Identifier] {
+        try locations.packs(holding: locator)
+    }
+
+    func contains(_ locator: Identifier) throws -> Bool { try locations.contains(locator) }
+
+    /// Whether it names all of a version.
+    package func containsWhole(_ locator: Identifier) -> Bool {
+        (try? locations.version(locator))?.isEmpty == false
+    }
+
+    /// Whether a pack has a record that was not taken back.
+    func keeps(_ pack: Identifier) throws -> Bool { try locations.keeps(pack) }
+
+    /// The packs in the order of their ids, after one of them or from the first, at most `limit`.
+    func packs(after pack: Identifier?, limit: Int) throws -> [Identifier] {
+        try locations.packs(after: pack, limit: limit)
+    }
+
+    /// A pack's record. Blocking.
+    func record(of pack: Identifier) throws -> PackRecord {
+        let place = try locations.record(of: pack)
+        let record = try log.record(file: place.file, offset: place.offset)
+        guard record.pack == pack else {
+            throw VaultError.damaged(
+                place: log.directory, reason: "another pack lies where \(pack) should")
+        }
+        return record
+    }
+
+    func close() { locations.store.close() }
+}

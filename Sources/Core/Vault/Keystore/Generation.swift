@@ -1,0 +1,172 @@
+import Crypto
+import Glibc
+import LedgerCore
+
+/// The keys that wrap keyrings, beside the storage root key: one for each first byte of a handle.
+///
+/// A store forgets slowly: what was deleted stays in its files for a while, in blocks that the disk
+/// has freed, in older copies. So what must be forgotten is sealed under a key that lies in one
+/// small file which is written over in place. With a new key for a group, and its keyrings wrapped
+/// anew, no older byte of the keystore opens any more, wherever it is.
+struct Generation: Hashable, Sendable {
+    static let groups = 256
+    static let keyBytes = 32
+
+    /// Goes up with every change.
+    var sequence: UInt64
+    /// One after the other; all zero where the storage root key alone wrapped the keyrings.
+    private var keys: [UInt8]
+    /// The same for groups whose keyrings are about to be wrapped anew; zero for others.
+    private var next: [UInt8]
+
+    private static let none = [UInt8](repeating: 0, count: keyBytes)
+    private static let empty = [UInt8](repeating: 0, count: groups * keyBytes)
+
+    /// The first one, with fresh keys.
+    static func fresh() -> Generation {
+        var generation = Generation(sequence: 1, keys: empty, next: empty)
+        generation.prepare(0..<groups)
+        generation.advance()
+        return generation
+    }
+
+    /// None: the storage root key alone wraps the keyrings.
+    static let plain = Generation(sequence: 0, keys: empty, next: empty)
+
+    /// For a keystore from before there were any: all groups are about to change.
+    static func beginning() -> Generation {
+        var generation = Generation(sequence: 1, keys: empty, next: empty)
+        generation.prepare(0..<groups)
+        return generation
+    }
+
+    private init(sequence: UInt64, keys: [UInt8], next: [UInt8]) {
+        self.sequence = sequence
+        self.keys = keys
+        self.next = next
+    }
+
+    private static func range(_ group: Int) -> Range<Int> {
+        group * keyBytes..<(group + 1) * keyBytes
+    }
+
+    static func group(_ handle: Identifier) -> Int { Int(handle.bytes[0]) }
+
+    /// Whether keyrings are being wrapped anew.
+    var isChanging: Bool { next.contains { $0 != 0 } }
+    /// Whether the storage root key alone wrapped them before.
+    var isBeginning: Bool { isChanging && !keys.contains { $0 != 0 } }
+
+    /// Draws new keys for groups.
+    mutating func prepare(_ groups: some Sequence<Int>) {
+        sequence += 1
+        next = Self.empty
+        for group in groups {
+            next.replaceSubrange(Self.range(group), with: Entropy.bytes(Self.keyBytes))
+        }
+    }
+
+    /// The new keys take the old ones' place.
+    mutating func advance() {
+        sequence += 1
+        for group in 0..<Self.groups {
+            let key = next[Self.range(group)]
+            guard key.contains(where: { $0 != 0 }) else { continue }
+            keys.replaceSubrange(Self.range(group), with: key)
+        }
+        next = Self.empty
+    }
+
+    /// The new keys were not used.
+    mutating func giveUp() {
+        sequence += 1
+        next = Self.empty
+    }
+
+    /// What a keyring is wrapped under from here on.
+    func wrapping(_ handle: Identifier, _ keys: StorageKeys) -> SymmetricKey {
+        candidates(handle, keys)[0]
+    }
+
+    /// What its row may be wrapped under, the newest first.
+    func candidates(_ handle: Identifier, _ keys: StorageKeys) -> [SymmetricKey] {
+        let range = Self.range(Self.group(handle))
+        var found = [self.keys[range]]
+        if next[range].contains(where: { $0 != 0 }) { found.insert(next[range], at: 0) }
+        return found.flatMap { keys.wrappings(under: Array($0) == Self.none ? nil : Array($0)) }
+    }
+}
+
+/// `PATH.generation`, two halves that are written over in turn: magic `CAIRNKG`, format 1 (8 bytes
+/// together), sequence (8), keys, next keys, SHA-256 of all before it, zeros up to a page.
+///
+/// Contract:
+/// - A crash within `write` leaves the generation before or the new one.
+/// - When `write` has returned, the file holds no other than the new one. Whether the disk does is
+///   the disk's matter: docs/guides/erasure.md.
+struct GenerationFile {
+    let path: String
+
+    /// Whole pages, so that the halves share none.
+    private static let halfBytes = 20_480
+
+    /// The newest whole generation, and whether an older one may still be there; `nil` where there
+    /// is none.
+    func read() throws(VaultError) -> (generation: Generation, isAlone: Bool)? {
+        guard let file = try Posix.openIfPresent(path, O_RDONLY) else { return nil }
+        guard try file.size() == 2 * Self.halfBytes else { return nil }
+        var halves: [Generation?] = []
+        for half in 0..<2 {
+            let bytes = try file.read(at: half * Self.halfBytes, count: Self.halfBytes)
+            halves.append(Generation(bytes))
+        }
+        guard let newest = halves.compactMap({ $0 }).max(by: { $0.sequence < $1.sequence }) else {
+            return nil
+        }
+        return (newest, halves[0] == halves[1])
+    }
+
+    /// Makes the file, with the same generation in both halves.
+    func create(_ generation: Generation) throws(VaultError) {
+        try Posix.remove(path)
+        let file = try Posix.openFile(path, O_RDWR | O_CREAT | O_EXCL)
+        let half = generation.half(Self.halfBytes)
+        try file.write((half + half)[...], at: 0)
+        try file.sync()
+        try Posix.syncDirectory(String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)]))
+    }
+
+    /// Writes over what is there: the older half first.
+    func write(_ generation: Generation) throws(VaultError) {
+        let file = try Posix.openFile(path, O_RDWR)
+        let bytes = generation.half(Self.halfBytes)
+        let first = Int(generation.sequence & 1)
+        for half in [first, 1 - first] {
+            try file.write(bytes[...], at: half * Self.halfBytes)
+            try file.sync()
+        }
+    }
+}
+
+extension Generation {
+    private static let magic = Array("CAIRNKG".utf8) + [1]
+
+    fileprivate func half(_ size: Int) -> [UInt8] {
+        var bytes = Self.magic
+        bytes.append(bigEndian: sequence)
+        bytes += keys + next
+        bytes += Digest.sha256(bytes).bytes
+        return bytes + [UInt8](repeating: 0, count: size - bytes.count)
+    }
+
+    fileprivate init?(_ bytes: [UInt8]) {
+        let end = 16 + 2 * Self.groups * Self.keyBytes
+        guard bytes.starts(with: Self.magic),
+            Digest.sha256(Array(bytes[..<end])).bytes == Array(bytes[end..<end + Digest.size])
+        else { return nil }
+        let middle = 16 + Self.groups * Self.keyBytes
+        self.init(
+            sequence: UInt64(bigEndian: bytes[8..<16]), keys: Array(bytes[16..<middle]),
+            next: Array(bytes[middle..<end]))
+    }
+}

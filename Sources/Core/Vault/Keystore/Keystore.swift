@@ -1,0 +1,196 @@
+package import Crypto
+package import KeyValue
+package import LedgerCore
+package import Synchronization
+
+/// The member's compartments, keyrings and slots: `DIR/keys/keyrings`.
+///
+/// Contract:
+/// - What `compartment`, `put`, `move` and `delete` returned for MUST survive a crash.
+/// - `put`, `move` and `delete` are atomic.
+/// - Every row is sealed or bound by what is; a change of any bit makes the read throw `damaged`.
+/// - All methods block for a disk write at most and MAY be called from any threads at once.
+///
+/// Keys: 0 → key check; 1 ‖ patient flag ‖ patient ‖ class → handle; 2 ‖ handle → `WireKeyring`;
+/// 3 ‖ locator → `WireSlot`; 4 ‖ handle ‖ locator → nothing; 5 ‖ patient flag ‖ patient → subject;
+/// 6 ‖ end of window (8) ‖ locator → transaction; 7 ‖ pack → `WirePackRecord`; 8 → nothing;
+/// 9 ‖ HMAC of a patient's name → patient; 10 → the generation's sequence; 11 ‖ erasure →
+/// `WireErasureWork`; 12 ‖ digest of terms → grant, sealed
+/// `WireKeptTerms`; 13 ‖ share → `WireKeptShare`;
+/// 14 ‖ share ‖ locator → record, version (4), transaction, and of a file the record that names it;
+/// 15 ‖ provider → when it left; 16 → records of the catalogue (8).
+package final class Keystore: Sendable {
+    private struct CompartmentKey: Hashable {
+        let patient: Identifier?
+        let sensitivityClass: UInt32
+
+        init(patient: Identifier?, sensitivityClass: UInt32) {
+            self.patient = patient
+            self.sensitivityClass = sensitivityClass
+        }
+
+        init(_ compartment: KeyScope) {
+            self.init(
+                patient: compartment.patient, sensitivityClass: compartment.sensitivityClass)
+        }
+    }
+
+    private struct Cached {
+        var handles: [CompartmentKey: Identifier] = [:]
+        var keyrings: [Identifier: Keyring] = [:]
+    }
+
+    package let store: KeyValueStore
+    let keys: StorageKeys
+    private let cached = Mutex(Cached())
+    /// No row of kind 6 has an earlier end: spares scans the rows that were deleted.
+    let firstEndMs = Mutex<UInt64>(0)
+    /// Held while a compartment or a patient is made, so that it is made once.
+    package let making = Mutex(())
+    /// Held while slots are moved, forgotten or sealed anew.
+    let renewing = Mutex(())
+    /// How often compartments were given a new epoch.
+    let renewals = Atomic(0)
+    let generation: Mutex<Generation>
+    let generationFile: GenerationFile
+
+    /// Throws `wrongRootKey` where the folder was made under another storage root key.
+    package init(path: String, keys: StorageKeys, readOnly: Bool = false) throws {
+        if !readOnly { try Posix.makeDirectories(path) }
+        var options = KeyValueOptions()
+        options.readOnly = readOnly
+        let store = try vaultErrors { try KeyValueStore.open(path: path, options: options) }
+        self.store = store
+        self.keys = keys
+        generationFile = GenerationFile(path: path + ".generation")
+        do {
+            generation = Mutex(
+                try KeystoreOpening(store: store, keys: keys, file: generationFile)
+                    .generation(readOnly: readOnly))
+        } catch {
+            store.close()
+            throw error
+        }
+    }
+
+    package func close() { store.close() }
+
+    /// The compartment of a patient (or the member's own) and a class, made at its first use.
+    package func compartment(patient: Identifier?, sensitivityClass: UInt32) throws -> KeyScope {
+        let key = CompartmentKey(patient: patient, sensitivityClass: sensitivityClass)
+        if let found = try find(key) { return found }
+        return try making.withLock { _ in
+            if let found = try find(key) { return found }
+            return try make(key)
+        }
+    }
+
+    /// The compartment that a handle names; `nil` where this member keeps none.
+    package func compartment(handle: Identifier) throws -> KeyScope? {
+        try keyring(handle)?.compartment
+    }
+
+    private func find(_ key: CompartmentKey) throws -> KeyScope? {
+        if let handle = cached.withLock({ $0.handles[key] }) {
+            return try keyring(handle)?.compartment
+        }
+        let row = Self.key(key)
+        guard let bytes = try vaultErrors({ try store.get(row) }) else { return nil }
+        guard let handle = Identifier(bytes), let keyring = try keyring(handle),
+            keyring.compartment.patient == key.patient,
+            keyring.compartment.sensitivityClass == key.sensitivityClass
+        else { throw VaultError.damaged(place: store.path, reason: "a compartment's row is wrong") }
+        // Not the keyring: it may have been renewed since.
+        cached.withLock { $0.handles[key] = handle }
+        return keyring.compartment
+    }
+
+    private func make(_ key: CompartmentKey) throws -> KeyScope {
+        let patient = Self.patientKey(key.patient)
+        let known = try vaultErrors { try store.get([5] + patient) }.flatMap { Identifier($0) }
+        let keyring = Keyring(
+            patient: key.patient, sensitivityClass: key.sensitivityClass,
+            subject: known ?? Identifier.random())
+        let compartment = keyring.compartment
+        var batch = WriteBatch()
+        batch.put([5] + patient, compartment.subject.bytes)
+        batch.put(Self.key(key), compartment.handle.bytes)
+        let wrapping = try wrapping(ofNew: compartment.handle)
+        batch.put([2] + compartment.handle.bytes, try keyring.encoded(wrapping))
+        try vaultErrors { try store.write(batch, durable: true) }
+        remember(key, keyring)
+        return compartment
+    }
+
+    /// What a new keyring is wrapped under; `making` is held. Where a failure cut a renewal off,
+    /// that is settled first: keys to come are given up then, and nothing may be under them alone.
+    package func wrapping(ofNew handle: Identifier) throws -> SymmetricKey {
+        var now = generation.withLock { $0 }
+        if now.isChanging {
+            now = try KeystoreOpening(store: store, keys: keys, file: generationFile)
+                .settled(now, isAlone: true)
+            advance(to: now, [])
+        }
+        return now.wrapping(handle, keys)
+    }
+
+    /// Goes over to the next generation, and to renewed keyrings in place of those before.
+    func advance(to next: Generation, _ renewed: [Keyring]) {
+        generation.withLock { generation in
+            generation = next
+            cached.withLock { cached in
+                for keyring in renewed { cached.keyrings[keyring.compartment.handle] = keyring }
+            }
+            // Last: whoever sees the new count finds the new keys.
+            if !renewed.isEmpty { renewals.add(1, ordering: .releasing) }
+        }
+    }
+
+    private func remember(_ key: CompartmentKey, _ keyring: Keyring) {
+        cached.withLock {
+            if $0.handles.count >= Limits.cachedCompartments { $0 = Cached() }
+            $0.handles[key] = keyring.compartment.handle
+            $0.keyrings[keyring.compartment.handle] = keyring
+        }
+    }
+
+    /// A keyring, unwrapped; `nil` where none is kept.
+    package func keyring(_ handle: Identifier) throws -> Keyring? {
+        if let keyring = cached.withLock({ $0.keyrings[handle] }) { return keyring }
+        while true {
+            let renewals = self.renewals.load(ordering: .acquiring)
+            let (sequence, wrapping) = generation.withLock {
+                ($0.sequence, $0.candidates(handle, keys))
+            }
+            guard let bytes = try vaultErrors({ try store.get([2] + handle.bytes) }) else {
+                return nil
+            }
+            let read = Result { try Keyring(bytes, of: handle, wrapping: wrapping) }
+            // Row and key belong together, and the row is the newest, only where nothing was
+            // renewed in between.
+            let isCurrent = generation.withLock { generation in
+                guard generation.sequence == sequence,
+                    self.renewals.load(ordering: .acquiring) == renewals
+                else { return false }
+                if let keyring = try? read.get() {
+                    remember(CompartmentKey(keyring.compartment), keyring)
+                }
+                return true
+            }
+            guard isCurrent else { continue }
+            return try read.get()
+        }
+    }
+
+    private static func patientKey(_ patient: Identifier?) -> [UInt8] {
+        patient.map { [1] + $0.bytes } ?? [0]
+    }
+
+    private static func key(_ key: CompartmentKey) -> [UInt8] {
+        var row = [1] + patientKey(key.patient)
+        // Ordinary data have one byte, as they had before there were classes.
+        if key.sensitivityClass == 0 { return row + [0] }
+        row.append(bigEndian: key.sensitivityClass)
+        return row
+    }
+}

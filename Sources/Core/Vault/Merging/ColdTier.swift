@@ -1,0 +1,62 @@
+import LedgerCore
+
+/// Cheaper providers, for packs that nobody has used for a while.
+package struct ColdTier: Sendable {
+    /// Their names. New packs never go there.
+    package let providers: Set<String>
+    /// Packs go there that were neither written nor read for so many days.
+    package let afterDays: Int
+    /// How packs are cut there.
+    package let erasureCode: ErasureCode
+    /// Whether packs that are read go back to where new ones lie.
+    package let returns: Bool
+
+    package init(
+        providers: Set<String>, afterDays: Int, erasureCode: ErasureCode = .standard,
+        returns: Bool = false
+    ) {
+        self.providers = providers
+        self.afterDays = afterDays
+        self.erasureCode = erasureCode
+        self.returns = returns
+    }
+
+    /// Whether a pack that was last used on `usedDay` belongs there today.
+    func wants(usedDay: Int, today: Int) -> Bool { usedDay + afterDays <= today }
+}
+
+extension FragmentStore {
+    /// The same providers, with packs going to the cold ones; `nil` where there are none.
+    var cold: FragmentStore? {
+        guard let tier else { return nil }
+        var store = self
+        store.code = tier.erasureCode
+        store.margin = min(margin, tier.erasureCode.parityShards)
+        store.isCold = true
+        return store
+    }
+
+    /// The tier in which a pack lies.
+    func tier(of record: PackRecord) -> FragmentStore {
+        let isThere = record.fragments.first.map { tier?.providers.contains($0.provider) == true }
+        return isThere == true ? cold ?? self : self
+    }
+
+    /// Whether a provider belongs to the tier to which packs go.
+    func isInTier(_ provider: any StorageBackend) -> Bool {
+        isCold == (tier?.providers.contains(provider.name) ?? false)
+    }
+
+    /// Throws `refused` where the cold providers do not suffice.
+    func checkCold() throws(VaultError) {
+        guard let tier, let cold else { return }
+        guard tier.afterDays >= 1 else {
+            throw .refused("packs cannot go to cold providers before a day has passed")
+        }
+        guard cold.eligible.count >= cold.code.count else {
+            throw .refused(
+                "\(cold.code.count) fragments of a cold pack need as many cold providers, "
+                    + "\(cold.eligible.count) are configured")
+        }
+    }
+}

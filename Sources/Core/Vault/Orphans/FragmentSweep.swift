@@ -1,0 +1,189 @@
+import LedgerCore
+import Synchronization
+
+/// Looks for fragments that the catalogue does not name, after a crash or a put that could not
+/// clean up, and removes them.
+///
+/// A pack goes where no version in it has keys, or where too few fragments were ever written for it
+/// to be opened. One whose versions have keys is kept: its versions may wait for their windows to
+/// end, or it is the catalogue that has lost something. One that was to take the place of packs
+/// that are gone takes it.
+package struct FragmentSweep {
+    private struct Found {
+        let header: FragmentHeader
+        /// By index; a name may lie at several providers.
+        var places: [(provider: any StorageBackend, name: String, index: Int)] = []
+        /// What it holds, once it was opened.
+        var locators: Set<Identifier>?
+        /// How many fragments did not suffice to open it.
+        var tried = 0
+        /// It holds versions that the catalogue lacks, and none that misses it.
+        var isKept = false
+
+        var all: [CatalogueRebuild.Found] {
+            places.map { place in
+                let header = FragmentHeader(
+                    pack: header.pack, index: place.index, code: header.code,
+                    shardSize: header.shardSize, packSize: header.packSize)
+                return CatalogueRebuild.Found(
+                    header: header, name: place.name, provider: place.provider)
+            }
+        }
+    }
+
+    /// Where a provider's next names begin.
+    private typealias Place = (provider: any StorageBackend, cursor: String?)
+
+    private let vault: Vault
+    private let reasons: Int
+    private let packsMax: Int
+    /// Whether anything goes; otherwise packs are only taken into the catalogue.
+    private let removes: Bool
+    private var places: [Place]
+    /// Those whose providers gave no names; they are asked again after a while.
+    private var away: [Place] = []
+    private var found: [Identifier: Found] = [:]
+
+    package init(_ vault: Vault) { self.init(vault, packsMax: Limits.sweptPacks) }
+
+    init(_ vault: Vault, packsMax: Int, removes: Bool = true) {
+        self.vault = vault
+        self.packsMax = packsMax
+        self.removes = removes
+        reasons = vault.untidiness.withLock { $0 }
+        places = vault.fragments.providers.map { ($0, nil) }
+    }
+
+    /// Nothing is left to look at or to decide.
+    package var isDone: Bool { hasSeenAll && found.isEmpty }
+
+    private var hasSeenAll: Bool { places.isEmpty && away.isEmpty }
+
+    /// Whether the next step looks at more fragments, as far as providers answer.
+    package var isLooking: Bool { !places.isEmpty && found.count < packsMax }
+
+    /// Looks at some more fragments, then removes what may go. Returns how many went.
+    package mutating func step() async throws -> Int {
+        let before = away
+        away = []
+        for place in before {
+            // One that hangs would hold up whoever waits for the end of this step.
+            let isAvoided = vault.fragments.standings.isAvoided(place.provider.name)
+            if isAvoided { away.append(place) } else { places.append(place) }
+        }
+        var looked = 0
+        while looked < Limits.sweptFragments, isLooking, let next = places.popLast() {
+            do { looked += try await look(next) } catch {
+                // Whatever the reason: what lies there was not seen.
+                away.append(next)
+                guard case VaultError.away = error else { throw error }
+            }
+        }
+        if isLooking { return 0 }
+        var removed = 0
+        for (pack, fragments) in found.sorted(by: { $0.key < $1.key }) {
+            removed += try await judge(pack, fragments)
+        }
+        if isDone, removes { vault.isSwept(reasons) }
+        return removed
+    }
+
+    /// Looks at a page of names. Returns how many there were.
+    private mutating func look(_ place: Place) async throws -> Int {
+        let (page, headers) = try await vault.fragments.look(
+            at: place.provider, after: place.cursor)
+        for (name, header) in headers where try isUnnamed(header.pack) {
+            found[header.pack, default: Found(header: header)].places
+                .append((place.provider, name, header.index))
+        }
+        if let next = page.next { places.append((place.provider, next)) }
+        return page.names.count
+    }
+
+    /// Whether no record names the pack, and none will: what is under way is asked first, since it
+    /// leaves that state by its record.
+    private func isUnnamed(_ pack: Identifier) throws -> Bool {
+        try vault.spreading.withLock { $0[pack] == nil } && !vault.catalogue.keeps(pack)
+    }
+
+    private mutating func judge(_ pack: Identifier, _ fragments: Found) async throws -> Int {
+        guard try isUnnamed(pack) else {
+            found[pack] = nil
+            return 0
+        }
+        var locators = fragments.locators
+        if locators == nil, fragments.places.count > fragments.tried {
+            locators = try await open(pack, fragments)
+            found[pack]?.locators = locators
+            found[pack]?.tried = fragments.places.count
+        }
+        if let locators {
+            // What also lies in another pack is what a crash left of putting that one in its place.
+            let living = try locators.filter(vault.keystore.keeps)
+            let known = living.filter(vault.catalogue.containsWhole)
+            if fragments.isKept, known.count < living.count { return 0 }
+            // Others in it may be younger than the catalogue, as after a restore.
+            if try await vault.lacksPacks(of: known) {
+                guard try await vault.adopt(pack, fragments.all) else { return 0 }
+                found[pack] = nil
+                guard living.count < locators.count else { return 0 }
+                if removes {
+                    // Perhaps it was given up because something in it was erased.
+                    try await vault.refine(pack)
+                } else {
+                    _ = vault.younger.withLock { $0.insert(pack) }
+                }
+                return 0
+            }
+            guard known.count == living.count else {
+                found[pack]?.isKept = true
+                return 0
+            }
+        } else {
+            // Not openable: orphaned by a crash half-way, or fragments are away or damaged.
+            let indices = Set(fragments.places.map(\.index))
+            guard hasSeenAll, indices.count < fragments.header.code.dataShards else { return 0 }
+        }
+        guard removes else {
+            found[pack] = nil
+            return 0
+        }
+        for place in fragments.places {
+            try await vault.fragments.patiently(
+                place.provider, place.name, seconds: Limits.removalSeconds
+            ) { try await place.provider.delete(place.name) }
+        }
+        vault.cache.remove(pack)
+        found[pack] = nil
+        return fragments.places.count
+    }
+
+    /// The versions in a pack; `nil` where it cannot be opened.
+    private func open(_ pack: Identifier, _ fragments: Found) async throws -> Set<Identifier>? {
+        var good: [Int: ArraySlice<UInt8>] = [:]
+        for place in fragments.places where good.count < fragments.header.code.dataShards {
+            // Backups and erasures wait for the end of a step.
+            let bytes = try await vault.fragments.patiently(
+                place.provider, place.name, seconds: Limits.fetchSeconds
+            ) { try await place.provider.get(place.name) }
+            guard let bytes, Fragment.digest(of: bytes[...]).description == place.name else {
+                continue
+            }
+            good[place.index] = bytes.dropFirst(Fragment.headerBytes)
+        }
+        guard
+            let bytes = fragments.header.code.decode(good, size: fragments.header.packSize),
+            let opened = try? Pack(opening: bytes, id: pack, keys: vault.keys)
+        else { return nil }
+        return Set(opened.entries.map(\.locator))
+    }
+}
+
+extension Vault {
+    /// Whether fragments may lie about that no record names: the vault was not closed in good order
+    /// or a put could not clean up.
+    package var needsSweep: Bool { untidiness.withLock { $0 > 0 } }
+
+    /// A sweep has ended; what became untidy meanwhile asks for another.
+    func isSwept(_ reasons: Int) { untidiness.withLock { if $0 == reasons { $0 = 0 } } }
+}

@@ -1,0 +1,27 @@
+/// Where the bytes of a pack are read from: its sealed copy in the cache, memory after it was
+/// rebuilt from fragments, or some of these.
+package enum PackSource: Sendable {
+    case file(FileHandle)
+    case memory([UInt8])
+    /// Parts of it that were read alone, by where they begin.
+    case parts([Int: [UInt8]])
+    /// A pack that took the place of the one that is read.
+    indirect case moved(PackSource, PackMoves.Move)
+
+    package func read(_ range: Range<Int>) throws(VaultError) -> ArraySlice<UInt8> {
+        switch self {
+        case .file(let file): return try file.read(at: range.lowerBound, count: range.count)[...]
+        case .memory(let bytes):
+            guard range.upperBound <= bytes.count else {
+                throw .damaged(place: "a rebuilt pack", reason: "shorter than the catalogue says")
+            }
+            return bytes[range]
+        case .parts(let parts):
+            guard let bytes = parts[range.lowerBound], bytes.count == range.count else {
+                throw .damaged(place: "a pack", reason: "this part of it was not read")
+            }
+            return bytes[...]
+        case .moved(let source, let move): return try source.read(move.range(range))
+        }
+    }
+}

@@ -1,0 +1,131 @@
+package import LedgerCore
+
+/// A provider that is another member's node: it keeps fragments within a quota
+/// (``HostedFragments``), and reads none of them.
+///
+/// Whose law it is under, the ledger says of that member; the operator's word counts where the
+/// ledger says nothing.
+package struct PeerProvider: StorageBackend {
+    /// Sends a call to that member's node, and gives its reply. It MUST end soon where its task is
+    /// cancelled, and send nothing to anybody else.
+    package typealias Way = @Sendable (_ call: [UInt8]) async throws -> [UInt8]
+
+    package let name: String
+    package let place: String
+    package let member: Identifier
+    /// As the operator says.
+    package let declaredJurisdiction: String?
+    package var jurisdiction: String? { lawOnLedger() ?? declaredJurisdiction }
+    private var lawOnLedger: @Sendable () -> String? = { nil }
+    private var way: Way = nowhere
+    private var shelf = Shelf.fragments
+
+    private static let nowhere: Way = { _ in
+        throw Unreached("this command does not ask other members' nodes")
+    }
+
+    /// One that cannot be asked yet.
+    package init(name: String, address: String, member: Identifier, jurisdiction: String?) {
+        self.name = name
+        place = address
+        self.member = member
+        declaredJurisdiction = jurisdiction
+    }
+
+    /// The same with a way there, where there is one, and the ledger's word on its member's
+    /// jurisdiction.
+    package func reached(
+        by way: Way?, lawOnLedger: @escaping @Sendable () -> String? = { nil }
+    ) -> PeerProvider {
+        var provider = self
+        if let way { provider.way = way }
+        provider.lawOnLedger = lawOnLedger
+        return provider
+    }
+
+    /// The same node, where it keeps postings of a token index instead.
+    package var forPostings: PeerProvider {
+        var provider = self
+        provider.shelf = .postings
+        return provider
+    }
+
+    /// Why a node gave no reply, in words for whoever runs this one.
+    package struct Unreached: Error {
+        package let reason: String
+
+        package init(_ reason: String) { self.reason = reason }
+    }
+
+    /// Nothing: the first call shows whether the node is there.
+    package func prepare() {}
+
+    package func localFile(_ name: String) -> String? { nil }
+
+    package func put(_ name: String, _ bytes: ArraySlice<UInt8>) async throws {
+        guard try await ask(.put(try digest(name), bytes)) != nil else { throw unclear }
+    }
+
+    package func get(_ name: String, _ range: Range<Int>?) async throws -> [UInt8]? {
+        let digest = try digest(name)
+        guard let range else { return try await ask(.get(digest)) }
+        let part = try await ask(.part(digest, range))
+        guard part?.count ?? 0 <= range.count else { throw unclear }
+        return part
+    }
+
+    package func head(_ name: String) async throws -> Int? {
+        guard let answer = try await ask(.size(try digest(name))) else { return nil }
+        guard answer.count == 8, let size = Int(exactly: UInt64(bigEndian: answer)) else {
+            throw unclear
+        }
+        return size
+    }
+
+    package func delete(_ name: String) async throws {
+        guard try await ask(.delete(try digest(name))) != nil else { throw unclear }
+    }
+
+    package func list(after cursor: String?) async throws -> ProviderPage {
+        guard let answer = try await ask(.list(after: cursor ?? "")),
+            let page = ProviderPage(answer),
+            // A page for each folder, in order: otherwise it would be asked for ever.
+            page.next.map({ FragmentPath.isFolder($0) && $0 > cursor ?? "" }) ?? true
+        else { throw unclear }
+        return page
+    }
+
+    private func digest(_ name: String) throws(VaultError) -> Digest {
+        guard let digest = Digest(hex: name) else { throw .refused("\(name) names no fragment") }
+        return digest
+    }
+
+    private var unclear: VaultError { away("its reply cannot be read") }
+
+    private func away(_ reason: String) -> VaultError {
+        .away(place: "provider \(name)", reason: reason)
+    }
+
+    /// What a call brought; `nil` where there is no such fragment.
+    private func ask(_ call: FragmentCall) async throws -> [UInt8]? {
+        let bytes = call.encoded(on: shelf)
+        let result = await Limited.run(seconds: Limits.peerSeconds) {
+            () -> Result<[UInt8], any Error> in
+            do { return .success(try await way(bytes)) } catch { return .failure(error) }
+        }
+        try Task.checkCancellation()
+        switch result {
+        case nil: throw away("it took too long")
+        case .failure(let error):
+            throw away((error as? Unreached)?.reason ?? "it cannot be asked")
+        case .success(let reply):
+            switch FragmentReply(reply) {
+            case .done(let answer): return answer
+            case .absent: return nil
+            case .full(let reason): throw VaultError.full(place: "provider \(name), \(reason)")
+            case .refused(let reason): throw away(reason)
+            case nil: throw unclear
+            }
+        }
+    }
+}

@@ -1,0 +1,71 @@
+package import LedgerCore
+
+extension Vault {
+    /// Whether a version's keys are kept, and the catalogue names all of it. Nothing is opened.
+    package func hasWhole(_ locator: Identifier) throws -> Bool {
+        try keystore.keeps(locator) && catalogue.containsWhole(locator)
+    }
+
+    /// Whether too few fragments are left of a version that does not open, whatever comes back.
+    package func isLost(_ locator: Identifier) async throws -> Bool {
+        for pack in try catalogue.packs(holding: locator) {
+            let record = try catalogue.record(of: pack)
+            let others = try packs(beside: pack)
+            let left = await fragments.countLeft(of: record, beside: others)
+            if left < record.code.dataShards { return true }
+        }
+        return false
+    }
+
+    /// So many others tell whether a provider has lost a fragment, or is away itself.
+    private static let othersMax = 8
+
+    /// Some other packs, from any time: their ids are random.
+    private func packs(beside pack: Identifier) throws -> [PackRecord] {
+        let next = try catalogue.packs(after: pack, limit: Vault.othersMax)
+        let first = try catalogue.packs(after: nil, limit: Vault.othersMax)
+        var seen: Set<Identifier> = [pack]
+        return (next + first).filter { seen.insert($0).inserted }.prefix(Vault.othersMax)
+            .compactMap { try? catalogue.record(of: $0) }
+    }
+}
+
+extension FragmentStore {
+    /// How many fragments of a pack are good, or may come back with their providers.
+    fileprivate func countLeft(of record: PackRecord, beside others: [PackRecord]) async -> Int {
+        await withTaskGroup(of: Bool.self) { group in
+            for index in record.fragments.indices {
+                group.addTask { await mayHave(record, index, beside: others) }
+            }
+            return await group.reduce(0) { $0 + ($1 ? 1 : 0) }
+        }
+    }
+
+    private func mayHave(
+        _ record: PackRecord, _ index: Int, beside others: [PackRecord]
+    ) async -> Bool {
+        switch await look(record, index) {
+        case .good, .unseen: return true
+        case .missing, .rotten:
+            guard let provider = provider(record.fragments[index]) else { return true }
+            return await !hasMost(of: others, provider)
+        }
+    }
+
+    /// Whether a provider has most of what it should have of some packs. Where a disk is not
+    /// mounted, nothing is there, or what was written since.
+    private func hasMost(of packs: [PackRecord], _ provider: any StorageBackend) async -> Bool {
+        var (found, missing) = (0, 0)
+        for pack in packs {
+            for index in pack.fragments.indices
+            where pack.fragments[index].provider == provider.name {
+                let name = pack.name(index)
+                let size = try? await patiently(provider, name, seconds: Limits.fetchSeconds) {
+                    try await provider.head(name)
+                }
+                if size == nil { missing += 1 } else { found += 1 }
+            }
+        }
+        return found > missing
+    }
+}

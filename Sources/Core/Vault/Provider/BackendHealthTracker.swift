@@ -1,0 +1,106 @@
+import Synchronization
+
+/// How a provider has answered since the start.
+package struct ProviderStanding: Hashable, Sendable {
+    package let name: String
+    package let place: String
+    package let jurisdiction: String?
+    package let isNear: Bool
+    /// Whether it is another member's node.
+    package let isPeer: Bool
+    /// Fragments whose bytes were not what their name says: it lied, or its disk rots.
+    package fileprivate(set) var wrong = 0
+    /// Fragments that it should have, and had not.
+    package fileprivate(set) var missing = 0
+    /// Calls that failed, or did not come back in time.
+    package fileprivate(set) var failures = 0
+    /// The fragment that was wrong or missing last.
+    package fileprivate(set) var lastFragment: String?
+    /// Why the newest call failed; `nil` where it did not.
+    package fileprivate(set) var problem: String?
+
+    fileprivate func isOf(_ other: ProviderStanding) -> Bool {
+        place == other.place && jurisdiction == other.jurisdiction
+    }
+}
+
+/// Takes note of how providers answer, and says which of them is asked last for a while.
+final class BackendHealthTracker: Sendable {
+    /// What came of a call.
+    enum Outcome {
+        case good, wrong, missing, late
+        case failed(any Error)
+    }
+
+    private struct Entry: Sendable {
+        var standing: ProviderStanding
+        var avoidedUntil: ContinuousClock.Instant?
+    }
+
+    private struct State: Sendable {
+        var entries: [String: Entry] = [:]
+        var mended = 0
+    }
+
+    private let state = Mutex(State())
+
+    init(_ providers: [any StorageBackend]) { follow(providers) }
+
+    /// Goes on with these providers; of those that are as before it remembers what was noted.
+    func follow(_ providers: [any StorageBackend]) {
+        state.withLock { state in
+            let before = state.entries
+            state.entries = [:]
+            for provider in providers {
+                let new = ProviderStanding(
+                    name: provider.name, place: provider.place,
+                    jurisdiction: provider.jurisdiction, isNear: provider.isNear,
+                    isPeer: provider is PeerProvider)
+                let old = before[provider.name].flatMap { $0.standing.isOf(new) ? $0 : nil }
+                state.entries[provider.name] = old ?? Entry(standing: new)
+            }
+        }
+    }
+
+    /// In the order of names.
+    var all: [ProviderStanding] {
+        state.withLock { $0.entries.values.map(\.standing) }.sorted { $0.name < $1.name }
+    }
+
+    /// Fragments made again.
+    var mended: Int { state.withLock { $0.mended } }
+
+    func addMended(_ count: Int) { state.withLock { $0.mended += count } }
+
+    /// Whether a provider failed a moment ago: nobody waits for it if others suffice.
+    func isAvoided(_ provider: String) -> Bool {
+        let until = state.withLock { $0.entries[provider]?.avoidedUntil }
+        return until.map { ContinuousClock.now < $0 } ?? false
+    }
+
+    /// `fragment`: what it was asked for.
+    func note(_ outcome: Outcome, of provider: String, fragment: String) {
+        let until = ContinuousClock.now + .seconds(Limits.avoidSeconds)
+        state.withLock { state in
+            switch outcome {
+            case .good:
+                state.entries[provider]?.standing.problem = nil
+                state.entries[provider]?.avoidedUntil = nil
+            case .wrong:
+                state.entries[provider]?.standing.wrong += 1
+                state.entries[provider]?.standing.lastFragment = fragment
+            case .missing:
+                state.entries[provider]?.standing.missing += 1
+                state.entries[provider]?.standing.lastFragment = fragment
+            case .late:
+                state.entries[provider]?.standing.failures += 1
+                state.entries[provider]?.standing.problem = "it does not answer in time"
+                state.entries[provider]?.avoidedUntil = until
+            case .failed(let error):
+                state.entries[provider]?.standing.failures += 1
+                state.entries[provider]?.standing.problem = "\(error)"
+                state.entries[provider]?.avoidedUntil = until
+            }
+        }
+    }
+}

@@ -1,0 +1,131 @@
+import Glibc
+import LedgerCore
+import Synchronization
+
+/// A provider that is a directory: `PATH/ab/cdef…`, one file a fragment.
+///
+/// `put` syncs the file, renames it, and syncs the folder; a crash before leaves at most a file
+/// under `PATH/tmp`, which `prepare` removes. System calls run on threads of the vault's pool.
+/// Where the disk hangs, a cancelled call leaves its thread behind, and beyond a few of them
+/// further calls are refused until it wakes up.
+package struct DirectoryProvider: StorageBackend {
+    package let name: String
+    package let path: String
+    package let jurisdiction: String?
+    package var place: String { path }
+    private let calls: AbandonableCalls
+    private let disk = Disk()
+
+    /// On which disk the folder lies: 0 where nobody has asked, `.max` where no answer has come.
+    private final class Disk: Sendable {
+        let number = Atomic<UInt64>(0)
+    }
+
+    package init(name: String, path: String, jurisdiction: String? = nil) {
+        self.name = name
+        self.path = path
+        self.jurisdiction = jurisdiction
+        calls = AbandonableCalls(place: "provider \(name)")
+    }
+
+    private var temporary: String { "\(path)/tmp" }
+
+    private func folder(_ name: String) -> String { "\(path)/\(name.prefix(2))" }
+
+    func file(_ name: String) -> String { "\(path)/\(FragmentPath.path(name))" }
+
+    /// Makes the directory and removes what a crash left half written.
+    package func prepare() throws {
+        disk.number.store(.max, ordering: .relaxed)
+        try Posix.makeDirectories(temporary)
+        findDisk()
+        for leftover in try Posix.names(in: temporary) {
+            try Posix.remove("\(temporary)/\(leftover)")
+        }
+    }
+
+    private func findDisk() {
+        disk.number.store(Posix.disk(path) ?? .max, ordering: .relaxed)
+    }
+
+    package func isOn(disk number: UInt64) -> Bool {
+        // Whoever asks first does not wait for a disk that hangs.
+        let isFirst = disk.number.compareExchange(expected: 0, desired: .max, ordering: .relaxed)
+        if isFirst.exchanged { BlockingPool.start { [self] in findDisk() } }
+        return disk.number.load(ordering: .relaxed) == number
+    }
+
+    package func put(_ name: String, _ bytes: ArraySlice<UInt8>) async throws {
+        try await calls.run { try write(name, bytes) }
+    }
+
+    private func write(_ name: String, _ bytes: ArraySlice<UInt8>) throws(VaultError) {
+        let draft = "\(temporary)/\(name).\(UInt32.random(in: 0 ... .max))"
+        try Posix.makeDirectories(temporary)
+        // It may have been mounted since the start.
+        findDisk()
+        do {
+            let handle = try Posix.openFile(draft, O_WRONLY | O_CREAT | O_EXCL)
+            try handle.write(bytes, at: 0)
+            try handle.sync()
+            if try Posix.makeDirectory(folder(name)) { try Posix.syncDirectory(path) }
+            try Posix.rename(draft, to: file(name))
+            try Posix.syncDirectory(folder(name))
+        } catch {
+            unlink(draft)
+            throw error
+        }
+    }
+
+    package func get(_ name: String, _ range: Range<Int>?) async throws -> [UInt8]? {
+        try await calls.run {
+            guard let range else {
+                return try Posix.read(file(name), sizeMax: Limits.fragmentBytes)
+            }
+            guard let handle = try Posix.openIfPresent(file(name), O_RDONLY) else { return nil }
+            let part = range.clamped(to: 0..<(try handle.size()))
+            return try handle.read(at: part.lowerBound, count: part.count)
+        }
+    }
+
+    package func head(_ name: String) async throws -> Int? {
+        try await calls.run {
+            try Posix.openIfPresent(file(name), O_RDONLY)?.size()
+        }
+    }
+
+    package func localFile(_ name: String) -> String? { file(name) }
+
+    package func delete(_ name: String) async throws {
+        try await calls.run { try Posix.remove(file(name)) }
+    }
+
+    /// A page is a folder of the fan-out. Throws where the directory is away.
+    package func list(after cursor: String?) async throws -> ProviderPage {
+        try await calls.run { try page(after: cursor) }
+    }
+
+    private func page(after cursor: String?) throws -> ProviderPage {
+        guard Posix.exists(path) else {
+            throw VaultError.away(place: "provider \(name)", reason: "there is no \(path)")
+        }
+        var page = ProviderPage()
+        let all = try Posix.names(in: path).filter { $0 != "tmp" }
+        let folders = all.filter(FragmentPath.isFolder)
+        if cursor == nil {
+            page.strays = all.filter { !folders.contains($0) }.map { "\(path)/\($0)" }
+            page.strays += try Posix.names(in: temporary).map { "\(temporary)/\($0)" }
+        }
+        let rest = folders.drop { cursor != nil && $0 <= cursor ?? "" }
+        guard let folder = rest.first else { return page }
+        for file in try Posix.names(in: "\(path)/\(folder)") {
+            if let name = FragmentPath.name("\(folder)/\(file)") {
+                page.names.append(name)
+            } else {
+                page.strays.append("\(path)/\(folder)/\(file)")
+            }
+        }
+        if rest.count > 1 { page.next = folder }
+        return page
+    }
+}

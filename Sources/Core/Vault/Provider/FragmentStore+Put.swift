@@ -1,0 +1,137 @@
+import LedgerCore
+
+extension FragmentStore {
+    /// A pack whose put has succeeded.
+    struct Stored: Sendable {
+        let record: PackRecord
+        /// Whether all its fragments are durable; otherwise some have to be made later.
+        let isWhole: Bool
+    }
+
+    private enum Event: Sendable {
+        case written(Int, Digest, (any Error)?)
+        case tick
+    }
+
+    /// Writes a pack's fragments side by side. Returns once k + margin are durable; the others have
+    /// a second longer, unless their providers failed a moment ago.
+    ///
+    /// With fewer it removes what was written, as far as the providers allow, and throws `full`
+    /// where one of them was full, else `providersUnavailable`, also where the ledger has meanwhile
+    /// said of a provider that it is outside of the residency policy. A cancelled task does not
+    /// stop it: others may wait for the same pack.
+    func put(_ pack: Pack) async throws -> Stored {
+        let places = places(of: pack.id)
+        guard places.count == code.count else {
+            throw VaultError.providersUnavailable(
+                durable: 0, needed: code.dataShards + margin,
+                failures: ["\(places.count) providers may take \(code.count) fragments"])
+        }
+        let shards = Fragment.cut(pack.bytes, id: pack.id, code: code)
+        let (digests, failures) = try await Unbroken.run { await write(shards, to: places) }
+        let record = PackRecord(
+            pack, code: code,
+            fragments: zip(digests, places).map { .init(provider: $1.name, digest: $0) })
+        let needed = code.dataShards + margin
+        guard code.count - failures.count < needed else {
+            return Stored(record: record, isWhole: failures.isEmpty)
+        }
+        await remove(record)
+        for case VaultError.full(let place) in failures.values {
+            throw VaultError.full(place: place)
+        }
+        throw VaultError.providersUnavailable(
+            durable: code.count - failures.count, needed: needed,
+            failures: failures.sorted { $0.key < $1.key }.map {
+                "provider \(places[$0].name): \($1)"
+            })
+    }
+
+    /// Returns the fragments' digests, and why some are not durable, by index. Each is made on its
+    /// way, while others are written.
+    private func write(
+        _ shards: [Fragment.Shard], to places: [any StorageBackend]
+    ) async -> (digests: [Digest], failures: [Int: any Error]) {
+        await withTaskGroup(of: Event.self) { group in
+            for (shard, place) in zip(shards, places) {
+                group.addTask { await write(Fragment(shard), to: place) }
+            }
+            group.addTask { await Self.tick() }
+            var patience = PutPatience(count: shards.count, needed: code.dataShards + margin)
+            var digests = [Digest](repeating: .zero, count: shards.count)
+            var failures: [Int: any Error] = [:]
+            while !patience.isOver, let event = await group.next() {
+                switch event {
+                case .written(let index, let digest, let error):
+                    digests[index] = digest
+                    failures[index] = error
+                    patience.end(index, isDurable: error == nil)
+                case .tick:
+                    patience.tick()
+                    group.addTask { await Self.tick() }
+                }
+                if patience.isEnough, patience.open.allSatisfy({ isAvoided(places[$0]) }) { break }
+            }
+            group.cancelAll()
+            // Some may have come through at the last moment.
+            for await case .written(let index, let digest, let error) in group {
+                digests[index] = digest
+                failures[index] = error
+                // One that is avoided already gets its chance when that ends.
+                guard error != nil, !isAvoided(places[index]) else { continue }
+                standings.note(
+                    .late, of: places[index].name, fragment: Fragment.name(digest))
+            }
+            return (digests, failures)
+        }
+    }
+
+    private func write(_ fragment: Fragment, to provider: any StorageBackend) async -> Event {
+        let name = Fragment.name(fragment.digest)
+        var problem: (any Error)?
+        do {
+            try await asked(provider, name) { try await provider.put(name, fragment.bytes) }
+        } catch { problem = error }
+        return .written(fragment.header.index, fragment.digest, problem)
+    }
+
+    private func isAvoided(_ provider: any StorageBackend) -> Bool {
+        standings.isAvoided(provider.name)
+    }
+
+    private static func tick() async -> Event {
+        await StorageThreads.pause(milliseconds: 1_000)
+        return .tick
+    }
+}
+
+/// How long a put waits for providers. Pure; it is told of every second.
+struct PutPatience {
+    private let needed: Int
+    /// Fragments without an answer.
+    private(set) var open: Set<Int>
+    private var durable = 0
+    private var seconds = 0
+    /// When enough were durable.
+    private var enoughAt: Int?
+
+    init(count: Int, needed: Int) {
+        self.needed = needed
+        open = Set(0..<count)
+    }
+
+    var isEnough: Bool { enoughAt != nil }
+
+    /// Nobody waits any longer. The first tick after enough were durable may come at once.
+    var isOver: Bool {
+        open.isEmpty || seconds >= Limits.putSeconds || enoughAt.map { seconds >= $0 + 2 } ?? false
+    }
+
+    mutating func end(_ index: Int, isDurable: Bool) {
+        open.remove(index)
+        if isDurable { durable += 1 }
+        if durable >= needed, enoughAt == nil { enoughAt = seconds }
+    }
+
+    mutating func tick() { seconds += 1 }
+}

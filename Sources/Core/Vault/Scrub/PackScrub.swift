@@ -1,0 +1,212 @@
+import LedgerCore
+import Synchronization
+
+/// One pack under a scrub: its fragments are read, bad ones are made again, and those that may not
+/// stay where they are go elsewhere.
+///
+/// A fragment that moves is durable in its new place before the catalogue names that, and leaves
+/// the old one after that: at any moment all that were good are there. For whoever is alone with
+/// the pack.
+struct PackScrub {
+    private let vault: Vault
+    private let store: FragmentStore
+    /// Names new places as soon as the catalogue does.
+    private var record: PackRecord
+    /// A put has left fragments to be made: nobody has lost them.
+    private let isOwed: Bool
+    private var looks: [Int: FragmentLook] = [:]
+    private var outcome = ScrubOutcome()
+
+    init(_ vault: Vault, _ record: PackRecord, isOwed: Bool) {
+        self.vault = vault
+        store = vault.fragments.tier(of: record)
+        self.record = record
+        self.isOwed = isOwed
+    }
+
+    /// - Parameter onlyDrains: moves what lies at providers that are drained, and reads no more
+    ///   than that takes.
+    mutating func run(onlyDrains: Bool) async throws -> ScrubOutcome {
+        let all = Array(record.fragments.indices)
+        let leaving = all.filter {
+            onlyDrains ? isDraining($0) : !store.mayStay(record, $0)
+        }
+        if onlyDrains, leaving.isEmpty { return outcome }
+        await look(at: onlyDrains ? leaving : all)
+        let wanted = all.filter { leaving.contains($0) || isBad($0) }
+        guard !wanted.isEmpty else { return outcome }
+        let before = record
+        let fragments = await bytes(of: wanted)
+        let done = try await place(fragments, leaving: leaving)
+        for index in wanted {
+            await report(before, index, isLeaving: leaving.contains(index), done.contains(index))
+        }
+        vault.watch.renew(record.pack)
+        if isOwed, done.count < wanted.count { vault.watch.owe(record) }
+        return outcome
+    }
+
+    private func isDraining(_ index: Int) -> Bool {
+        store.draining.contains(record.fragments[index].provider)
+    }
+
+    private func isBad(_ index: Int) -> Bool {
+        switch looks[index] {
+        case .missing, .rotten: true
+        case .good, .unseen, nil: false
+        }
+    }
+
+    private mutating func look(at indices: [Int]) async {
+        let new = indices.filter { looks[$0] == nil }
+        let (store, record) = (store, record)
+        let found = await withTaskGroup(of: (Int, FragmentLook).self) { group in
+            for index in new { group.addTask { (index, await store.look(record, index)) } }
+            return await group.reduce(into: [Int: FragmentLook]()) { $0[$1.0] = $1.1 }
+        }
+        looks.merge(found) { $1 }
+        outcome.tally.fragments += found.count
+        for look in found.values {
+            if case .unseen = look { outcome.tally.unseen += 1 }
+            outcome.bytes += look.bytes?.count ?? 0
+        }
+    }
+
+    /// Fragments as they were read, or as others or the local copy give them, by index. Fewer where
+    /// too little is left.
+    private mutating func bytes(of wanted: [Int]) async -> [Int: ArraySlice<UInt8>] {
+        var good = looks.compactMapValues(\.bytes)
+        if wanted.contains(where: { good[$0] == nil }), good.count < record.code.dataShards {
+            await look(at: Array(record.fragments.indices))
+            good = looks.compactMapValues(\.bytes)
+        }
+        let lost = wanted.filter { good[$0] == nil }
+        if !lost.isEmpty {
+            good.merge(record.rebuild(lost, from: good) ?? copied(lost)) { $1 }
+        }
+        return good.filter { wanted.contains($0.key) }
+    }
+
+    private func copied(_ lost: [Int]) -> [Int: ArraySlice<UInt8>] {
+        guard let file = vault.cache.peek(record.pack),
+            let pack = try? file.read(at: 0, count: record.size), record.matches(pack)
+        else { return [:] }
+        let fragments = Fragment.encode(pack, id: record.pack, code: record.code)
+        return Dictionary(uniqueKeysWithValues: lost.map { ($0, fragments[$0].bytes) })
+    }
+
+    /// Makes fragments durable where they belong. Returns those that lie there now.
+    private mutating func place(
+        _ fragments: [Int: ArraySlice<UInt8>], leaving: [Int]
+    ) async throws -> Set<Int> {
+        let staying = record.fragments.indices.filter { !leaving.contains($0) }
+            .compactMap { store.provider(record.fragments[$0]) }
+        let others = store.eligible.filter { !store.standings.isAvoided($0.name) }
+        var free = Placement(providers: others, spare: record.code.parityShards)
+            .choose(leaving.count, for: record.pack, beside: staying)[...]
+        var done: Set<Int> = []
+        var moves: [Int: any StorageBackend] = [:]
+        for (index, bytes) in fragments.sorted(by: { $0.key < $1.key }) {
+            let isLeaving = leaving.contains(index)
+            let place = isLeaving ? free.popFirst() : store.provider(record.fragments[index])
+            guard let place, await put(bytes, index, to: place) else { continue }
+            if isLeaving { moves[index] = place } else { done.insert(index) }
+        }
+        if !moves.isEmpty, try await move(moves) { done.formUnion(moves.keys) }
+        return done
+    }
+
+    private mutating func put(
+        _ bytes: ArraySlice<UInt8>, _ index: Int, to provider: any StorageBackend
+    ) async -> Bool {
+        let name = record.name(index)
+        let isDurable: Void? = try? await store.patiently(
+            provider, name, seconds: Limits.putSeconds
+        ) { try await provider.put(name, bytes) }
+        outcome.bytes += bytes.count
+        return isDurable != nil
+    }
+
+    /// Tells the catalogue where fragments have gone; their old places let go of them later.
+    /// Returns `false` where the pack is on its way out: then the new ones go.
+    private mutating func move(_ moves: [Int: any StorageBackend]) async throws -> Bool {
+        let moved = record.moving(moves.mapValues(\.name))
+        let isMoved = try await vault.relocate(moved)
+        for (index, new) in moves {
+            guard let place = isMoved ? store.provider(record.fragments[index]) : new else {
+                continue
+            }
+            outcome.leftovers.append(.init(provider: place, name: record.name(index)))
+        }
+        if isMoved { record = moved }
+        return isMoved
+    }
+
+    /// Says what was wrong with a fragment.
+    ///
+    /// - Parameters:
+    ///   - record: as it was.
+    ///   - isDone: whether it lies good where it should by now.
+    private mutating func report(
+        _ record: PackRecord, _ index: Int, isLeaving: Bool, _ isDone: Bool
+    ) async {
+        let provider = record.fragments[index].provider
+        if store.draining.contains(provider) {
+            outcome.moved += isDone ? 1 : 0
+            outcome.stuck += isDone ? 0 : 1
+            return
+        }
+        let name = record.name(index)
+        var kind = isLeaving ? ScrubFinding.Kind.misplaced : .rotten
+        if case .missing = looks[index], !isLeaving {
+            if isOwed {
+                // The pack lacks it all the same, where nobody could make it now.
+                if !isDone {
+                    outcome.add(
+                        .init(kind: .missing, provider: provider, fragment: name, isMended: false))
+                }
+                return
+            }
+            let strays = await store.strays(name, besides: provider)
+            kind = strays.isEmpty ? .missing : .misplaced
+            if isDone { outcome.leftovers += strays.map { .init(provider: $0, name: name) } }
+        }
+        outcome.add(.init(kind: kind, provider: provider, fragment: name, isMended: isDone))
+        // It was made from the others.
+        if isDone, case .unseen = looks[index] { outcome.tally.unseen -= 1 }
+        if !isLeaving {
+            store.standings.note(kind == .rotten ? .wrong : .missing, of: provider, fragment: name)
+        }
+        if isDone { store.standings.addMended(1) }
+    }
+}
+
+extension Vault {
+    /// Looks at one pack's fragments and makes good what is wrong. What is being written or removed
+    /// at this moment is left alone.
+    func scrub(_ pack: Identifier, onlyDrains: Bool = false) async throws -> ScrubOutcome {
+        let outcome = try await watch.alone(with: pack) { () -> ScrubOutcome in
+            // What is removed has left the catalogue before, and waits until this is over.
+            guard try catalogue.keeps(pack) else { return ScrubOutcome() }
+            let isOwed = spreading.withLock { $0[pack] != nil } || watch.isLacking(pack)
+            var scrub = PackScrub(self, try catalogue.record(of: pack), isOwed: isOwed)
+            return try await scrub.run(onlyDrains: onlyDrains)
+        }
+        guard let outcome else { throw CancellationError() }
+        return outcome
+    }
+
+    /// Puts a pack whose fragments have moved into its own place in the catalogue. Returns `false`
+    /// for one that is on its way out: what removes it goes by the places that were noted.
+    func relocate(_ record: PackRecord) async throws -> Bool {
+        try await BlockingPool.run { [self] in
+            try noting.withLock { _ in
+                let isLeaving = try keystore.works().contains { work in
+                    work.packs.contains { $0.pack == record.pack }
+                }
+                guard try !isLeaving && !keystore.dooms(record.pack) else { return false }
+                return try catalogue.replace(record.pack, with: record)
+            }
+        }
+    }
+}

@@ -1,0 +1,102 @@
+/// Something that a scrub came upon. Names places, never content or keys.
+package struct ScrubFinding: Hashable, Sendable, Codable {
+    /// What was wrong.
+    package enum Kind: String, Hashable, Sendable, Codable {
+        /// It was not where it should be.
+        case missing
+        /// Its bytes were not what its name says.
+        case rotten
+        /// It was where it should not be: at another provider, at one that is not in use any more,
+        /// or outside of the residency policy.
+        case misplaced
+    }
+
+    package let kind: Kind
+    /// Where the catalogue placed the fragment.
+    package let provider: String
+    /// The fragment's name.
+    package let fragment: String
+    /// Whether it lies good where it should by now.
+    package let isMended: Bool
+}
+
+/// What a scrub has looked at and done, in fragments.
+package struct ScrubTally: Hashable, Sendable, Codable {
+    package var fragments = 0
+    package var missing = 0
+    package var rotten = 0
+    package var misplaced = 0
+    /// Of those three, the ones that lie good where they should by now.
+    package var mended = 0
+    /// Those whose providers could not be asked, and one for each pack that could not be looked at.
+    package var unseen = 0
+
+    package init() {}
+
+    /// Fragments that were not as they should be.
+    package var found: Int { missing + rotten + misplaced }
+
+    /// Whether everything lies good where it should, as far as the catalogue knows.
+    package var isWhole: Bool { unseen == 0 && mended == found }
+
+    mutating func add(_ other: ScrubTally) {
+        fragments += other.fragments
+        missing += other.missing
+        rotten += other.rotten
+        misplaced += other.misplaced
+        mended += other.mended
+        unseen += other.unseen
+    }
+
+    mutating func add(_ finding: ScrubFinding) {
+        switch finding.kind {
+        case .missing: missing += 1
+        case .rotten: rotten += 1
+        case .misplaced: misplaced += 1
+        }
+        if finding.isMended { mended += 1 }
+    }
+}
+
+/// What came of looking at packs.
+struct ScrubOutcome: Sendable {
+    /// A copy that is not needed any more, since the fragment lies where it should.
+    struct Leftover: Sendable {
+        let provider: any StorageBackend
+        let name: String
+    }
+
+    var tally = ScrubTally()
+    var findings: [ScrubFinding] = []
+    /// Fragments that left a drained provider, and those that could not.
+    var moved = 0
+    var stuck = 0
+    var leftovers: [Leftover] = []
+    /// Read and written.
+    var bytes = 0
+    /// Why a pack could not be looked at to the end.
+    var problem: String?
+
+    mutating func add(_ finding: ScrubFinding) {
+        findings.append(finding)
+        tally.add(finding)
+    }
+
+    /// Only what was made good, and what that leaves to be done.
+    var mended: ScrubOutcome {
+        var outcome = ScrubOutcome()
+        for finding in findings where finding.isMended { outcome.add(finding) }
+        outcome.leftovers = leftovers
+        return outcome
+    }
+
+    mutating func add(_ other: ScrubOutcome) {
+        tally.add(other.tally)
+        findings += other.findings
+        moved += other.moved
+        stuck += other.stuck
+        leftovers += other.leftovers
+        bytes += other.bytes
+        problem = other.problem ?? problem
+    }
+}

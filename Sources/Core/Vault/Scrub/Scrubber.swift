@@ -1,0 +1,357 @@
+import LedgerCore
+import Synchronization
+
+/// Looks over all that lies at the providers, again and again, and moves it where that is wanted.
+///
+/// Contract:
+/// - One round reads every fragment that the catalogue names, checks it, and makes good what is
+///   missing, rotten or misplaced. Rounds that nobody asks for are spread over days.
+/// - Providers that are drained are emptied first. No pack has fewer good fragments meanwhile than
+///   before.
+/// - A crash anywhere is harmless: the next run goes on from the packs that were done, and a round
+///   ends with removing copies that a crash left.
+/// - One scrubber at a time may work on a vault.
+package final class Scrubber: Sendable {
+    /// Runs work that removes fragments at a time when nobody is copying them.
+    package typealias Removal = @Sendable (@escaping @Sendable () async -> Void) async -> Void
+
+    struct Shared {
+        var state: ScrubState
+        /// Why nothing goes on, and what was wrong with the packs looked at last.
+        var failure: String?
+        var problem: String?
+        /// When a drain that is stuck is tried again.
+        var drainsAt = ContinuousClock.now
+        var keptAt = ContinuousClock.now
+    }
+
+    let vault: Vault
+    let shared: Mutex<Shared>
+    private let clock: @Sendable () -> UInt64
+    private let removal: Removal
+    private let brake = ScrubBrake()
+    private let keeping = Mutex(())
+
+    /// Packs between two looks at what else is due, and those that are worked on at once, some 20
+    /// MiB of memory each.
+    private static let packsAtOnce = 16
+    private static let packsSideBySide = 4
+    private static let pauseMilliseconds = 500
+    /// Pause after something that failed for all packs, and before a drain that is stuck goes on.
+    private static let retrySeconds = 10
+    /// How often it is kept how far it has come.
+    private static let keepSeconds = 2
+    /// What looking at a name costs, for the pace.
+    private static let nameBytes = 4_096
+
+    /// - Parameter clock: milliseconds since 1970.
+    package init(
+        _ vault: Vault, clock: @escaping @Sendable () -> UInt64,
+        removal: @escaping Removal = { await $0() }
+    ) {
+        self.vault = vault
+        self.clock = clock
+        self.removal = removal
+        shared = Mutex(Shared(state: .read(vault.configuration.directory)))
+    }
+
+    /// How far it is.
+    package var state: ScrubState { shared.withLock { $0.state } }
+
+    /// Why it does not get on; `nil` where it does.
+    package var problem: String? { shared.withLock { $0.failure ?? $0.problem } }
+
+    /// Begins a round that somebody waits for, unless one is under way. Returns when it began,
+    /// milliseconds since 1970.
+    @discardableResult
+    package func ask() -> UInt64 {
+        let nowMs = clock()
+        let beganMs = shared.withLock { shared in
+            if let round = shared.state.round, round.isAsked { return round.beganMs }
+            // Later than any before, by which it is told apart.
+            let beganMs = max(nowMs, (shared.state.last?.beganMs ?? 0) + 1)
+            shared.state.round = .init(beganMs: beganMs, isAsked: true)
+            return beganMs
+        }
+        // Where it cannot be kept, only a crash forgets it.
+        try? keep()
+        return beganMs
+    }
+
+    /// Does a whole round now. Not while `run` works.
+    package func finish() async throws -> ScrubTally {
+        ask()
+        while state.round?.isAsked == true {
+            _ = try await StorageThreads.run { try await step() }
+        }
+        return state.last?.tally ?? ScrubTally()
+    }
+
+    /// Works until its task is cancelled.
+    package func run() async {
+        while !Task.isCancelled {
+            var pause = Scrubber.pauseMilliseconds
+            do {
+                let isMore = try await StorageThreads.run { try await step() }
+                shared.withLock { $0.failure = nil }
+                if isMore { pause = 0 }
+            } catch {
+                if Task.isCancelled { break }
+                shared.withLock { $0.failure = "\(error)" }
+                pause = Scrubber.retrySeconds * 1_000
+            }
+            if pause > 0 { await StorageThreads.pause(milliseconds: pause) }
+        }
+        try? keep()
+    }
+
+    /// Does some of what is due. Returns whether there was something. For one caller at a time.
+    package func step() async throws -> Bool {
+        if try await drain() { return true }
+        return try await scrub()
+    }
+
+    /// Works on packs side by side, at the pace that is set, and then removes what they left.
+    private func work(_ packs: [Identifier], onlyDrains: Bool) async throws -> ScrubOutcome {
+        try vault.checkFreeSpace()
+        let total = await withTaskGroup(of: ScrubOutcome.self) { group in
+            var total = ScrubOutcome()
+            for (index, pack) in packs.enumerated() {
+                if index >= Scrubber.packsSideBySide, let done = await group.next() {
+                    total.add(done)
+                }
+                group.addTask { await self.work(on: pack, onlyDrains: onlyDrains) }
+            }
+            for await done in group { total.add(done) }
+            return total
+        }
+        await remove(total.leftovers, isHasty: true)
+        return total
+    }
+
+    private func work(on pack: Identifier, onlyDrains: Bool) async -> ScrubOutcome {
+        await brake.wait()
+        let start = ContinuousClock.now
+        var outcome = ScrubOutcome()
+        do { outcome = try await vault.scrub(pack, onlyDrains: onlyDrains) } catch {
+            outcome.problem = "pack \(pack): \(error)"
+            // Nobody knows how its fragments are, unless it has just gone.
+            if (try? vault.catalogue.keeps(pack)) != false { outcome.tally.unseen += 1 }
+        }
+        // What was cut off is looked at again, and told then.
+        if Task.isCancelled { outcome = outcome.mended }
+        slow(bytes: outcome.bytes, since: start)
+        return outcome
+    }
+
+    private func slow(bytes: Int, since start: ContinuousClock.Instant) {
+        brake.add(
+            bytes: bytes, bytesPerSecond: vault.fragments.pace.bytesPerSecond,
+            took: (ContinuousClock.now - start) / Scrubber.packsSideBySide,
+            isServing: vault.isServing)
+    }
+
+    /// - Parameter isHasty: does not wait for providers that failed a moment ago.
+    private func remove(_ leftovers: [ScrubOutcome.Leftover], isHasty: Bool) async {
+        guard !leftovers.isEmpty else { return }
+        let store = vault.fragments
+        await removal {
+            for leftover in leftovers {
+                var isGone: Void?
+                if !isHasty || !store.standings.isAvoided(leftover.provider.name) {
+                    isGone = try? await store.patiently(
+                        leftover.provider, leftover.name, seconds: Limits.removalSeconds
+                    ) { try await leftover.provider.delete(leftover.name) }
+                }
+                if isGone == nil { self.leave() }
+            }
+        }
+        // Perhaps nobody came to it.
+        if Task.isCancelled { leave() }
+    }
+
+    /// Something stays where it should not be. It is found when the round ends; where its pack has
+    /// gone by then, only a sweep finds it.
+    private func leave() { vault.untidiness.withLock { $0 += 1 } }
+
+    /// Removes copies that the catalogue places elsewhere, and from drained providers what is left
+    /// of packs that it does not name any more.
+    private func tidy(_ providers: [any StorageBackend]) async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for provider in providers { group.addTask { try await self.tidy(provider) } }
+            try await group.waitForAll()
+        }
+    }
+
+    private func tidy(_ provider: any StorageBackend) async throws {
+        var cursor: String?
+        repeat {
+            await brake.wait()
+            try Task.checkCancellation()
+            let start = ContinuousClock.now
+            // One that is away keeps what it has.
+            guard let page = try? await vault.surplus(at: provider, after: cursor) else { return }
+            await remove(page.leftovers, isHasty: false)
+            cursor = page.next
+            slow(bytes: page.names * Scrubber.nameBytes, since: start)
+        } while cursor != nil
+    }
+
+    /// Changes the state, and keeps it where that is due.
+    private func update(isDue: Bool, _ change: (inout Shared) -> Void) throws {
+        let isLate = shared.withLock { shared in
+            change(&shared)
+            return shared.keptAt + .seconds(Scrubber.keepSeconds) < .now
+        }
+        if isDue || isLate { try keep() }
+    }
+
+    private func keep() throws {
+        try keeping.withLock { _ in
+            let state = shared.withLock { shared in
+                shared.keptAt = .now
+                return shared.state
+            }
+            try state.write(vault.configuration.directory)
+        }
+    }
+}
+
+// Rounds.
+extension Scrubber {
+    private static let dayMs = 86_400_000.0
+
+    /// How much of the packs a round may have looked at by now; `nil` where none is due.
+    private func share(_ round: ScrubState.Round, nowMs: UInt64) -> Double? {
+        if round.isAsked { return 1 }
+        let days = vault.fragments.pace.days
+        guard days > 0 else { return nil }
+        return Double(nowMs - min(round.beganMs, nowMs)) / (Double(days) * Scrubber.dayMs)
+    }
+
+    private func scrub() async throws -> Bool {
+        let nowMs = clock()
+        let round = shared.withLock { shared in
+            // A clock that was set back must not hold it up.
+            if let round = shared.state.round, round.isAsked || round.beganMs <= nowMs {
+                return round
+            }
+            let round = ScrubState.Round(beganMs: nowMs, isAsked: false)
+            shared.state.round = round
+            return round
+        }
+        guard let share = share(round, nowMs: nowMs) else { return false }
+        let next = try vault.catalogue.packs(
+            after: round.cursor.flatMap { Identifier(hex: $0) }, limit: Scrubber.packsAtOnce)
+        let due = Array(next.prefix { $0.share <= share })
+        if let last = due.last {
+            let outcome = try await work(due, onlyDrains: false)
+            try add(outcome, to: round, upTo: Task.isCancelled ? nil : last)
+            try Task.checkCancellation()
+            return true
+        }
+        guard next.isEmpty, share >= 1 else { return false }
+        try await tidy(vault.fragments.providers)
+        try end(round)
+        return true
+    }
+
+    private func add(
+        _ outcome: ScrubOutcome, to round: ScrubState.Round, upTo pack: Identifier?
+    ) throws {
+        try update(isDue: !outcome.findings.isEmpty) { shared in
+            shared.problem = outcome.problem
+            // Another may have been asked for meanwhile.
+            guard var now = shared.state.round, now.beganMs == round.beganMs,
+                now.isAsked == round.isAsked
+            else { return }
+            now.tally.add(outcome.tally)
+            let room = ScrubState.findingsMax - now.findings.count
+            now.findings += outcome.findings.prefix(max(0, room))
+            now.cursor = pack.map { "\($0)" } ?? now.cursor
+            shared.state.round = now
+        }
+    }
+
+    private func end(_ round: ScrubState.Round) throws {
+        let nowMs = clock()
+        try update(isDue: true) { shared in
+            guard var ended = shared.state.round, ended.beganMs == round.beganMs,
+                ended.isAsked == round.isAsked
+            else { return }
+            ended.endedMs = max(nowMs, ended.beganMs)
+            shared.state.last = ended
+            shared.state.round = .init(beganMs: nowMs, isAsked: false)
+        }
+    }
+}
+
+// Drains.
+extension Scrubber {
+    private func drain() async throws -> Bool {
+        let draining = vault.fragments.draining
+        let (state, drainsAt, isBack) = shared.withLock { shared in
+            let count = shared.state.drained.count
+            shared.state.drained.removeAll { !draining.contains($0) }
+            shared.state.unseen?.removeAll { !draining.contains($0) }
+            return (shared.state, shared.drainsAt, shared.state.drained.count < count)
+        }
+        // New fragments go there: whoever wants to remove the provider must not read otherwise.
+        if isBack { try keep() }
+        let names = draining.subtracting(state.drained).sorted()
+        guard !names.isEmpty else {
+            if state.drain != nil { try update(isDue: true) { $0.state.drain = nil } }
+            return false
+        }
+        guard drainsAt <= .now else { return false }
+        var drain = state.drain ?? .init(providers: names)
+        if drain.providers != names { drain = .init(providers: names) }
+        // Whatever was on its way when the pass began is in the catalogue, or names other places.
+        if drain.cursor == nil { drain.isLast = !vault.hasOlderSpreads }
+        let packs = try vault.catalogue.packs(
+            after: drain.cursor.flatMap { Identifier(hex: $0) }, limit: Scrubber.packsAtOnce)
+        guard let last = packs.last else {
+            try await endPass(drain)
+            return true
+        }
+        let outcome = try await work(packs, onlyDrains: true)
+        try Task.checkCancellation()
+        drain.cursor = "\(last)"
+        drain.moved += outcome.moved
+        drain.found += outcome.moved + outcome.stuck + (outcome.problem == nil ? 0 : 1)
+        try update(isDue: state.drain == nil) { shared in
+            shared.state.drain = drain
+            let isStuck = outcome.stuck > 0
+            shared.problem =
+                outcome.problem ?? (isStuck ? "no other provider takes what is drained" : nil)
+            if shared.problem != nil {
+                shared.drainsAt = .now + .seconds(Scrubber.retrySeconds)
+            }
+        }
+        return true
+    }
+
+    /// All packs were looked at: either nothing is left, or another pass follows.
+    private func endPass(_ drain: ScrubState.Drain) async throws {
+        guard drain.found == 0, drain.isLast else {
+            var next = ScrubState.Drain(providers: drain.providers)
+            next.moved = drain.moved
+            return try update(isDue: true) { shared in
+                shared.state.drain = next
+                // Something that began before is still on its way.
+                if drain.found == 0 { shared.drainsAt = .now + .seconds(Scrubber.retrySeconds) }
+            }
+        }
+        let providers = vault.fragments.providers.filter { drain.providers.contains($0.name) }
+        try await tidy(providers)
+        var unseen: [String] = []
+        for provider in providers where await !vault.fragments.isEmpty(provider) {
+            unseen.append(provider.name)
+        }
+        try update(isDue: true) { [unseen] shared in
+            shared.state.drained += drain.providers
+            shared.state.unseen = (shared.state.unseen ?? []) + unseen
+            shared.state.drain = nil
+        }
+    }
+}

@@ -1,0 +1,110 @@
+package import Crypto
+import FoundationEssentials
+import LedgerCore
+import Synchronization
+
+/// What a member's storage root key gives: one key for the tables of contents of packs, one that
+/// wraps ring keys, one that hides names (RFC 5869). The keys of roots before it open what is still
+/// sealed under them.
+package final class StorageKeys: Sendable {
+    private struct Root: Sendable {
+        let packs: SymmetricKey
+        let wrapping: SymmetricKey
+        let names: SymmetricKey
+
+        init(_ root: SymmetricKey) {
+            packs = StorageKeys.derive(root, salt: [], info: Domain.packKey.prefix)
+            wrapping = StorageKeys.derive(root, salt: [], info: Domain.keyring.prefix)
+            names = StorageKeys.derive(
+                root, salt: Array("names".utf8), info: Domain.keyring.prefix)
+        }
+    }
+
+    /// The newest first: it seals.
+    private let roots: Mutex<[Root]>
+
+    /// - Parameter earlier: roots before it, the newest first.
+    init(root: SymmetricKey, earlier: [SymmetricKey] = []) {
+        roots = Mutex(([root] + earlier).map(Root.init))
+    }
+
+    /// Seals under another root from now on.
+    func move(to root: SymmetricKey) {
+        let root = Root(root)
+        roots.withLock { roots in
+            if roots.first?.wrapping != root.wrapping { roots.insert(root, at: 0) }
+        }
+    }
+
+    private func all<Value>(_ body: (Root) -> Value) -> [Value] { roots.withLock { $0 }.map(body) }
+
+    /// What wraps what the keystore keeps, the newest first.
+    var wrappings: [SymmetricKey] { all(\.wrapping) }
+    var wrapping: SymmetricKey { wrappings[0] }
+
+    /// What wraps keyrings: this member's keys, each together with the one that a generation of the
+    /// keystore has for them. Without the second nothing opens; `nil`: as before there were
+    /// generations.
+    func wrappings(under key: [UInt8]?) -> [SymmetricKey] {
+        guard let key else { return wrappings }
+        return all { Self.derive($0.wrapping, salt: key, info: Domain.keyring.prefix) }
+    }
+
+    /// The newest of them.
+    func wrapping(under key: [UInt8]?) -> SymmetricKey { wrappings(under: key)[0] }
+
+    /// Where the keystore keeps what belongs to a name, without showing the name; then where it did
+    /// under earlier roots.
+    func places(ofName name: String) -> [[UInt8]] {
+        all { Array(HMAC<SHA256>.authenticationCode(for: Array(name.utf8), using: $0.names)) }
+    }
+
+    /// The keys that one pack's table of contents may be under, the newest first. Each is used
+    /// once: pack ids are random and never reused.
+    func packKeys(_ id: Identifier) -> [SymmetricKey] {
+        all { Self.derive($0.packs, salt: id.bytes, info: Domain.packKey.prefix) }
+    }
+
+    /// HKDF-SHA-256 to 32 bytes.
+    static func derive(_ key: SymmetricKey, salt: [UInt8], info: [UInt8]) -> SymmetricKey {
+        HKDF<SHA256>.deriveKey(
+            inputKeyMaterial: key, salt: salt, info: info, outputByteCount: Digest.size)
+    }
+}
+
+/// One key that gives many: what `StorageKeys.derive` gives without salt, with the work that all of
+/// them share done once.
+package struct KeyRoot: Sendable {
+    private let mac: HMAC<SHA256>
+
+    init(_ key: SymmetricKey) {
+        let extracted = HKDF<SHA256>.extract(inputKeyMaterial: key, salt: [UInt8]())
+        mac = HMAC(key: SymmetricKey(data: extracted))
+    }
+
+    /// The key for `info`: the one block that 32 bytes take (RFC 5869, section 2.3).
+    package func expand(info: [UInt8]) -> SymmetricKey {
+        var mac = mac
+        mac.update(data: info + [1])
+        return SymmetricKey(data: mac.finalize())
+    }
+}
+
+/// The two secrets of one version. Both live only in its slot and die with it.
+package struct VersionKeys: Sendable {
+    /// Fresh for every version; every segment derives its own key from it.
+    package let dataKey: SymmetricKey
+    /// Opens the commitment; drawn by the author.
+    package let secret: Digest
+
+    /// Draws a fresh data key.
+    init(secret: Digest) {
+        dataKey = SymmetricKey(data: Entropy.bytes(Digest.size))
+        self.secret = secret
+    }
+
+    init(dataKey: SymmetricKey, secret: Digest) {
+        self.dataKey = dataKey
+        self.secret = secret
+    }
+}

@@ -1,0 +1,213 @@
+package import LedgerCore
+
+/// An upload that outlives its connection and the process.
+///
+/// Contract:
+/// - What was taken before `keep` returned survives a crash. What came since survives as far as it
+///   lies in packs, unless it was provisional: then `revert` takes it back.
+/// - A call that threw has taken back what is not durable; `sizeBytes` says how much is.
+/// - After `keep` it holds no memory but a few numbers.
+/// - Nothing is readable before `finish` returned. After it the upload is whole: `release` ends it,
+///   `abandon` gives it up, which an earlier crash asks for too.
+/// - Whoever changes a copy MUST be the only one who does.
+package struct ResumableUpload: Sendable {
+    package let locator: Identifier
+    /// Bytes that were taken.
+    package private(set) var sizeBytes = 0
+    /// All content is sealed, and can be read.
+    package private(set) var isWhole = false
+    private let vault: Vault
+    private let keys: VersionKeys
+    private let parts: UploadParts
+    /// Over what was taken; `nil` where it has to be read back first.
+    private var hasher: ContentHasher?
+    /// `nil` while nothing comes.
+    private var content: GrowingContent?
+    /// How it stood when all was durable last.
+    private var kept = Kept()
+
+    private struct Kept {
+        var sizeBytes = 0
+        /// Packs before what filled none.
+        var segment: UInt32 = 0
+        var hasher: ContentHasher?
+    }
+
+    /// - Parameter isNew: nothing of it is kept yet.
+    init(_ vault: Vault, _ locator: Identifier, _ keys: VersionKeys, isNew: Bool) throws {
+        self.vault = vault
+        self.locator = locator
+        self.keys = keys
+        parts = UploadParts(
+            locator, dataKey: keys.dataKey, vault: vault.configuration.directory)
+        if isNew {
+            hasher = ContentHasher(secret: keys.secret)
+            kept.hasher = hasher
+        } else {
+            try look()
+        }
+    }
+
+    /// What opens the commitment.
+    package var secret: LedgerCore.Digest { keys.secret }
+
+    /// Takes the next bytes of the content.
+    ///
+    /// - Parameter isProvisional: whether a crash, or `revert`, may still take them back.
+    package mutating func append(_ bytes: [UInt8], isProvisional: Bool) async throws {
+        do {
+            try await wake()
+            hasher?.update(bytes[...])
+            try await content?.append(bytes, to: vault)
+            try await content?.settle()
+            sizeBytes += bytes.count
+            if !isProvisional { try await record() }
+        } catch {
+            await revert()
+            throw error
+        }
+    }
+
+    /// Makes durable what was taken, and lets go of its memory.
+    package mutating func keep() async throws {
+        guard content != nil else { return }
+        do {
+            try await content?.storeFull(in: vault)
+            try await record()
+            let segment = content?.segment ?? 0
+            let (rest, before) = (try content?.rest() ?? [], kept.segment)
+            try await BlockingPool.run { [parts] in
+                try parts.write(Self.rest(segment), rest)
+                if before != segment { try parts.remove(Self.rest(before)) }
+            }
+            kept = Kept(sizeBytes: sizeBytes, segment: segment, hasher: hasher)
+        } catch {
+            await revert()
+            throw error
+        }
+        content = nil
+    }
+
+    /// Takes back what is not durable.
+    package mutating func revert() async {
+        guard var content else { return }
+        self.content = nil
+        await vault.undo(await content.settled(), slots: [])
+        hasher = nil
+        // Where it cannot be told, the next call tells.
+        try? look()
+    }
+
+    /// Ends the content. What it is committed to is known from here on.
+    package mutating func seal(sidecar: [UInt8]) async throws -> SealedVersion {
+        guard sidecar.count <= Limits.sidecarBytes, !isWhole else {
+            throw VaultError.refused("a sidecar beyond \(Limits.sidecarBytes) bytes, or a second")
+        }
+        do {
+            try await wake()
+            try await content?.end(sidecar: sidecar, in: vault)
+            guard let commitment = hasher?.finish() else {
+                throw VaultError.refused("the content was not read back")
+            }
+            return sealed(commitment)
+        } catch {
+            await revert()
+            throw error
+        }
+    }
+
+    /// What a whole upload is, by the commitment that `seal` gave.
+    package func sealed(_ commitment: Commitment) -> SealedVersion {
+        SealedVersion(
+            locator: locator, paddedSizeBytes: Padme.padded(sizeBytes), commitment: commitment)
+    }
+
+    /// Makes what was sealed readable, or has another transaction decide about what is.
+    ///
+    /// - Parameter naming: the transaction that decides whether it stays. No block may accept any
+    ///   that was named before.
+    package mutating func finish(naming: PendingCommit) async throws {
+        do {
+            try await BlockingPool.run { [keystore = vault.keystore, locator] in
+                // All: after a crash nobody knows which others there were.
+                try keystore.rename(locator, from: keystore.namings(of: locator), to: naming)
+            }
+            try await record()
+        } catch {
+            await revert()
+            throw error
+        }
+        content = nil
+        isWhole = true
+    }
+
+    /// Ends a whole upload: its version is the ledger's.
+    package func release() async throws {
+        try await BlockingPool.run { [vault, locator] in try vault.forgetParts(locator) }
+    }
+
+    /// Gives it up; what was stored is collected.
+    package mutating func abandon() async throws {
+        await revert()
+        try await BlockingPool.run { [vault, locator] in try vault.abandonUpload(locator) }
+    }
+
+    // MARK: Parts
+
+    /// Keeps something that its owner wants to know later, durably.
+    package func write(_ name: String, _ part: [UInt8]) async throws {
+        try await BlockingPool.run { [parts] in try parts.write(name, part) }
+    }
+
+    /// What was kept under a name; `nil` for nothing.
+    package func read(_ name: String) async throws -> [UInt8]? {
+        try await BlockingPool.run { [parts] in try parts.read(name) }
+    }
+
+    // MARK: What lies where
+
+    /// The part that holds what follows so many whole packs.
+    private static func rest(_ segment: UInt32) -> String { "rest-\(segment)" }
+
+    /// Looks how much is durable.
+    private mutating func look() throws {
+        let locations = try vault.catalogue.begun(locator)
+        isWhole = locations.last?.content.isFinal == true
+        let segment = UInt32(clamping: locations.count)
+        let packed = locations.last?.content.contentRange.upperBound ?? 0
+        sizeBytes = packed + (isWhole ? 0 : parts.size(Self.rest(segment)) ?? 0)
+        hasher = sizeBytes == kept.sizeBytes ? kept.hasher : nil
+        kept = Kept(sizeBytes: sizeBytes, segment: segment, hasher: hasher)
+    }
+
+    /// Names the packs that are stored in the catalogue.
+    private mutating func record() async throws {
+        try await content?.settle()
+        guard let stored = content?.stored, !stored.isEmpty else { return }
+        try await vault.record(stored)
+        content?.forgetStored()
+    }
+
+    /// Gets ready for more: what filled no pack goes into a new segment.
+    private mutating func wake() async throws {
+        guard content == nil else { return }
+        guard !isWhole else { throw VaultError.refused("the content has ended") }
+        let locations = try vault.catalogue.begun(locator)
+        let segment = UInt32(clamping: locations.count)
+        let rest = try await read(Self.rest(segment)) ?? []
+        if hasher == nil {
+            var hasher = ContentHasher(secret: keys.secret)
+            let located = Vault.Located(locator: locator, keys: keys, locations: locations)
+            let packed = VersionStream(
+                vault: vault, located: located, range: 0..<located.contentSize)
+            for try await piece in packed { hasher.update(piece[...]) }
+            hasher.update(rest[...])
+            self.hasher = hasher
+            // Of a large file that takes minutes, and whoever sends may have given up by then.
+            kept.hasher = hasher
+        }
+        var content = GrowingContent(locator: locator, keys: keys, segment: segment)
+        try await content.append(rest, to: vault)
+        self.content = content
+    }
+}

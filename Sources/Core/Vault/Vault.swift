@@ -1,0 +1,183 @@
+package import Crypto
+import LedgerCore
+import Synchronization
+
+/// Sealed versions, spread over providers, with a local copy for fast reads.
+///
+/// Contract:
+/// - When `put` or `Upload.finish` returns, the version survives a crash and the loss of as many
+///   providers as the erasure code allows: at least k + margin fragments of its packs, its slot and
+///   the catalogue records are on disk. When it throws, the version is not readable, except after a
+///   `damaged` or `full` from the catalogue's device, where it may come back at the next open;
+///   the ledger MUST NOT name it.
+/// - A crash leaves at worst orphans: versions that no transaction names, which `takeEnded` finds,
+///   and fragments that no record names, which a `FragmentSweep` finds.
+/// - A read returns what was put, or throws; it never returns other bytes. Reads repair what they
+///   find missing or damaged.
+/// - One vault at a time may hold a directory and its providers open.
+/// - All methods MAY be called from any tasks at once.
+package final class Vault: Sendable {
+    package let keystore: Keystore
+    let configuration: VaultConfiguration
+    let keys: StorageKeys
+    package let catalogue: Catalogue
+    let inUse: StoreInUse
+    let cache: PackCache
+    let watch: FragmentWatch
+    let moves = PackMoves()
+    /// Locators that are being put: one is put once.
+    let incoming = Mutex<Set<Identifier>>([])
+    /// Packs whose fragments are being written and which the catalogue does not name yet, and
+    /// whether all fragments are there.
+    let spreading = Mutex<[Identifier: Bool]>([:])
+    /// Reasons to look for fragments that nothing names.
+    let untidiness: Mutex<Int>
+    /// Places for the packs of uploads.
+    let growing = PackRoom(places: Limits.growingPacks, waitSeconds: Limits.placeWaitSeconds)
+    let storing = PackRoom(places: Limits.storingPacks, waitSeconds: Limits.placeWaitSeconds)
+    /// Packs of which a part was read alone.
+    let glanced = Mutex<Set<Identifier>>([])
+    /// One fetch from fragments at a time for each pack.
+    let fetching = PackTurns()
+    /// Held while packs are noted that will be removed from where they lie now: they do not move.
+    let noting = Mutex(())
+    /// One at a time writes packs anew: a merge, or an erasure that removes bytes.
+    let rewriting = PackTurns()
+    /// Whose turn that is.
+    static let anyPack = Identifier.random()
+    /// Packs that were read, where it matters.
+    let uses = PackUses()
+    /// Packs that a restored vault found, with versions in them that newer keys may open: until the
+    /// next start none is merged into another.
+    let younger = Mutex<Set<Identifier>>([])
+    /// Packs that were merged into others, since the start.
+    let merged = Atomic(0)
+    private let group = Mutex<GroupCommit<[SealingVersion]>?>(nil)
+
+    /// Opens a vault, made if its directory is absent, and recovers from a crash: half-written
+    /// fragments are removed, a torn catalogue tail is cut off, the lookup store catches up.
+    ///
+    /// Throws `damaged` (with file and offset) where catalogue or keystore are not as they were
+    /// written, `wrongRootKey`, and `refused` for a configuration that contradicts itself.
+    ///
+    /// - Parameter earlierRootKeys: storage root keys that were replaced, the newest first.
+    package init(
+        _ configuration: VaultConfiguration, storageRootKey: SymmetricKey,
+        earlierRootKeys: [SymmetricKey] = [], signer: CatalogueSigner
+    ) throws {
+        let directory = configuration.directory
+        self.configuration = configuration
+        keys = StorageKeys(root: storageRootKey, earlier: earlierRootKeys)
+        inUse = StoreInUse(try FragmentStore(configuration))
+        watch = FragmentWatch(inUse, mendWaitSeconds: configuration.patience.mendSeconds)
+        try Posix.makeDirectories(directory)
+        keystore = try Keystore(path: Self.keyrings(directory), keys: keys)
+        do {
+            catalogue = try Catalogue(
+                directory: directory, signer: signer, cold: configuration.cold?.providers ?? [],
+                today: configuration.today)
+        } catch {
+            keystore.close()
+            throw error
+        }
+        do {
+            cache = try PackCache(
+                directory: "\(directory)/cache", sizeMaxBytes: configuration.cacheMaxBytes,
+                sparedBytes: configuration.freeReserveBytes + configuration.cacheSparedBytes)
+            let isUntidy = try keystore.markOpen() || catalogue.lacksReplaced
+            untidiness = Mutex(isUntidy ? 1 : 0)
+        } catch {
+            keystore.close()
+            catalogue.close()
+            throw error
+        }
+        Vault.prepare(configuration.providers)
+        do { try followProviders(.read(directory)) } catch {
+            close()
+            throw error
+        }
+    }
+
+    package static func keyrings(_ directory: String) -> String { "\(directory)/keys/keyrings" }
+
+    /// The providers as they are now.
+    var fragments: FragmentStore { inUse.now }
+
+    /// Releases the stores. Calls after it throw.
+    package func close() {
+        if !needsSweep, spreading.withLock({ $0.isEmpty }) { try? keystore.markClosed() }
+        catalogue.close()
+        keystore.close()
+    }
+
+    /// Throws `full` before a device is so full that the stores beside the packs could not go on.
+    ///
+    /// - Parameter isUrgent: whether that may take half of what others' writes leave free. With
+    ///   less than a quarter the node takes no block.
+    func checkFreeSpace(isUrgent: Bool = false) throws(VaultError) {
+        let reserveBytes = configuration.freeReserveBytes / (isUrgent ? 2 : 1)
+        guard try Posix.freeBytes(configuration.directory) >= reserveBytes else {
+            throw .full(place: configuration.directory)
+        }
+    }
+
+    /// Marks locators as being put. Throws `refused` where one is kept already or is on its way.
+    func reserve(_ locators: [Identifier]) throws {
+        for locator in locators where try catalogue.contains(locator) {
+            throw VaultError.refused("locator \(locator) is taken")
+        }
+        let isFresh = incoming.withLock { incoming in
+            let new = Set(locators)
+            guard new.count == locators.count, incoming.isDisjoint(with: new) else { return false }
+            incoming.formUnion(new)
+            return true
+        }
+        guard isFresh else { throw VaultError.refused("a locator is being put already") }
+    }
+
+    /// Looks after fragments in the background until its task is cancelled: those of packs that are
+    /// read for the first time, and those that a put left behind. Packs are safe without it, with
+    /// fewer fragments. It also merges small packs, moves those that nobody uses, and removes local
+    /// copies where the disk runs out of space.
+    package func tend() async {
+        async let arranged: Void = PackArranger.run(self)
+        async let spared: Void = spareSpace()
+        await watch.run()
+        await arranged
+        await spared
+    }
+
+    private func spareSpace() async {
+        while !Task.isCancelled {
+            _ = try? await BlockingPool.run { [cache] in cache.giveWay() }
+            await StorageThreads.pause(milliseconds: Limits.spacePauseMilliseconds)
+        }
+    }
+
+    /// Packs that were merged into others or moved, since the start.
+    package var mergedPacks: Int { merged.load(ordering: .relaxed) }
+
+    /// Fragments that were found missing or damaged and made again, since the start.
+    package var mendedFragments: Int { fragments.standings.mended }
+
+    /// How packs are cut now.
+    package var code: ErasureCode { fragments.code }
+
+    /// How the providers have answered since the start.
+    package var providers: [ProviderStanding] { fragments.standings.all }
+
+    func release(_ locators: [Identifier]) { incoming.withLock { $0.subtract(locators) } }
+
+    /// The group commit that small puts share.
+    var commits: GroupCommit<[SealingVersion]> {
+        group.withLock { group in
+            if let group { return group }
+            let made = GroupCommit<[SealingVersion]> { [weak self] jobs in
+                guard let self else { throw VaultError.refused("the vault is gone") }
+                try await self.commit(jobs.flatMap { $0 })
+            }
+            group = made
+            return made
+        }
+    }
+}

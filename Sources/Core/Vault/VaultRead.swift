@@ -1,0 +1,245 @@
+import Crypto
+package import LedgerCore
+
+/// Reading. A read that the cache answers takes microseconds and does not suspend; one that has to
+/// fetch fragments waits for the providers without holding a thread.
+extension Vault {
+    /// A version found: its keys and packs.
+    package struct Located: Sendable {
+        let locator: Identifier
+        let keys: VersionKeys
+        package let locations: [Location]
+
+        var contentSize: Int { locations.last?.content.contentRange.upperBound ?? 0 }
+    }
+
+    /// Opens a whole version; with `commitment`, one to bytes, also checks that the content is what
+    /// it names. What commits to elements is for those to check who know them.
+    ///
+    /// Throws `unknown` without a slot, `unrecoverable` where too few fragments are left, `damaged`
+    /// where bytes do not open though their fragments are as they were written.
+    package func open(
+        _ locator: Identifier, commitment: Commitment? = nil
+    ) async throws -> OpenedVersion {
+        try await open(try locate(locator), commitment)
+    }
+
+    /// The same; `nil` for a content of more than `limitBytes`, of which nothing is read.
+    package func open(
+        _ locator: Identifier, atMost limitBytes: Int
+    ) async throws -> OpenedVersion? {
+        let located = try locate(locator)
+        guard located.contentSize <= limitBytes else { return nil }
+        return try await open(located, nil)
+    }
+
+    private func open(
+        _ located: Located, _ commitment: Commitment?
+    ) async throws -> OpenedVersion {
+        var content: [UInt8] = []
+        content.reserveCapacity(located.contentSize)
+        var sidecar: [UInt8] = []
+        for location in located.locations {
+            let start = content.count
+            try await withPack(location.pack) { source in
+                content.removeLast(content.count - start)
+                sidecar = try Self.open(location, located.keys, source, into: &content)
+            }
+        }
+        guard
+            commitment.map({ $0 == Commitment(content: content, secret: located.keys.secret) })
+                ?? true
+        else { throw VaultError.commitmentMismatch(locator: located.locator) }
+        return OpenedVersion(content: content, sidecar: sidecar, secret: located.keys.secret)
+    }
+
+    /// Opens only the sidecar.
+    package func openSidecar(_ locator: Identifier) async throws -> [UInt8] {
+        let located = try locate(locator)
+        guard let last = located.locations.last, let sidecar = last.sidecar else { return [] }
+        return try await withPack(last.pack) { source in
+            try Seal.openSidecar(
+                source.read(sidecar.range), locator: locator, dataKey: located.keys.dataKey)
+        }
+    }
+
+    /// The size of a version's content in bytes, without opening it.
+    package func contentSize(_ locator: Identifier) throws -> Int {
+        try locate(locator).contentSize
+    }
+
+    /// Opens a range of the content; only the chunks that it touches are read. Throws `refused`
+    /// where it reaches beyond the content. No commitment is checked: that takes the whole content.
+    package func openRange(_ locator: Identifier, _ range: Range<Int>) async throws -> [UInt8] {
+        let located = try locate(locator)
+        try located.check(range)
+        var output: [UInt8] = []
+        output.reserveCapacity(range.count)
+        for location in located.locations {
+            let part = range.clamped(to: location.content.contentRange)
+            if part.isEmpty { continue }
+            output += try await withPack(location.pack) { source in
+                try Self.openPart(part, of: location.content, located.keys, source)
+            }
+        }
+        return output
+    }
+
+    /// Fetches packs that these versions lie in and that no copy is kept of, side by side: a
+    /// service takes its time for each. A failure shows when a version is opened. What spans packs
+    /// is left out, for nobody reads all of it at once.
+    package func bring(_ locators: [Identifier]) async {
+        guard fragments.providers.contains(where: { !$0.isNear }) else { return }
+        var packs: Set<Identifier> = []
+        for locator in locators {
+            let locations = (try? catalogue.version(locator)) ?? []
+            if locations.count == 1, !cache.holds(locations[0].pack) {
+                packs.insert(locations[0].pack)
+            }
+        }
+        await withTaskGroup(of: Void.self) { group in
+            for (index, pack) in packs.enumerated() {
+                if index >= Limits.broughtAtOnce { await group.next() }
+                group.addTask { _ = try? await self.withPack(pack) { _ in } }
+            }
+        }
+    }
+
+    package func locate(_ locator: Identifier) throws -> Located {
+        guard let slot = try keystore.slot(locator) else {
+            throw VaultError.unknown(locator: locator)
+        }
+        let locations = try catalogue.version(locator)
+        guard !locations.isEmpty else {
+            throw VaultError.damaged(
+                place: "locator \(locator)", reason: "it has keys, and the catalogue names no pack")
+        }
+        return Located(locator: locator, keys: slot.keys, locations: locations)
+    }
+
+    /// Where a part of a version lies now: its pack may have been merged since it was looked up.
+    func current(_ location: Location) throws -> Location {
+        guard try !catalogue.keeps(location.pack) else { return location }
+        return try catalogue.location(of: location.content) ?? location
+    }
+
+    /// Opens what one pack holds of a version: content is appended, the sidecar returned.
+    static func open(
+        _ location: Location, _ keys: VersionKeys, _ source: PackSource, into content: inout [UInt8]
+    ) throws -> [UInt8] {
+        let entry = location.content
+        let end = location.sidecar?.range.upperBound ?? entry.range.upperBound
+        // Content and sidecar lie side by side; one read fetches both.
+        guard entry.offset < end, end - entry.offset <= Limits.packBytes else {
+            throw CryptoKitError.incorrectParameterSize
+        }
+        let sealed = try source.read(entry.offset..<end)
+        let base = sealed.startIndex - entry.offset
+        let salt = Array(sealed.prefix(Limits.saltBytes))
+        try Seal.openChunks(
+            0..<entry.chunkCount, of: entry,
+            key: Seal.segmentKey(keys.dataKey, salt: salt, entry.locator, entry.segment),
+            sealed: sealed[
+                (base + entry.offset + Limits.saltBytes)..<(base + entry.range.upperBound)],
+            into: &content)
+        guard let sidecar = location.sidecar else { return [] }
+        return try Seal.openSidecar(
+            sealed[(base + sidecar.offset)..<(base + sidecar.range.upperBound)],
+            locator: sidecar.locator, dataKey: keys.dataKey)
+    }
+
+    /// The chunks of a segment that a part of the content touches.
+    static func chunks(_ part: Range<Int>, of entry: PackEntry) -> Range<Int> {
+        let start = entry.contentRange.lowerBound
+        return (part.lowerBound - start) / Limits.chunkBytes..<(part.upperBound - 1 - start)
+            / Limits.chunkBytes + 1
+    }
+
+    /// Opens a part of a version's content that lies in one segment.
+    static func openPart(
+        _ part: Range<Int>, of entry: PackEntry, _ keys: VersionKeys, _ source: PackSource
+    ) throws -> [UInt8] {
+        let start = entry.contentRange.lowerBound
+        let chunks = chunks(part, of: entry)
+        let salt = try source.read(entry.offset..<entry.offset + Limits.saltBytes)
+        var output: [UInt8] = []
+        output.reserveCapacity(chunks.count * Limits.chunkBytes)
+        try Seal.openChunks(
+            chunks, of: entry,
+            key: Seal.segmentKey(keys.dataKey, salt: Array(salt), entry.locator, entry.segment),
+            sealed: source.read(entry.range(ofChunks: chunks)), into: &output)
+        let skipped = part.lowerBound - start - chunks.lowerBound * Limits.chunkBytes
+        if skipped == 0, output.count == part.count { return output }
+        return Array(output[skipped..<skipped + part.count])
+    }
+
+    /// Runs `body` on a pack: on its cached copy, and where that is absent or `body` throws, on the
+    /// pack rebuilt from fragments, of which a new copy is kept. `body` may run more than once.
+    package func withPack<Value>(
+        _ pack: Identifier, _ body: (PackSource) throws -> Value
+    ) async throws -> Value {
+        if let move = try moved(pack) {
+            return try await withPack(move.pack) { try body(.moved($0, move)) }
+        }
+        uses.note(pack)
+        if let file = cache.open(pack), let value = try? body(.file(file)) {
+            await watch.look(pack) { try catalogue.record(of: pack) }
+            return value
+        }
+        do {
+            let value = try await StorageThreads.run {
+                try await fetching.withTurn(pack) {
+                    if let file = cache.open(pack), let value = try? body(.file(file)) {
+                        return value
+                    }
+                    return try await fetch(pack, body)
+                }
+            }
+            guard let value else { throw CancellationError() }
+            return value
+        } catch {
+            // Another may have taken its place just now.
+            guard let move = try moved(pack) else { throw error }
+            return try await withPack(move.pack) { try body(.moved($0, move)) }
+        }
+    }
+
+    /// Where a pack's versions went, if another has taken its place.
+    private func moved(_ pack: Identifier) throws -> PackMoves.Move? {
+        guard let move = moves.find(pack), try !catalogue.keeps(pack) else { return nil }
+        return move
+    }
+
+    private func fetch<Value>(
+        _ pack: Identifier, _ body: (PackSource) throws -> Value
+    ) async throws -> Value {
+        let bytes = try await fetch(pack)
+        do { return try body(.memory(bytes)) } catch let error as VaultError { throw error } catch {
+            throw VaultError.damaged(
+                place: "pack \(pack)", reason: "it is as it was written, and does not open")
+        }
+    }
+
+    /// Rebuilds a pack from fragments, repairs them and keeps a copy.
+    func fetch(_ pack: Identifier) async throws -> [UInt8] {
+        let record = try catalogue.record(of: pack)
+        let fetched = try await fragments.fetch(record)
+        try await BlockingPool.run { [cache] in cache.put(pack, fetched.pack) }
+        // A read does not wait until a cloud has its fragment again.
+        let near = fetched.bad.filter { fragments.provider(record.fragments[$0])?.isNear == true }
+        _ = await Limited.run(seconds: configuration.patience.mendSeconds) { [fragments] in
+            await fragments.repair(record, fetched.pack, near)
+        }
+        if near.count < fetched.bad.count { watch.owe(record) }
+        await watch.look(pack) { record }
+        return fetched.pack
+    }
+}
+
+extension Vault.Located {
+    func check(_ range: Range<Int>) throws(VaultError) {
+        guard range.lowerBound >= 0, range.upperBound <= contentSize else {
+            throw .refused("bytes \(range) of a content of \(contentSize) bytes")
+        }
+    }
+}

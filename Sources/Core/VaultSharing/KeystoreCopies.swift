@@ -1,0 +1,162 @@
+import FoundationEssentials
+import KeyValue
+package import LedgerCore
+package import Vault
+
+/// A copy of a version that another member keeps. It lies in this vault like an own one, under keys
+/// of its own.
+package struct HeldCopy: Hashable, Sendable {
+    package let share: LedgerCore.Digest
+    package let locator: Identifier
+    package let record: Identifier
+    package let version: UInt32
+    /// Wrote it, at the custodian.
+    package let transaction: LedgerCore.Digest
+    /// Of a file, the record that names it; `nil` where it came by itself.
+    package let namedBy: Identifier?
+
+    package init(
+        share: LedgerCore.Digest, locator: Identifier, record: Identifier, version: UInt32,
+        transaction: LedgerCore.Digest, namedBy: Identifier? = nil
+    ) {
+        self.share = share
+        self.locator = locator
+        self.record = record
+        self.version = version
+        self.transaction = transaction
+        self.namedBy = namedBy
+    }
+
+    fileprivate static let kind: UInt8 = 14
+
+    fileprivate var key: [UInt8] { [Self.kind] + share.bytes + locator.bytes }
+
+    fileprivate var row: [UInt8] {
+        var bytes = record.bytes
+        bytes.append(bigEndian: version)
+        return bytes + transaction.bytes + (namedBy?.bytes ?? [])
+    }
+
+    fileprivate init?(key: [UInt8], row: [UInt8]) {
+        let start = Identifier.size + 4
+        let rest = row.dropFirst(start + LedgerCore.Digest.size)
+        guard let share = LedgerCore.Digest(key.dropFirst().prefix(LedgerCore.Digest.size)),
+            let locator = Identifier(key.dropFirst(1 + LedgerCore.Digest.size)),
+            let record = Identifier(row.prefix(Identifier.size)),
+            let transaction = LedgerCore.Digest(
+                row.dropFirst(start).prefix(LedgerCore.Digest.size)),
+            rest.isEmpty || rest.count == Identifier.size
+        else { return nil }
+        self.init(
+            share: share, locator: locator, record: record,
+            version: UInt32(bigEndian: row[Identifier.size..<start]), transaction: transaction,
+            namedBy: Identifier(rest))
+    }
+}
+
+/// What a member has of others' records.
+extension Keystore {
+    private static func shareKey(_ share: LedgerCore.Digest) -> [UInt8] { [13] + share.bytes }
+
+    /// How far this node has come with a share; `nil` where nothing has come.
+    package func kept(_ share: LedgerCore.Digest) throws -> WireKeptShare? {
+        guard let bytes = try vaultErrors({ try store.get(Self.shareKey(share)) }) else {
+            return nil
+        }
+        return try Wire.decode(
+            WireKeptShare.self, from: bytes, what: "share", limitBytes: WireLimit.transactionBytes)
+    }
+
+    /// Notes how far this node has come. What a crash undoes of it comes again.
+    ///
+    /// - Parameter durable: whether that must not take until then.
+    package func keep(
+        _ kept: WireKeptShare, of share: LedgerCore.Digest, durable: Bool = false
+    ) throws {
+        var batch = WriteBatch()
+        batch.put(Self.shareKey(share), Wire.encode(kept))
+        try vaultErrors { try store.write(batch, durable: durable) }
+    }
+
+    /// Has everything that is shared come again: what is here is passed over.
+    package func beginAgain(_ share: LedgerCore.Digest) throws {
+        guard var kept = try kept(share) else { return }
+        kept.progress.height = 0
+        kept.progress.locator = Data()
+        try keep(kept, of: share)
+    }
+
+    /// Notes copies before they are put: the log is one, so that no slot outlives the note of it.
+    package func note(_ copies: [HeldCopy]) throws {
+        var batch = WriteBatch()
+        for copy in copies { batch.put(copy.key, copy.row) }
+        try vaultErrors { try store.write(batch, durable: false) }
+    }
+
+    /// Visits copies that came under a share, or all, share by share: they may be more than fit
+    /// into memory.
+    package func forEachCopy(
+        of share: LedgerCore.Digest? = nil, _ visit: (HeldCopy) throws -> Void
+    ) throws {
+        try vaultErrors {
+            try store.scan(prefix: [HeldCopy.kind] + (share?.bytes ?? [])) { key, value in
+                guard let copy = HeldCopy(key: [UInt8](key), row: [UInt8](value)) else {
+                    throw VaultError.damaged(
+                        place: store.path, reason: "the row of a copy is malformed")
+                }
+                try visit(copy)
+                return .continue
+            }
+        }
+    }
+
+    /// Those that are meant, of a share or of all.
+    package func copies(
+        of share: LedgerCore.Digest? = nil,
+        where isMeant: (HeldCopy) throws -> Bool = { _ in true }
+    ) throws -> [HeldCopy] {
+        var copies: [HeldCopy] = []
+        try forEachCopy(of: share) { if try isMeant($0) { copies.append($0) } }
+        return copies
+    }
+
+    /// Forgets that there were copies, once they are gone.
+    package func forget(_ copies: [HeldCopy]) throws {
+        guard !copies.isEmpty else { return }
+        var batch = WriteBatch()
+        for copy in copies { batch.delete(copy.key) }
+        try vaultErrors { try store.write(batch, durable: true) }
+    }
+
+    /// Forgets how far this node had come with a share.
+    package func forgetShare(_ share: LedgerCore.Digest) throws {
+        var batch = WriteBatch()
+        batch.delete(Self.shareKey(share))
+        try vaultErrors { try store.write(batch, durable: true) }
+    }
+}
+
+extension Vault {
+    /// Lets go of copies that have keys here and no content, and has them come again: a crash came
+    /// between the two, or the data are from an older backup than the keys. Blocking.
+    package func dropHollowCopies() throws {
+        let hollow = try keystore.copies {
+            try keystore.keeps($0.locator) && !catalogue.containsWhole($0.locator)
+        }
+        guard !hollow.isEmpty else { return }
+        // First of all: what a crash leaves of them is found again, what is not asked for is not.
+        for share in Set(hollow.map(\.share)) { try keystore.beginAgain(share) }
+        try keystore.destroy(hollow.map(\.locator), noting: nil) { _ in }
+        try keystore.forget(hollow)
+    }
+}
+
+extension VaultInspector {
+    /// Copies of other members' versions.
+    package func copies() throws -> [HeldCopy] {
+        let keystore = try Keystore(
+            path: Vault.keyrings(configuration.directory), keys: keys, readOnly: true)
+        defer { keystore.close() }
+        return try keystore.copies()
+    }
+}

@@ -1,0 +1,83 @@
+package import Vault
+
+internal import CGFShare
+
+/// A secret in numbered parts: so many of them give it back, and fewer say nothing about it
+/// (Shamir, "How to share a secret", 1979). By libgfshare: a polynomial over GF(2^8) for each byte,
+/// whose other coefficients the kernel draws.
+package enum SplitSecret {
+    /// One part. Without the others it is as good as random.
+    package struct Part: Hashable, Sendable {
+        /// From 1 on.
+        package let number: UInt8
+        /// As many as the secret has.
+        package let bytes: [UInt8]
+
+        package init(number: UInt8, bytes: [UInt8]) {
+            self.number = number
+            self.bytes = bytes
+        }
+    }
+
+    /// How many parts there may be: people have to be asked for them.
+    package static let countMax = 16
+
+    /// The library takes its source of randomness once.
+    private static let isPrepared: Bool = {
+        cairn_gfshare_prepare()
+        return true
+    }()
+
+    /// Whether a secret is split so: nobody opens it alone, and one part may be lost, which is what
+    /// the library's manual asks for.
+    package static func isSound(threshold: Int, of count: Int) -> Bool {
+        threshold >= 2 && threshold < count && count <= countMax
+    }
+
+    /// Splits a secret into `count` parts, of which `threshold` give it back.
+    ///
+    /// - Throws: `VaultError.refused` for numbers that are not sound, or an empty secret.
+    package static func split(
+        _ secret: [UInt8], into count: Int, threshold: Int
+    ) throws(VaultError) -> [Part] {
+        guard isPrepared, !secret.isEmpty, isSound(threshold: threshold, of: count) else {
+            throw .refused("a secret is not split into \(threshold) of \(count) parts")
+        }
+        var numbers = Array(1...UInt8(count))
+        var secret = secret
+        guard
+            let context = gfshare_ctx_init_enc(
+                &numbers, UInt32(count), UInt8(threshold), UInt32(secret.count))
+        else { throw .refused("there is no memory to split a secret") }
+        defer { gfshare_ctx_free(context) }
+        gfshare_ctx_enc_setsecret(context, &secret)
+        return numbers.indices.map { index in
+            var bytes = [UInt8](repeating: 0, count: secret.count)
+            gfshare_ctx_enc_getshare(context, UInt8(index), &bytes)
+            return Part(number: numbers[index], bytes: bytes)
+        }
+    }
+
+    /// What the parts come to: the secret, where they are parts of one and enough. Nothing here can
+    /// tell whether they are: whoever splits keeps the parts' digests, and compares.
+    ///
+    /// - Throws: `VaultError.refused` where two have one number, or they differ in length.
+    package static func combine(_ parts: [Part]) throws(VaultError) -> [UInt8] {
+        let size = parts.first?.bytes.count ?? 0
+        var numbers = parts.map(\.number)
+        guard isPrepared, size > 0, parts.count <= countMax, !numbers.contains(0),
+            Set(numbers).count == parts.count, parts.allSatisfy({ $0.bytes.count == size })
+        else { throw .refused("these are no parts of one secret") }
+        guard let context = gfshare_ctx_init_dec(&numbers, UInt32(parts.count), UInt32(size)) else {
+            throw .refused("there is no memory to put a secret together")
+        }
+        defer { gfshare_ctx_free(context) }
+        for (index, part) in parts.enumerated() {
+            var bytes = part.bytes
+            gfshare_ctx_dec_giveshare(context, UInt8(index), &bytes)
+        }
+        var secret = [UInt8](repeating: 0, count: size)
+        gfshare_ctx_dec_extract(context, &secret)
+        return secret
+    }
+}

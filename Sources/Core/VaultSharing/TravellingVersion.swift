@@ -1,0 +1,106 @@
+import Crypto
+import FoundationEssentials
+import KeyValue
+package import LedgerCore
+package import Vault
+
+/// A version's keys on their way between nodes, and what they seal. Sealed bytes travel as they lie
+/// here.
+extension Vault {
+    /// The version's keys under a ring: the slot as it is kept where it lies in that compartment,
+    /// else one that is sealed for this.
+    package func slot(of locator: Identifier, under ring: Ring) throws -> [UInt8] {
+        let row = try vaultErrors { try keystore.store.get(Keystore.slotKey(locator)) }
+        if let row, let slot = Slot(row), slot.handle == ring.handle, slot.epoch == ring.epoch {
+            return row
+        }
+        guard let opened = try keystore.slot(locator) else {
+            throw VaultError.unknown(locator: locator)
+        }
+        return try Slot(opened.keys, locator: locator, keyring: ring.keyring).encoded
+    }
+
+    /// How many segments a version's content has.
+    package func segmentCount(_ locator: Identifier) throws -> Int {
+        try locate(locator).locations.count
+    }
+
+    /// One segment of a version's content, sealed.
+    package func segment(_ number: Int, of locator: Identifier) async throws -> WireSealedSegment {
+        let located = try locate(locator)
+        guard located.locations.indices.contains(number) else {
+            throw VaultError.refused("segment \(number) of \(located.locations.count)")
+        }
+        let location = located.locations[number]
+        let entry = location.content
+        return try await withPack(location.pack) { source in
+            var wire = WireSealedSegment()
+            wire.number = entry.segment
+            wire.plaintextSize = UInt32(entry.plaintextSize)
+            wire.firstChunk = entry.firstChunk
+            wire.final = entry.isFinal
+            wire.sealed = Data(try source.read(entry.range))
+            return wire
+        }
+    }
+
+    /// Seals something that goes with a version, under the version's data key.
+    package func sealBeside(_ bytes: [UInt8], _ locator: Identifier) throws -> [UInt8] {
+        guard let opened = try keystore.slot(locator) else {
+            throw VaultError.unknown(locator: locator)
+        }
+        var sealed: [UInt8] = []
+        try Seal.sealSidecar(
+            bytes, locator: locator, dataKey: opened.keys.dataKey, into: &sealed)
+        return sealed
+    }
+}
+
+/// A version of another member while it is being opened here. Its keys are never kept: what comes
+/// out goes into this vault under fresh ones.
+package struct ArrivingVersion: Sendable {
+    private let locator: Identifier
+    private let keys: VersionKeys
+
+    /// Opens the keys of a version that came with a ring.
+    package init(
+        slot bytes: [UInt8], locator: Identifier, ring: Ring
+    ) throws(KeyringFault) {
+        guard let slot = Slot(bytes) else { throw .malformed }
+        guard slot.handle == ring.handle else { throw .otherHandle }
+        guard slot.epoch == ring.epoch, let root = ring.keyring.slotRoots[ring.epoch] else {
+            throw .otherEpoch
+        }
+        guard let keys = try? slot.open(locator, root: root) else { throw .slotAltered }
+        self.locator = locator
+        self.keys = keys
+    }
+
+    /// Opens the commitment.
+    package var secret: LedgerCore.Digest { keys.secret }
+
+    /// What came beside the content.
+    package func openBeside(_ sealed: [UInt8]) throws -> [UInt8] {
+        try Seal.openSidecar(sealed[...], locator: locator, dataKey: keys.dataKey)
+    }
+
+    /// Opens a segment. Throws where it is not the version's, or a byte is another.
+    package func open(_ wire: WireSealedSegment) throws -> [UInt8] {
+        let sealed = [UInt8](wire.sealed)
+        let entry = PackEntry(
+            locator: locator, segment: wire.number, kind: .content, offset: 0,
+            plaintextSize: Int(wire.plaintextSize), firstChunk: wire.firstChunk,
+            isFinal: wire.final)
+        guard entry.plaintextSize <= Limits.packPlaintextBytes, wire.firstChunk < 1 << 40,
+            sealed.count == entry.size
+        else { throw VaultError.refused("a segment has a wrong size") }
+        var content: [UInt8] = []
+        content.reserveCapacity(entry.plaintextSize)
+        let salt = Array(sealed.prefix(Limits.saltBytes))
+        try Seal.openChunks(
+            0..<entry.chunkCount, of: entry,
+            key: Seal.segmentKey(keys.dataKey, salt: salt, locator, wire.number),
+            sealed: sealed.dropFirst(Limits.saltBytes), into: &content)
+        return content
+    }
+}

@@ -1,0 +1,4 @@
+import NodeSupport
+
+/// Access logs for patients, and reports of unusual reads.
+package enum AuditReportsFeature: Feature {}

@@ -1,0 +1,223 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+import LedgerCore
+
+/// `cairn access-log`
+struct AccessLogCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "access-log",
+        abstract: "Show who read a patient's records, and check that nothing is left out.",
+        discussion: """
+            A patient sees their own; others need the role auditor or privacy-officer, and leave a \
+            receipt themselves. docs/guides/audit-log.md says what is kept.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn access-log 41
+                          cairn access-log save 41 --out 41.access
+                          cairn access-log check 41.access --trust members.keys
+                        """),
+        subcommands: [
+            AccessListCommand.self, AccessSaveCommand.self, AccessCheckCommand.self,
+            AccessReportCommand.self,
+        ],
+        defaultSubcommand: AccessListCommand.self)
+}
+
+/// `cairn access-log list PATIENT`
+struct AccessListCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "List the newest reads of a patient's records.",
+        discussion: CommandStatus.discussion(examples: "  cairn access-log list 41 --count 20"))
+
+    @Argument(help: "The patient's id.")
+    var patient: String
+
+    @Option(help: "How many at most.")
+    var count = 50
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard (1...500).contains(count) else {
+            throw ValidationError("--count is a number from 1 to 500")
+        }
+    }
+
+    func run() async throws {
+        let (patient, count, asJSON) = (patient, count, output.json)
+        try await server.withClient { client, _ in
+            let answer = try await client.send(
+                ClientRequest(
+                    .get,
+                    "/fhir/AuditEvent?patient=\(RequestTarget.segment(patient))&_count=\(count)"))
+            guard !asJSON else { return Output.json(answer.body) }
+            let root = try JSONDocument(parsing: answer.body).root
+            guard let entries = root["entry"]?.elements else { return Output.line("nobody yet") }
+            for event in entries.compactMap({ $0["resource"] }) {
+                Output.line(AccessListCommand.line(event))
+            }
+        }
+    }
+
+    /// Time, who, roles, what was done, and at which other member.
+    private static func line(_ event: JSONView) -> String {
+        let agent = event["agent"]?.elements.first { _ in true }
+        let roles = agent?["role"]?.elements.compactMap {
+            $0["coding"]?.elements.first { _ in true }?["code"]?.string
+        }
+        let details = event["entity"]?.elements.first { _ in true }?["detail"]?.elements
+        func detail(_ type: String) -> String? {
+            details?.first { $0["type"]?.string == type }?["valueString"]?.string
+        }
+        return [
+            event["period"]?["start"]?.string ?? event["recorded"]?.string,
+            agent?["who"]?["identifier"]?["value"]?.string,
+            roles?.joined(separator: ","), detail("kind"),
+            detail("member").map { "at \($0)" },
+        ].compactMap { $0 }.joined(separator: "  ")
+    }
+}
+
+/// `cairn access-log save PATIENT --out FILE`
+struct AccessSaveCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "save",
+        abstract: "Save all reads of a patient's records, with the proof that none is left out.",
+        discussion: CommandStatus.discussion(
+            examples: "  cairn access-log save 41 --out 41.access"))
+
+    @Argument(help: "The patient's id.")
+    var patient: String
+
+    @Option(help: "The file to write.")
+    var out: String
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        let (patient, out, output) = (patient, out, output)
+        try await server.withClient { client, _ in
+            let answer = try await client.send(
+                ClientRequest(.get, "/patients/\(RequestTarget.segment(patient))/access/list"))
+            guard let list = try? AccessListFile.read(answer.body) else {
+                throw ClientError.unexpected(what: "it is no list of reads")
+            }
+            try FileWriting.write(answer.body, to: out, isPrivate: true)
+            output.tell("\(out): \(Counted.text(list.entries.count, "receipt"))", [("file", out)])
+        }
+    }
+}
+
+/// `cairn access-log check FILE --trust FILE`
+struct AccessCheckCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "check",
+        abstract: "Check offline that a saved list is whole, and print it.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn access-log check 41.access --trust members.keys
+                  cairn access-log check 41.access --earlier may.access --trust members.keys
+                """))
+
+    @Argument(help: "The file.")
+    var file: String
+
+    @Option(help: "A list that was saved earlier: nothing of it may be missing in this one.")
+    var earlier: String?
+
+    @Option(help: "A file of members' checkpoint keys, or the genesis file.")
+    var trust: String
+
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() throws {
+        let verifier = AccessListVerifier(trust: try SnapshotChecking.trust(trust))
+        func verified(_ file: String) throws -> ProvenAccess {
+            try verifier.verify(try FileWriting.read(file, bytesMax: AccessListFile.bytesMax))
+        }
+        let found: ProvenAccess
+        do {
+            found = try verified(file)
+            if let earlier { try found.require(continuing: try verified(earlier)) }
+        } catch let refusal as AccessListRefusal {
+            throw CommandFailure(
+                .checkFailed, refusal.reason.rawValue,
+                "the list does not hold: \(refusal.message)",
+                hint: "do not rely on it; ask the node for a new one, and its members why")
+        }
+        guard !output.json else { return Output.json(AccessCheckCommand.json(found)) }
+        for entry in found.entries {
+            switch entry {
+            case .withheld(let because): Output.line("withheld: \(because)")
+            case .shown(let receipt):
+                let time = Instant.format(
+                    Int64(clamping: receipt.there?.place.atMs ?? receipt.atMs))
+                // Who has a node's keys is no person on the ledger.
+                let words = [Hex.encode(receipt.person), receipt.roles.joined(separator: ",")]
+                    .filter { !$0.isEmpty }
+                let reader = words.isEmpty ? "not told" : words.joined(separator: "  ")
+                let isThere = Identifier(receipt.member) != found.member
+                Output.line(
+                    "\(time)  \(reader)  \(receipt.kind)"
+                        + (isThere ? "  at \(Hex.encode(receipt.member))" : ""))
+            }
+        }
+        let until = Instant.format(Int64(clamping: found.committedMs))
+        Output.line(
+            "nothing is left out: \(Counted.text(found.entries.count, "receipt")) of node "
+                + "\(found.node) up to \(until)")
+        if found.restarts > 0 {
+            let times = Counted.text(Int(found.restarts), "time")
+            Output.line(
+                "its journal went on from an older one \(times): reads before that may be lost")
+        }
+    }
+
+    private static func json(_ found: ProvenAccess) -> [UInt8] {
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.key("holds")
+        writer.boolean(true)
+        writer.member("node", "\(found.node)")
+        writer.key("untilMs")
+        writer.integer(Int(clamping: found.committedMs))
+        writer.key("restarts")
+        writer.integer(Int(found.restarts))
+        writer.key("reads")
+        writer.beginArray()
+        for entry in found.entries {
+            writer.beginObject()
+            switch entry {
+            case .withheld(let because): writer.member("withheld", because)
+            case .shown(let receipt):
+                writer.key("atMs")
+                writer.integer(Int(clamping: receipt.there?.place.atMs ?? receipt.atMs))
+                writer.member("person", Hex.encode(receipt.person))
+                writer.key("roles")
+                writer.beginArray()
+                for role in receipt.roles { writer.string(role) }
+                writer.endArray()
+                writer.member("kind", receipt.kind)
+                writer.member("member", Hex.encode(receipt.member))
+            }
+            writer.endObject()
+        }
+        writer.endArray()
+        writer.endObject()
+        return writer.bytes
+    }
+}

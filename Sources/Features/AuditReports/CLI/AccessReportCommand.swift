@@ -1,0 +1,32 @@
+import ArgumentParser
+import CLIKit
+
+/// `cairn access-log report`
+struct AccessReportCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "report",
+        abstract: "List reads that somebody should look at, each with the reasons.",
+        discussion: """
+            They are questions to ask, not findings: docs/reference/access-rules.md says what the \
+            reasons mean. It takes the role auditor or privacy-officer.
+
+            """ + CommandStatus.discussion(examples: "  cairn access-log report --days 30"))
+
+    @Option(help: "How many days back, 31 at most.")
+    var days = 7
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard (1...31).contains(days) else {
+            throw ValidationError("--days is a number from 1 to 31")
+        }
+    }
+
+    func run() async throws {
+        try await server.show("/api/v1/access/report?days=\(days)", output)
+    }
+}

@@ -1,0 +1,119 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import Directory
+import FHIR
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+
+/// GET /patients/{id}/access: who looked, for the patient.
+extension Handlers {
+    /// Receipts that the page speaks of, the newest.
+    private static let receiptsShown = 1_000
+
+    func patientAccess(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let patient = try call.resourceID(0)
+        let trace = try await trace(call, of: patient, .listing)
+        let found = try node.access.log.receipts(
+            of: trace.subject, newest: Handlers.receiptsShown)
+        var lookers = [Looker]()
+        var later = 0
+        for receipt in found.receipts {
+            if try isWithheld(receipt, trace) {
+                later += 1
+                continue
+            }
+            let unit = try unit(of: receipt, trace)
+            let roles = (unit.map { [$0] } ?? receipt.roles)
+                .map { $0.replacing("-", with: " ") }.joined(separator: ", ")
+            let looker = Looker(
+                person: trace.readers == .name ? Identifier(receipt.person) : nil, roles: roles,
+                member: try self.place(of: receipt),
+                lastMs: Int64(clamping: receipt.there?.place.atMs ?? receipt.atMs))
+            let place = lookers.firstIndex(where: looker.isSame) ?? lookers.count
+            if place == lookers.count { lookers.append(looker) }
+            lookers[place].counts[receipt.kind, default: 0] += 1
+        }
+        for place in lookers.indices {
+            guard let person = lookers[place].person else { continue }
+            let here = await name(of: person, isOwn: person == call.caller?.person)
+            lookers[place].name =
+                try here ?? node.access.listings.name(of: person) ?? "Person \(person)"
+        }
+        let page = await page(call, title: "Who looked", kind: "access")
+        return Answer.page(
+            page.html { html in
+                html.element("h1", "Who looked")
+                html.element("p", [("class", "lead")], Looker.lead(found))
+                html.element("ul") { html in
+                    for looker in lookers { looker.write(to: &html) }
+                }
+                if later > 0 {
+                    html.element(
+                        "p",
+                        trace.unseen.isEmpty
+                            ? "\(later) of them a law demanded. You see these later, or never."
+                            : "\(later) of them are not for a guardian to see, or not yet.")
+                }
+                html.element("p") { html in
+                    html.element(
+                        "a",
+                        [
+                            ("href", "/patients/\(patient)/access/list"),
+                            ("download", "reads.access"),
+                        ],
+                        "Save all of it, with the proof that nothing is left out")
+                }
+            })
+    }
+}
+
+/// Somebody who looked, and how often.
+private struct Looker {
+    let person: Identifier?
+    let roles: String
+    /// Another one, where they read copies, or that got records.
+    let member: String?
+    let lastMs: Int64
+    var name = ""
+    /// By kind of receipt.
+    var counts: [String: Int] = [:]
+
+    /// In the order in which they are told.
+    private static let kinds = [
+        ("opening", "opened records"), ("listing", "found them in lists"),
+        ("export", "took some along"), ("refusal", "was refused"),
+        ("erasure", "had some erased for good"),
+    ]
+
+    static func lead(_ found: AccessLog.Page) -> String {
+        let all = "\(found.total) \(found.total == 1 ? "look" : "looks") at these records"
+        let shown = found.receipts.count
+        return found.total > UInt64(shown) ? "\(all), the last \(shown) of them below" : all
+    }
+
+    func isSame(_ other: Looker) -> Bool {
+        person == other.person && roles == other.roles && member == other.member
+    }
+
+    func write(to html: inout HTML) {
+        html.element("li") { html in
+            // A member that got records has neither.
+            var words = [name, roles, member.map { "at \($0)" } ?? ""].filter { !$0.isEmpty }
+            if words.count == 1, let member { words = [member] }
+            html.element("strong", words.first ?? "")
+            let more = words.dropFirst().joined(separator: " ")
+            if !more.isEmpty { html.element("span", [("class", "quiet")], " \(more)") }
+            let acts = Looker.kinds.compactMap { kind, words in
+                counts[kind].map { "\(words) \($0 == 1 ? "once" : "\($0) times")" }
+            }
+            html.element(
+                "p", acts.joined(separator: ", ") + "; last on \(FHIRTime.minute(lastMs))")
+        }
+    }
+}

@@ -1,0 +1,258 @@
+import AccessAudit
+import AccessPolicy
+import Consent
+import Contracts
+import FHIR
+package import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import ReleasesContract
+
+extension CairnNode {
+    /// Reads since a time that a privacy officer should look at, those with the most reasons first.
+    package func insiderReport(sinceMs: UInt64) async throws -> [InsiderReport.Suspicion] {
+        try await withTaskExecutorPreference(SerialThread("cairn.report")) {
+            try await access.insiderReport(sinceMs: sinceMs)
+        }
+    }
+}
+
+extension AccessControl {
+    /// Receipts that are in memory at once.
+    private static let receiptsAtOnce = 4_096
+
+    /// Goes through all receipts since a time, however many somebody made.
+    fileprivate func insiderReport(sinceMs: UInt64) async throws -> [InsiderReport.Suspicion] {
+        var report = InsiderReport()
+        var care = Care(records, sinceMs: sinceMs)
+        var general: [Digest: Bool] = [:]
+        var last = try log.count(beforeMs: sinceMs)
+        // What is read meanwhile is for the next report.
+        let end = log.count
+        while last < end {
+            let receipts = try log.receipts(after: last, limit: AccessControl.receiptsAtOnce)
+            guard let newest = receipts.last else { break }
+            // What is read at another member, its own officers look at.
+            for var receipt in receipts where Identifier(receipt.member) == member {
+                // What another member says of who treats a patient explains as much as a consent.
+                if receipt.rule == AccessStep.relationship.rawValue,
+                    try Digest(receipt.basis).flatMap(state.basis) != nil
+                {
+                    receipt.rule = AccessStep.consent.rawValue
+                }
+                // So does a release: those whom the member asks agreed to what one person got.
+                if receipt.rule == AccessStep.share.rawValue,
+                    try Digest(receipt.basis).flatMap({ try state.overlay.value(.release($0)) })
+                        != nil
+                {
+                    receipt.rule = AccessStep.consent.rawValue
+                }
+                if receipt.rule == AccessStep.consent.rawValue, let id = Digest(receipt.basis) {
+                    let isGeneral = try general[id] ?? isForAll(consent: id)
+                    general[id] = isGeneral
+                    if isGeneral { receipt.rule = "" }
+                }
+                try report.add(receipt) { try care.isOf($0, by: $1, day: $2) }
+            }
+            last = newest.number
+        }
+        var staff: [Identifier: InsiderReport.Party] = [:]
+        var patients: [Identifier: InsiderReport.Party] = [:]
+        for (person, subject) in report.unexplained {
+            if staff[person] == nil { staff[person] = try await records.party(ofPerson: person) }
+            if patients[subject] == nil {
+                patients[subject] = try await records.party(ofSubject: subject)
+            }
+        }
+        // Old visits are read for those alone who would be named: most reads are a mere glance.
+        var asked: Set<[Identifier]> = []
+        while true {
+            let found = report.suspicions(staff: staff, patients: patients)
+            let new = found.filter {
+                $0.reasons != [.bulk] && asked.insert([$0.person, $0.subject]).inserted
+            }
+            guard !new.isEmpty else { return found }
+            for one in new {
+                guard try await care.was(of: one.subject, by: one.person) else { continue }
+                report.explain(one.person, one.subject)
+            }
+        }
+    }
+
+    /// Whether a consent is for all staff, or all of them with a role: it does not say why one of
+    /// them read. Nor does one that ended, for its terms are gone.
+    private func isForAll(consent id: Digest) throws -> Bool {
+        // By the id of a release, people agreed to what one of them got.
+        guard let opened = try state.basis(id)?.opened else { return false }
+        guard let terms = try consents.keystore.shareTerms(opened.terms),
+            let rule = AccessRule(id, opened, terms)
+        else { return true }
+        switch rule.provision.whom {
+        case .anyone, .staff: return true
+        case .role(let role, _): return Role.recordAuthors.contains(role)
+        case .people, .attribute, .team: return false
+        }
+    }
+}
+
+/// Who had to do with whom: whoever treats a patient by name, or writes about them.
+private struct Care {
+    private let records: Records
+    private let sinceMs: UInt64
+    /// On which days who wrote about whom: by subject, then by person.
+    private var authors: [Identifier: [Identifier: Set<UInt64>]] = [:]
+    /// Whom visits and the like named before they were changed, and when: by subject.
+    private var former: [Identifier: [CareParticipant: Int64]] = [:]
+
+    /// It counts for so long before and after.
+    private static let days: UInt64 = 30
+
+    init(_ records: Records, sinceMs: UInt64) {
+        self.records = records
+        self.sinceMs = sinceMs - min(sinceMs, Care.days * InsiderReport.dayMs)
+    }
+
+    /// - Parameter day: since 1970, in UTC.
+    mutating func isOf(_ subject: Identifier, by person: Identifier, day: UInt64) throws -> Bool {
+        // Whoever prepares a visit reads before it begins.
+        for last in [day, day + Care.days] {
+            let treatment = try records.index.treatment(
+                of: subject, by: person,
+                atMs: Int64(clamping: (last + 1) * InsiderReport.dayMs - 1),
+                afterMs: Int64(Care.days * InsiderReport.dayMs), isNamed: true)
+            if treatment != nil { return true }
+        }
+        let known = try authors[subject] ?? records.authors(about: subject, sinceMs: sinceMs)
+        authors[subject] = known
+        return known[person]?.contains { max($0, day) - min($0, day) <= Care.days } ?? false
+    }
+
+    /// The same by what was said until lately: patients stay away from whom they had an appointment
+    /// with, and others take over.
+    mutating func was(of subject: Identifier, by person: Identifier) async throws -> Bool {
+        if former[subject] == nil {
+            former[subject] = try await records.former(treating: subject, sinceMs: sinceMs)
+        }
+        return try former[subject, default: [:]].contains { who, atMs in
+            try records.index.isMeant(person, by: who, atMs: atMs)
+        }
+    }
+}
+
+extension Records {
+    /// Who wrote versions about a patient since a time, and on which days since 1970. Nobody here
+    /// wrote copies, whose blocks a node that began with a snapshot may lack.
+    fileprivate func authors(
+        about subject: Identifier, sinceMs: UInt64
+    ) throws -> [Identifier: Set<UInt64>] {
+        var authors: [Identifier: Set<UInt64>] = [:]
+        // What came in one bundle has one transaction, which may be large.
+        var known: [Digest: Identifier] = [:]
+        for found in try index.found(ofSubject: subject)
+        where found.data.share == nil && UInt64(clamping: found.row.lastUpdatedMs) >= sinceMs {
+            for (row, place) in try index.places(of: found.row.record) {
+                let atMs = UInt64(clamping: row.lastUpdatedMs)
+                guard atMs >= sinceMs,
+                    let author = try known[place.transaction]
+                        ?? reader.accepted(place.transaction)?.transaction.intent.author
+                else { continue }
+                known[place.transaction] = author
+                authors[author, default: []].insert(atMs / InsiderReport.dayMs)
+            }
+        }
+        return authors
+    }
+
+    /// Versions of one visit that are looked at: some systems write one with each message.
+    private static let formerMax = 64
+
+    /// Whom visits, appointments, teams and orders named in versions that others followed since a
+    /// time, with when it was said. Whose part had ended before that time is left out.
+    fileprivate func former(
+        treating subject: Identifier, sinceMs: UInt64
+    ) async throws -> [CareParticipant: Int64] {
+        var former: [CareParticipant: Int64] = [:]
+        for found in try index.found(ofSubject: subject) where found.data.share == nil {
+            guard CareParticipant.places[found.row.type] != nil else { continue }
+            let versions = try index.history(record: found.row.record)
+            let replaced = zip(versions, versions.dropFirst())
+                .filter { next, _ in UInt64(clamping: next.lastUpdatedMs) >= sinceMs }
+                .map { _, row in row }.filter { !$0.deleted }
+            for row in replaced.prefix(Records.formerMax) {
+                // What does not open excuses nobody, and keeps no report back.
+                guard let stored = try? await open(row, isDecided: true),
+                    stored.sidecar.patient == subject, let bytes = try? stored.served(),
+                    let resource = try? JSONDocument(parsing: bytes).root
+                else { continue }
+                let treating = TreatmentMark.treating(
+                    by: resource, subject, writtenMs: row.lastUpdatedMs,
+                    fromMs: Int64(clamping: sinceMs))
+                for who in treating where who.isNamed {
+                    former[who] = max(former[who] ?? 0, row.lastUpdatedMs)
+                }
+            }
+        }
+        return former
+    }
+
+    /// Somebody who reads: what they are as staff, and as a patient.
+    fileprivate func party(ofPerson person: Identifier) async throws -> InsiderReport.Party {
+        let rows = try ["Practitioner", "Patient"].flatMap { try resources($0, ofPerson: person) }
+        return try await party(of: rows, person)
+    }
+
+    fileprivate func party(ofSubject subject: Identifier) async throws -> InsiderReport.Party {
+        let rows = try index.records(ofSubject: subject, type: "Patient")
+        return try await party(of: rows.filter { !$0.deleted }, nil)
+    }
+
+    private func party(
+        of rows: [VersionRow], _ person: Identifier?
+    ) async throws -> InsiderReport.Party {
+        var party = InsiderReport.Party(
+            person: person, families: [], addresses: [], isStaff: false)
+        for row in rows {
+            do {
+                let stored = try await open(row, isDecided: true)
+                party.add(try JSONDocument(parsing: try stored.served()).root)
+            } catch let error as NodeError
+                where [.gone, .damaged, .unavailable].contains(error.code)
+            {
+                // Erased, a copy that had to go, or lost: it says nothing, and the others are
+                // reported.
+                continue
+            }
+        }
+        if let person = party.person, let entry = try state.person(person) {
+            // Colleagues are in the offices, too.
+            party.isStaff =
+                try Identifier(entry.member) == committer.member
+                && !state.roles(of: entry).isSubset(of: [.patient, .guardian])
+        }
+        return party
+    }
+}
+
+extension InsiderReport.Party {
+    /// What HL7 marks celebrities with.
+    private static let publicCode = "CEL"
+
+    /// Takes over what a Patient or a Practitioner says of itself.
+    fileprivate mutating func add(_ resource: JSONView) {
+        func all(_ name: String) -> [JSONView] { resource[name]?.elements.map { $0 } ?? [] }
+        families.formUnion(all("name").compactMap { $0["family"]?.string?.lowercased() })
+        for address in all("address") {
+            let line = address["line"]?.elements.map { $0 }.first?.string
+            guard let line, let code = address["postalCode"]?.string else { continue }
+            addresses.insert("\(line), \(code)".lowercased())
+        }
+        let labels = resource["meta"]?["security"]?.elements.map { $0["code"]?.string } ?? []
+        if labels.contains(Self.publicCode) { isPublic = true }
+        for identifier in all("identifier")
+        where person == nil && identifier["system"]?.string == Records.personSystem {
+            person = identifier["value"]?.string.flatMap { Identifier(hex: $0) }
+        }
+    }
+}

@@ -1,0 +1,4 @@
+import NodeSupport
+
+/// Backup and restore of a data directory.
+package enum BackupFeature: Feature {}

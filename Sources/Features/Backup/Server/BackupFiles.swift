@@ -1,0 +1,119 @@
+import Crypto
+import Glibc
+package import LedgerCore
+import NodeSupport
+import Vault
+package import struct LedgerCore.Digest
+
+/// Where a backup lies: `TARGET/backup`, its list of files, and `TARGET/objects`, their contents by
+/// digest. The list is replaced last, in one step: a backup that was cut off leaves the one before
+/// as it was.
+package struct BackupTarget {
+    package let path: String
+
+    package init(path: String) {
+        self.path = path
+    }
+
+    static let magic = Array("cairn-backup-1\n".utf8)
+    static let version: UInt32 = 1
+    /// A list of some millions of files.
+    static let manifestBytesMax = 512 << 20
+
+    var manifest: String { path + "/backup" }
+    private var objects: String { path + "/objects" }
+    var scratch: String { path + "/scratch" }
+
+    private func folder(_ name: String) -> String { "\(objects)/\(name.prefix(2))" }
+    func object(_ digest: Digest) -> String {
+        let name = "\(digest)"
+        return "\(folder(name))/\(name.dropFirst(2))"
+    }
+
+    /// Makes the folders.
+    func create() throws {
+        try FileSystem.makeDirectory(path, mode: 0o700)
+        try FileSystem.makeDirectory(objects, mode: 0o700)
+    }
+
+    /// The newest whole backup; `nil` where there is none.
+    package func read() throws -> WireBackupManifest? {
+        if FileSystem.isAbsent(manifest) { return nil }
+        let bytes = try FileSystem.read(manifest, limitBytes: BackupTarget.manifestBytesMax)
+        let damaged = NodeError(
+            .damaged, "\(manifest) is no list of a backup, or was altered",
+            hint: "use another copy of the backup, or back up into an empty folder")
+        let end = bytes.count - Digest.size
+        guard end > BackupTarget.magic.count, bytes.starts(with: BackupTarget.magic),
+            Digest.sha256(Array(bytes[..<end])).bytes == Array(bytes[end...]),
+            let read = try? Wire.decode(
+                WireBackupManifest.self, from: Array(bytes[BackupTarget.magic.count..<end]),
+                what: "backup", limitBytes: BackupTarget.manifestBytesMax)
+        else { throw damaged }
+        guard read.version == BackupTarget.version else {
+            throw NodeError(
+                .damaged,
+                "the backup has version \(read.version), known is \(BackupTarget.version)",
+                hint: "use the version of cairn that made it, or a newer one")
+        }
+        return read
+    }
+
+    /// Puts the list of a whole backup in place.
+    func write(_ manifest: WireBackupManifest) throws {
+        let body = BackupTarget.magic + Wire.encode(manifest)
+        try FileSystem.write(body + Digest.sha256(body).bytes, to: self.manifest, mode: 0o600)
+    }
+
+    /// Copies the first bytes of a file, all that are there now, and gives what was copied.
+    func take(_ input: FileStream) throws -> (bytes: UInt64, digest: Digest) {
+        let draft = "\(objects)/\(Identifier.random()).partial"
+        let output = try FileStream(creating: draft)
+        var isKept = false
+        defer { if !isKept { unlink(draft) } }
+        var hasher = SHA256()
+        var bytes: UInt64 = 0
+        let size = try input.size
+        while bytes < size {
+            let piece = try input.read(Int(min(1 << 20, size - bytes)))
+            if piece.isEmpty { break }
+            hasher.update(data: piece)
+            try output.write(piece)
+            bytes += UInt64(piece.count)
+        }
+        let digest = Digest(hasher.finalize())
+        let place = object(digest)
+        // One that was cut short there is replaced.
+        if !holds(digest, bytes: bytes) {
+            try output.sync()
+            try FileSystem.makeDirectory(folder("\(digest)"), mode: 0o700)
+            guard rename(draft, place) == 0 else { throw FileStream.failure("cannot write", place) }
+            isKept = true
+            try FileSystem.syncParent(of: place)
+        }
+        return (bytes, digest)
+    }
+
+    /// Whether an object is there, with that length.
+    func holds(_ digest: Digest, bytes: UInt64) -> Bool {
+        var status = stat()
+        return stat(object(digest), &status) == 0 && UInt64(clamping: status.st_size) == bytes
+    }
+
+    /// Removes what no list names any more, and what was cut off.
+    func sweep(keeping manifest: WireBackupManifest) throws {
+        let kept = Set(manifest.files.compactMap { Digest($0.digest) })
+        for name in try FileSystem.names(in: objects) {
+            if name.hasSuffix(".partial") {
+                unlink("\(objects)/\(name)")
+                continue
+            }
+            for rest in try FileSystem.names(in: "\(objects)/\(name)") {
+                guard let digest = Digest(hex: name + rest), !kept.contains(digest) else {
+                    continue
+                }
+                unlink("\(objects)/\(name)/\(rest)")
+            }
+        }
+    }
+}

@@ -1,0 +1,54 @@
+package import AccessPolicy
+package import FeatureKit
+import LedgerRuntime
+import NodeSupport
+import Synchronization
+
+/// Emergency access to records, and its review.
+package enum BreakGlassFeature: NodeFeature {
+    package static func open(_ context: NodeContext) throws {
+        let directory = context.configuration.directory
+        let journals = [
+            directory.emergency, context.configuration.emergencyJournal, directory.emergencySecond,
+        ]
+        context.services.add(
+            try BreakGlassService(
+                context.records, context.identity, context.access.shares, context.finality,
+                context.clock, journals: journals.compactMap { $0 }, evidence: directory.evidence))
+    }
+}
+
+extension BreakGlassFeature: BackupParticipant {
+    package static let backupFolders = [
+        BackupFolder("emergency/log"), BackupFolder("emergency/second/log"),
+    ]
+}
+
+extension AccessControl {
+    /// Break-glass access at this node.
+    package var emergencies: BreakGlassService { services[BreakGlassService.self] }
+}
+
+extension BreakGlassService: AccessRuleSource {}
+
+extension BreakGlassService: BlockObserver {
+    package var stage: BlockStage { .emergencies }
+}
+
+extension BreakGlassService: BackgroundWorker {
+    package func run(_ environment: WorkerEnvironment) async {
+        // On a thread of its own, so that no other work keeps an emergency waiting.
+        await withTaskExecutorPreference(SerialThread("cairn.emergencies")) { await run() }
+    }
+}
+
+extension BreakGlassService: ClosableService {
+    package func close() { opener.withLock { $0 = nil } }
+}
+
+extension BreakGlassService: HealthSource {
+    package var healthWarnings: [String] {
+        // Where that one is, is no stranger's business.
+        problem == nil ? [] : ["a journal of emergencies does not open: the node's log says which"]
+    }
+}

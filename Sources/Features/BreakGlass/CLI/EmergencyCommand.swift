@@ -1,0 +1,174 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+import LedgerCore
+
+/// `cairn emergency`
+struct EmergencyCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "emergency",
+        abstract: "Open a patient's records in an emergency, whatever else forbids it.",
+        discussion: """
+            They open for you alone, for a day. Who did it, when and why stands on the ledger for \
+            good, and somebody else reviews it. docs/guides/break-glass.md says what else follows.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn emergency 4711 --reason unconscious
+                          cairn emergency 4711 --born 1980-05-17 --reason unconscious --at Clinic
+                          cairn emergency list
+                          cairn emergency review 07be… --finding justified
+                        """),
+        subcommands: [
+            EmergencyOpenCommand.self, EmergencyListCommand.self, EmergencyReviewCommand.self,
+        ],
+        defaultSubcommand: EmergencyOpenCommand.self)
+}
+
+/// `cairn emergency IDENTIFIER --reason REASON`
+struct EmergencyOpenCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "open",
+        abstract: "Open the records of whoever has an identifier.",
+        discussion: CommandStatus.discussion(
+            examples: "  cairn emergency open 4711 --reason unconscious --at Clinic"))
+
+    @Argument(
+        help: """
+            The patient's identifier, as on a card or wristband: VALUE or SYSTEM|VALUE; or \
+            Patient/ID, as this member's node has it.
+            """)
+    var identifier: String
+
+    @Option(help: "Why, as a code that stands on the ledger: lower-case letters, digits, hyphens.")
+    var reason: String
+
+    @Option(help: "The patient's date of birth, as 1980-05-17.")
+    var born: String?
+
+    @Option(
+        name: .customLong("at"),
+        help: "Another member whose records are wanted: its name or id.")
+    var member: String?
+
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        let (member, channel, output) = (member, channel.channel, output)
+        let parts = identifier.split(
+            separator: "|", maxSplits: 1, omittingEmptySubsequences: false
+        ).map(String.init)
+        var form = [("identifier", parts.last ?? ""), ("reason", reason)]
+        if parts.count == 2 { form.append(("system", parts[0])) }
+        if let born { form.append(("birthdate", born)) }
+        let fields = form
+        try await server.withClient { client, _ in
+            var fields = fields
+            if let member {
+                let found = try await MemberLookup.find(member, client, channel)
+                fields.append(("custodian", "\(found.id)"))
+            }
+            let body = fields.map { "\($0.0)=\(RequestTarget.segment($0.1))" }
+                .joined(separator: "&")
+            let answer = try await client.send(
+                ClientRequest(
+                    .post, "/api/v1/emergencies",
+                    headers: [("Content-Type", "application/x-www-form-urlencoded")],
+                    body: .bytes(Array(body.utf8), digest: nil)))
+            guard !output.json else { return Output.json(answer.body) }
+            let root = try JSONDocument(parsing: answer.body).root
+            let patients = root["patients"]?.elements.compactMap(\.string) ?? []
+            if patients.isEmpty { Output.line("nobody with this identifier is here yet") }
+            for patient in patients { Output.line(patient) }
+            if let set = root["emergencySet"] {
+                let asOf = set["asOfMs"]?.numberText.flatMap { Int64($0) } ?? 0
+                let all = (set["manifest"]?.elements).map { lines in
+                    lines.map { "\($0["count"]?.numberText ?? "") \($0["type"]?.string ?? "")" }
+                }
+                Output.line(
+                    "that member's node does not answer: this is its emergency set, as of "
+                        + FHIRTime.minute(asOf))
+                Output.line(
+                    TerminalText.escaped("it keeps \((all ?? []).joined(separator: ", "))"))
+            }
+            let problem = root["problem"]?.string.map { ": \($0)" } ?? ""
+            Output.error(
+                TerminalText.escaped("emergency \(root["id"]?.string ?? "")\(problem)") + "\n")
+        }
+    }
+}
+
+/// `cairn emergency list`
+struct EmergencyListCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "List emergencies of this member, or for its records, and a year's numbers.",
+        discussion: CommandStatus.discussion(examples: "  cairn emergency list"))
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        try await server.show("/api/v1/emergencies", output)
+    }
+}
+
+/// `cairn emergency review`
+struct EmergencyReviewCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "review",
+        abstract: "Say whether an emergency was one.",
+        discussion: """
+            It takes a privacy officer or an administrator of the same member, and not who opened \
+            the records.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: "  cairn emergency review 07be… --finding justified"))
+
+    @Argument(help: "Its id, as `cairn emergency list` shows it.")
+    var id: String
+
+    @Option(help: "justified or not-justified.")
+    var finding: String
+
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard Digest(hex: id) != nil else {
+            throw ValidationError("an id has 64 hexadecimal digits, in lower case")
+        }
+        guard ["justified", "not-justified"].contains(finding) else {
+            throw ValidationError("a finding is justified or not-justified")
+        }
+    }
+
+    func run() async throws {
+        let (finding, channel, output) = (finding, channel.channel, output)
+        guard let emergency = Digest(hex: id) else { return }
+        var command = WireEmergencyCommand()
+        command.review.emergency = emergency.bytes.field
+        command.review.finding = finding
+        let bytes = Wire.encode(command)
+        try await server.withClient { client, wallet in
+            try await client.submit(bytes, to: "emergency", wallet, channel: channel)
+            output.tell(
+                "\(emergency): \(finding)",
+                [("emergency", "\(emergency)"), ("finding", finding)])
+        }
+    }
+}

@@ -1,0 +1,62 @@
+import FoundationEssentials
+package import LedgerCore
+import NodeSupport
+import RecordStore
+import Synchronization
+
+/// Emergencies while the node is away that keeps the records.
+extension BreakGlassService {
+    /// For so long the custodian's node is asked alone: holders learn who is wanted.
+    private static let custodianFirst = Duration.milliseconds(500)
+    /// After a failure; each pause is twice as long as the one before.
+    private static let setRetryMin = Duration.milliseconds(250)
+    private static let setRetryMax = Duration.seconds(5)
+
+    // MARK: Where the glass was broken
+
+    /// Opens what other members keep of the patient, unless the custodian's node gives it.
+    func openSet(_ glass: BrokenGlass) async {
+        guard let custodian = glass.custodian else { return }
+        let start = ContinuousClock.now
+        var pause = BreakGlassService.setRetryMin
+        while !Task.isCancelled, glass.untilMs > clock() {
+            do {
+                guard let opener = opener.withLock({ $0 }) else { return }
+                try await opener.open(
+                    glass, of: custodian, at: start + BreakGlassService.custodianFirst,
+                    unless: { try isAnswered(glass, by: custodian) }
+                ) {
+                    // Copies lie under the share, which waits for the ledger.
+                    _ = try await settle(glass, since: start)
+                }
+                return tell(nil, of: glass.id)
+            } catch let error as NodeError where error.code == .notFound {
+                return tell(error.message, of: glass.id)
+            } catch {
+                tell((error as? NodeError)?.message ?? "\(error)", of: glass.id)
+            }
+            try? await Task.sleep(for: pause)
+            pause = min(pause * 2, BreakGlassService.setRetryMax)
+        }
+    }
+
+    /// Whether copies have come under the event: from the custodian's node, or out of a set.
+    private func isAnswered(_ glass: BrokenGlass, by custodian: Identifier) throws -> Bool {
+        if try isGiven(glass.id) { return true }
+        return try records.emergencyNote(of: glass.id) != nil
+            && isHere(glass.terms.wanted, of: custodian)
+    }
+
+    // MARK: At a holder
+}
+
+/// Opens the emergency sets that other members keep for a custodian whose node is away.
+package protocol EmergencySetSource: Sendable {
+    /// Opens the wanted patient's set from `start` on, and stores it as copies.
+    ///
+    /// - Parameter willStore: called before a set that was opened is stored.
+    func open(
+        _ glass: BrokenGlass, of custodian: Identifier, at start: ContinuousClock.Instant,
+        unless isAnswered: () throws -> Bool, willStore: () async throws -> Void
+    ) async throws
+}

@@ -1,0 +1,125 @@
+import ConsoleKit
+import FHIR
+import FeatureKit
+package import HTTPKit
+import HTTPTypes
+package import Hummingbird
+package import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import SignIn
+import Synchronization
+
+/// Staff without a key at hand confirm an emergency by signing in anew where they have their
+/// account.
+extension Handlers {
+    /// What the browser keeps meanwhile in place of an application's question.
+    static let emergency = "emergency"
+
+    /// POST /console/account: where they do that.
+    func leaveToConfirm(_ call: Call) async throws -> Response {
+        let person = try call.requireCaller().person
+        let (provider, back) = try requireProvider(call)
+        guard provider.hasAccount(person) else {
+            throw NodeError(
+                .notFound, "you have no account there", hint: "confirm it with a key of your own")
+        }
+        let attempt = OpenIDAttempt()
+        confirming.add(try await emergencyQuestion(call), of: person, under: attempt.secret)
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.member("location", Handlers.place(of: attempt, at: provider, back, isAnew: true))
+        writer.endObject()
+        let kept = cookie.away.setAway(
+            attempt.secret, question: Handlers.emergency, isSecure: call.isSecure)
+        return Answer.json(writer.bytes, isFHIR: false, headers: [.setCookie: kept])
+    }
+
+    /// Opens what waits for somebody who comes back. Their session's cookie does not come along
+    /// from another site: who they are, their provider has just said.
+    func returnToEmergency(
+        _ call: Call, _ code: String, _ attempt: OpenIDAttempt, _ provider: OpenIDProvider,
+        _ back: String
+    ) async throws -> Response {
+        guard let one = confirming.take(attempt.secret) else {
+            throw NodeError(
+                .badRequest, "this emergency is open already, or took over ten minutes",
+                hint: "look for the patient, and open the records once more")
+        }
+        let (person, evidence) = try await signedIn(
+            code, attempt, provider, back, since: one.start)
+        guard person == one.person, let known = try node.people.person(person) else {
+            throw NodeError(
+                .forbidden, "this is somebody else's account",
+                hint: "open the records once more, and sign in as yourself")
+        }
+        let caller = Caller(
+            person: person, member: known.member, roles: known.knownRoles, tier: .bound, key: nil,
+            evidence: evidence)
+        guard Permissions.mayBreakGlass(caller, home: node.identity.member) else {
+            throw Handlers.strangeAccount
+        }
+        let answer = try await breakGlass(one.question, by: caller, call)
+        let page = ConsolePage(
+            title: "Emergency", kind: "login", network: node.identity.genesis.body.name)
+        return Answer.page(
+            page.html { html in
+                html.element("section", [("class", "notice")]) { html in
+                    html.element("h1", "Emergency")
+                    html.element(
+                        "p",
+                        [
+                            ("role", "status"),
+                            ("data-opened", String(decoding: answer, as: UTF8.self)),
+                        ], "Opening…")
+                }
+                html.element("script", [("type", "module"), ("src", "/assets/opened.js")], "")
+            })
+    }
+}
+
+/// Emergencies that people are away to confirm: of each the last one. So who is wanted stands in no
+/// address, and not in the browser.
+final class AwaitedConfirmations: Sendable {
+    struct One: Sendable {
+        let question: EmergencyQuestion
+        let person: Identifier
+        let start: ContinuousClock.Instant
+    }
+
+    /// By the digest of the browser's secret.
+    private let all = Mutex<[Digest: One]>([:])
+    /// As long as the browser keeps that.
+    private static let lifetime = Duration.seconds(600)
+
+    func add(_ question: EmergencyQuestion, of person: Identifier, under secret: String) {
+        let one = One(question: question, person: person, start: .now)
+        all.withLock { all in
+            all = all.filter { _, other in
+                other.person != person
+                    && other.start.duration(to: one.start) < AwaitedConfirmations.lifetime
+            }
+            all[Digest.sha256(Array(secret.utf8))] = one
+        }
+    }
+
+    /// The one that began with a secret, once.
+    func take(_ secret: String) -> One? {
+        let one = all.withLock { $0.removeValue(forKey: Digest.sha256(Array(secret.utf8))) }
+        return one.flatMap {
+            $0.start.duration(to: .now) < AwaitedConfirmations.lifetime ? $0 : nil
+        }
+    }
+}
+
+extension BreakGlassFeature: SignInConfirmation {
+    package static let question = Handlers.emergency
+
+    package static func resume(
+        _ call: Call, _ code: String, _ attempt: OpenIDAttempt, _ provider: OpenIDProvider,
+        _ back: String, _ handlers: Handlers
+    ) async throws -> Response {
+        try await handlers.returnToEmergency(call, code, attempt, provider, back)
+    }
+}

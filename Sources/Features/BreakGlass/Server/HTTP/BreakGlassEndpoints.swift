@@ -1,0 +1,37 @@
+import FeatureKit
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+import LedgerCore
+import NodeSupport
+
+extension BreakGlassFeature: EndpointProvider {
+    package static let endpoints: [Endpoint] = [
+        // Nothing opens before the service with their account has said that it is them.
+        Endpoint(
+            .post, "/console/account", name: "leaveToConfirm",
+            permission: .roles(Permissions.treating), documentation: .leaveToConfirm
+        ) { try await $0.answerEmergencies($1) },
+        Endpoint(
+            .get, "/api/v1/emergencies", name: "emergencies",
+            permission: .roles(
+                Permissions.treating.union([.administrator, .auditor, .privacyOfficer])),
+            documentation: .emergencies
+        ) { try await $0.answerEmergencies($1) },
+        Endpoint(
+            .post, "/api/v1/emergencies", name: "breakGlass", permission: Permissions.breakGlass,
+            traits: [.ownKeyInSession], documentation: .breakGlass
+        ) { try await $0.answerEmergencies($1) },
+    ]
+
+    package static let schemas = APISchema.emergencies
+
+    package static func prepare(_ handlers: Handlers) {
+        handlers.node.services.add(AwaitedConfirmations())
+    }
+}
+
+extension Handlers {
+    /// Emergencies that wait until somebody has signed in anew.
+    var confirming: AwaitedConfirmations { node.services[AwaitedConfirmations.self] }
+}

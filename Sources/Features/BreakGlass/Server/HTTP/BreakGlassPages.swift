@@ -1,0 +1,53 @@
+package import ConsoleAssets
+package import ConsoleKit
+import FeatureKit
+package import HTTPKit
+package import Identity
+import SignIn
+
+extension BreakGlassFeature: PageContributor {
+    package static let assets = [
+        "glass.js": Asset.File(PackageResources.glass_js, Asset.script),
+        "opened.js": Asset.File(PackageResources.opened_js, Asset.script),
+    ]
+
+    package static func section(_ slot: PageSlot, for caller: Caller?, _ handlers: Handlers) throws
+        -> PageSection?
+    {
+        let (node, hasAccounts) = (handlers.node, handlers.accountLink() != nil)
+        switch slot {
+        case .patientSearch(let words, let isEmpty):
+            let form = try EmergencyForm(caller, node, hasAccounts: hasAccounts, words: words)
+            return form.map { form in { form.write(&$0, isOpen: isEmpty) } }
+        case .refusedPatient(let id):
+            let form = try EmergencyForm(
+                caller, node, hasAccounts: hasAccounts, words: "Patient/\(id)",
+                label: "The patient of this page, or an identifier as on a card or wristband")
+            return form.map { form in { form.write(&$0, isOpen: true) } }
+        case .network:
+            let now = handlers.clock()
+            let counted = try node.access.emergencies.statistics(
+                sinceMs: now - min(now, emergenciesMs))
+            return { emergencies(&$0, counted) }
+        }
+    }
+}
+
+extension BreakGlassFeature {
+    /// How far the count goes back: a year.
+    static let emergenciesMs: UInt64 = 365 * 86_400_000
+
+    /// How often the glass was broken in the whole network, for everybody to see.
+    static func emergencies(
+        _ html: inout HTML, _ counted: [(reason: String, count: Int, unreviewed: Int)]
+    ) {
+        let all = counted.map(\.count).reduce(0, +)
+        guard all > 0 else { return }
+        let reasons = counted.map { "\($0.reason) \($0.count)" }.joined(separator: ", ")
+        let waiting = counted.map(\.unreviewed).reduce(0, +)
+        html.element(
+            "p", [("class", "quiet"), ("id", "emergencies")],
+            "Records opened in an emergency within a year: \(all) (\(reasons)). "
+                + (waiting == 0 ? "Somebody else reviewed each." : "Not reviewed yet: \(waiting)."))
+    }
+}

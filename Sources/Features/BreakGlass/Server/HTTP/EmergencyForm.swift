@@ -1,0 +1,99 @@
+import ConsoleKit
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// Below a search for patients, and on the page of one who is not there for whoever asks: how to
+/// open their records.
+struct EmergencyForm {
+    /// Who is wanted, as far as that is known: what was searched for, or the address of their page.
+    private let words: String
+    /// What stands above that.
+    private let label: String
+    /// Other members, by name.
+    private let others: [(id: Identifier, name: String)]
+    private let stamping: Stamping
+    /// Whether staff have accounts elsewhere, and can sign in there in place of a key.
+    private let hasAccounts: Bool
+
+    /// The first is what most are for; the codes stand on the ledger.
+    private static let reasons = [
+        ("life-threatening", "Life is in danger"),
+        ("unconscious", "The patient cannot be asked"),
+        ("other", "Something else"),
+    ]
+
+    /// `nil` for people who may not break the glass.
+    init?(
+        _ caller: Caller?, _ node: CairnNode, hasAccounts: Bool, words: String,
+        label: String = "Identifier, as on a card or wristband"
+    ) throws {
+        guard let caller, let person = try node.people.person(caller.person),
+            Permissions.mayBreakGlass(caller, home: node.identity.member)
+        else { return nil }
+        (self.words, self.label, self.hasAccounts) = (words, label, hasAccounts)
+        stamping = try Stamping(person, node)
+        others = try node.peers.members()
+            .filter { $0.id != node.identity.member && $0.until == nil }
+            .map { ($0.id, $0.name) }
+    }
+
+    /// - Parameter isOpen: whether it begins open: where nobody is found, each step counts.
+    func write(_ html: inout HTML, isOpen: Bool) {
+        var attributes: [HTML.Attribute] = [("id", "emergency")]
+        if isOpen { attributes.append(("open", "")) }
+        html.element("details", attributes) { html in
+            html.element("summary", "Emergency")
+            // Without its script it sends nothing: who is wanted must not stand in an address.
+            html.element("form", [("class", "stack"), ("method", "dialog")]) { html in
+                html.element("label") { html in
+                    html.text(label)
+                    html.void(
+                        "input",
+                        [
+                            ("name", "identifier"), ("value", words), ("required", ""),
+                            ("autocomplete", "off"),
+                        ])
+                }
+                html.element("label") { html in
+                    html.text("Date of birth, if you know it")
+                    html.void("input", [("name", "birthdate"), ("type", "date")])
+                }
+                html.select("Why", "reason", EmergencyForm.reasons)
+                if !others.isEmpty {
+                    html.select(
+                        "Whose records", "custodian",
+                        [("", "This member’s")] + others.map { ("\($0.id)", $0.name) })
+                }
+                html.element(
+                    "p",
+                    "The records open for you, for a day. That you opened them stands on the "
+                        + "ledger, and somebody else reviews it.")
+                let hasKey = !stamping.passkeys.isEmpty || !stamping.keys.isEmpty
+                if !hasKey, !hasAccounts {
+                    html.element("p") { html in
+                        html.text(
+                            "Your device confirms that it is you. It has no key yet: make one ")
+                        html.text("before you need it, under ")
+                        html.element("a", [("href", "/keys")], "Your keys")
+                        html.text(".")
+                    }
+                }
+                if hasKey || !hasAccounts {
+                    html.element("button", [("class", "first")], "Open the records")
+                }
+                if hasAccounts {
+                    html.element(
+                        "button", [("class", hasKey ? "plain" : "first"), ("value", "account")],
+                        "Open the records with your work account")
+                }
+                html.element("p", [("role", "status")], "")
+            }
+        }
+        stamping.write(&html)
+        html.element("script", [("type", "module"), ("src", "/assets/glass.js")], "")
+    }
+}

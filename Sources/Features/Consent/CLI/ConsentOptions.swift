@@ -1,0 +1,217 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import Contracts
+import FHIR
+import LedgerCore
+
+/// What somebody permits or forbids, to whom, and for how long.
+struct ConsentOptions: ParsableArguments {
+    @Argument(help: "The patient's id.")
+    var subject: String
+
+    @Option(
+        name: .customLong("for"),
+        help: """
+            A member's staff, or of it role:ROLE, person:NAME, team:NAME or \
+            attribute:NAME=VALUE, as role:nurse@Clinic; without a member, of this one. `cairn \
+            directory` lists them. (default: this member's staff; where it is forbidden, everybody \
+            at every member)
+            """)
+    var whom: String?
+
+    @Option(help: "Not for these, of the same member: as --for, by commas.")
+    var except: String?
+
+    @Option(
+        help: """
+            What for, by commas: \(PurposeOfUse.allCases.map(\.rawValue).joined(separator: ", ")). \
+            (default: treatment; all where it is forbidden)
+            """)
+    var purpose: String?
+
+    @Option(
+        help: """
+            What may be done, by commas: \
+            \(AccessOperation.allCases.map(\.rawValue).joined(separator: ", ")). (default: read; \
+            all where it is forbidden)
+            """)
+    var operation: String?
+
+    @Option(
+        help: """
+            Sensitive data, by commas: \
+            \(Sensitivity.allCases.map(\.rawValue).joined(separator: ", ")). Permitted beside the \
+            ordinary; forbidden alone. With r, all of them.
+            """)
+    var sensitivity: String?
+
+    @Option(help: "These records alone, however sensitive: Type/ID, by commas.")
+    var records: String?
+
+    @Option(
+        help: """
+            What belongs to these visits, care plans and episodes, or was written by these \
+            people, alone: Type/ID, by commas.
+            """)
+    var of: String?
+
+    @Option(help: "The first day, as 2027-01-01 (UTC). (default: at once)")
+    var from: String?
+
+    @Option(help: "The last day, as 2027-06-30 (UTC). (default: until it is ended)")
+    var until: String?
+
+    init() {}
+
+    /// What is asked for, and the name of the member that it is about.
+    func draft(forbids: Bool) throws -> (draft: ConsentDraft, member: String?) {
+        var draft = ConsentDraft()
+        draft.forbids = forbids
+        guard whom != "" else {
+            throw ValidationError("--for is empty; name somebody, or leave the option out")
+        }
+        let (who, member) = try ConsentOptions.whom(whom ?? "")
+        draft.provision.whom = who
+        draft.provision.operations = try operations(forbids: forbids)
+        draft.provision.purposes = try words(purpose, PurposeOfUse.self)
+        draft.provision.sensitivity = try words(sensitivity, Sensitivity.self)
+        let isAll =
+            draft.provision.sensitivity.contains(Sensitivity.restricted.rawValue)
+            || !forbids && sensitivity == nil && records != nil && of == nil
+        if isAll { draft.provision.sensitivity = Choice<Sensitivity>.all.codes }
+        if forbids, whom == nil { draft.provision.everyone = true }
+        if !forbids, purpose == nil {
+            draft.provision.purposes = [PurposeOfUse.etreat, .treat].map(\.rawValue)
+        }
+        draft.exceptions = try OptionList.parts(except).map { text in
+            var exception = WireTermsProvision()
+            let (who, other) = try ConsentOptions.whom(text)
+            guard who != nil, other == nil || other == member else {
+                throw ValidationError("--except names people of the member that --for names")
+            }
+            exception.whom = who
+            return exception
+        }
+        draft.records = try OptionList.parts(records)
+        draft.contexts = try OptionList.parts(of)
+        draft.fromMs = try time(from, \.lowMs)
+        draft.untilMs = try time(until, \.highMs)
+        return (draft, member)
+    }
+
+    /// What may be done, or not, as the ledger has it; none: all.
+    func operations(forbids: Bool) throws -> [String] {
+        guard operation == nil, !forbids else { return try words(operation, AccessOperation.self) }
+        return [AccessOperation.read.rawValue]
+    }
+
+    private func words<Word: AccessWord>(_ text: String?, _ kind: Word.Type) throws -> [String] {
+        let parts = try OptionList.parts(text)
+        if let strange = parts.first(where: { Word(rawValue: $0) == nil }) {
+            throw ValidationError("\(strange) is not on the list; --help has it")
+        }
+        return Set(parts).sorted()
+    }
+
+    private func time(
+        _ text: String?, _ pick: ((lowMs: Int64, highMs: Int64)) -> Int64
+    ) throws -> UInt64 {
+        guard let text else { return 0 }
+        guard let range = FHIRTime.range(text), pick(range) > 0 else {
+            throw ValidationError("\(text) is no day; write it as 2027-06-30")
+        }
+        return UInt64(pick(range))
+    }
+
+    /// Takes `role:nurse@Clinic` apart.
+    private static func whom(
+        _ text: String
+    ) throws -> (who: WireTermsProvision.OneOf_Whom?, member: String?) {
+        let kinds = ["role", "person", "team", "attribute"]
+        let parts = text.split(separator: ":", maxSplits: 1).map(String.init)
+        guard parts.count == 2, kinds.contains(parts[0]) else {
+            return (nil, text.isEmpty ? nil : text)
+        }
+        let rest = parts[1].split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false)
+            .map(String.init)
+        let (value, member) = (rest.first ?? "", rest.count == 2 ? rest[1] : nil)
+        switch parts[0] {
+        case "role" where Name.isValid(value): return (.role(value), member)
+        case "attribute" where value.contains("="): return (.attribute(value), member)
+        // Empty where it is a name, which is looked up.
+        case "person" where !value.isEmpty:
+            return (.person((Identifier(hex: value)?.bytes ?? []).field), member)
+        case "team" where !value.isEmpty:
+            return (.team((Identifier(hex: value)?.bytes ?? []).field), member)
+        default: break
+        }
+        throw ValidationError(
+            "\(text) names nobody; write role:nurse, person:okafor, team:stroke or "
+                + "attribute:specialty=cardiology")
+    }
+
+    /// Looks up whom a text names otherwise than by an id, and with them the member that is meant.
+    private static func lookUp(
+        _ text: String, _ provision: inout WireTermsProvision, at member: inout Identifier?,
+        _ client: CairnHTTPClient
+    ) async throws {
+        let isTeam: Bool
+        switch provision.whom {
+        case .person(let id) where id.isEmpty: isTeam = false
+        case .team(let id) where id.isEmpty: isTeam = true
+        default: return
+        }
+        let name = text.split(separator: ":", maxSplits: 1).last?.split(separator: "@").first ?? ""
+        let found = try await client.grantee(named: String(name), isTeam: isTeam, at: member)
+        let id = found.id.bytes.field
+        provision.whom = isTeam ? .team(id) : .person(id)
+        member = found.member
+    }
+
+    /// Has the terms kept, looks whether the node made of it what was asked for, and stamps it.
+    ///
+    /// - Parameter kind: a consent, an objection, or a duty with its statute.
+    func carryOut(
+        _ kind: AccessRule.Kind, statute: String? = nil, witness: String?, _ channel: String,
+        _ server: ServerOptions, _ output: OutputOptions
+    ) async throws {
+        let (asked, member) = try draft(forbids: kind == .objection)
+        let (subject, whom, except) = (subject, whom ?? "", try OptionList.parts(except))
+        try await server.withClient { client, wallet in
+            var draft = asked
+            if let member {
+                draft.grantee = try await MemberLookup.find(member, client, channel).id
+            }
+            try await ConsentOptions.lookUp(whom, &draft.provision, at: &draft.grantee, client)
+            for (place, text) in except.enumerated() {
+                try await ConsentOptions.lookUp(
+                    text, &draft.exceptions[place], at: &draft.grantee, client)
+            }
+            let (command, patient) = try await client.prepareConsent(
+                ConsentDocument.json(draft, subject: "Patient/\(subject)"), statute: statute)
+            guard draft.isMeant(by: command, as: kind), command.statute == statute ?? "" else {
+                throw ClientError.unexpected(what: "it made something else of what was asked for")
+            }
+            let verb = kind == .objection ? "forbidding" : "permitting"
+            Output.error(TerminalText.escaped("\(verb) access to \(patient)") + "\n")
+            let id = try await ConsentAct.open(command).submit(
+                client, wallet, witness: witness, channel)
+            let what = kind == .duty ? "duty" : "consent"
+            output.tell("\(what) \(id)", [(what, "\(id)")])
+        }
+    }
+}
+
+extension ConsentDraft {
+    /// Whether a node's command permits no more, and to nobody else, than this.
+    fileprivate func isMeant(by command: WireOpenBasis, as kind: AccessRule.Kind) -> Bool {
+        guard command.kind == kind.rawValue, command.purposes == provision.purposes,
+            command.operations == provision.operations, command.fromMs == fromMs
+        else { return false }
+        // A guardian's ends earlier than they asked, where they are none any more.
+        guard untilMs == 0 || (1...untilMs).contains(command.untilMs) else { return false }
+        guard let grantee else { return command.handles.isEmpty }
+        return Identifier(command.grantee) == grantee
+    }
+}

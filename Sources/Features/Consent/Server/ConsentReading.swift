@@ -1,0 +1,292 @@
+import Contracts
+package import FHIR
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+extension ConsentDocument {
+    /// Exceptions and records of one consent: each decision about the patient looks at all of them.
+    private static let partsMax = 256
+    /// Of a consent that is meant to hold: others are over, or never were any.
+    private static let standings: Set<String> = ["active", "draft", "proposed"]
+
+    /// Reads one.
+    ///
+    /// - Parameter named: whom a reference such as `Practitioner/7` means; `nil` for nobody.
+    /// - Returns: what it says, and of whom: a reference to a Patient.
+    /// - Throws: `NodeError`: `unprocessable` with the element that is not understood.
+    package static func read(
+        _ consent: JSONView, named: (String) throws -> Named? = { _ in nil }
+    ) throws -> (draft: ConsentDraft, subject: String) {
+        guard consent["resourceType"]?.string == "Consent",
+            let subject = consent["patient"]?["reference"]?.string,
+            let provision = consent["provision"]
+        else {
+            throw NodeError(
+                .unprocessable, "this is no Consent with a patient and a provision",
+                hint: "docs/guides/consent.md has an example")
+        }
+        if let status = consent["status"], !standings.contains(status.string ?? "") {
+            throw problem("status", standings.sorted().joined(separator: ", "))
+        }
+        for name in ["implicitRules", "modifierExtension"] where consent[name] != nil {
+            throw problem(name, "leave it out")
+        }
+        if let scope = consent["scope"], !has(scope, "patient-privacy") {
+            throw problem("scope", "it is patient-privacy")
+        }
+        var draft = ConsentDraft()
+        draft.forbids = try forbids(provision)
+        // Without the rule, the others would go on reading.
+        if !draft.forbids, let rule = consent["policyRule"], ConsentPolicyRule.closes(rule) {
+            throw problem("policyRule", "deny it to all, and permit it by inner provisions")
+        }
+        let (first, member) = try read(
+            provision, forbids: draft.forbids, also: ["type", "period", "data", "provision"], named)
+        draft.provision = first
+        draft.grantee = member
+        let (from, until) = try period(provision["period"])
+        draft.fromMs = UInt64(clamping: from)
+        // One that ended before 1970 has an end all the same.
+        draft.untilMs = until < 0 ? 1 : UInt64(until)
+        (draft.records, draft.contexts) = try data(provision)
+        if draft.forbids {
+            if provision["actor"] == nil { draft.provision.everyone = true }
+        } else {
+            // The one action that FHIR calls understood.
+            if first.operations.isEmpty {
+                draft.provision.operations = [AccessOperation.read.rawValue]
+            }
+            // Whoever names a record means it, however sensitive it is.
+            if !draft.records.isEmpty, draft.contexts.isEmpty, provision["securityLabel"] == nil {
+                draft.provision.sensitivity = Choice<Sensitivity>.all.codes
+            }
+        }
+        for part in try elements(provision, "provision") { try take(part, into: &draft, named) }
+        draft.stated = try stated(by: consent)
+        return (draft, subject)
+    }
+
+    /// Reads an inner provision: an exception, or more of what the outer one permits.
+    private static func take(
+        _ part: JSONView, into draft: inout ConsentDraft, _ named: (String) throws -> Named?
+    ) throws {
+        func hasOnly(_ name: String) -> Bool {
+            part[name] != nil
+                && part.members.allSatisfy { key, _ in ["type", name].contains(key.string ?? "") }
+        }
+        let isForbidden = try forbids(part)
+        // Whoever may break the glass may do so whatever a consent says.
+        if !isForbidden, part["purpose"] != nil, try purposes(part, forbids: false).isEmpty {
+            return
+        }
+        if isForbidden == draft.forbids {
+            guard !isForbidden, hasOnly("securityLabel") else {
+                throw problem(
+                    "provision",
+                    "an inner provision says the opposite of the outer one, or permits more by "
+                        + "securityLabel alone; the rest takes a consent of its own")
+            }
+            let more = try sensitivity(part, forbids: false)
+            draft.provision.sensitivity = Set(draft.provision.sensitivity + more).sorted()
+        } else if part["data"] != nil {
+            guard hasOnly("data") else {
+                throw problem("provision", "an inner provision that names records says no more")
+            }
+            let (records, contexts) = try data(part)
+            draft.exceptedRecords += records
+            draft.exceptedContexts += contexts
+            // Terms that are too large to be read would stop all others.
+            guard draft.exceptedContexts.count <= partsMax else {
+                throw problem("data", "at most \(partsMax) visits and authors are excepted")
+            }
+        } else {
+            let (exception, other) = try read(part, forbids: isForbidden, also: ["type"], named)
+            guard other == nil || other == draft.grantee else {
+                throw problem("actor", "a consent is about one member")
+            }
+            draft.exceptions.append(exception)
+        }
+    }
+
+    private static func forbids(_ provision: JSONView) throws -> Bool {
+        switch provision["type"]?.string {
+        case "permit": false
+        case "deny": true
+        default: throw problem("type", "it is permit or deny")
+        }
+    }
+
+    private static func read(
+        _ provision: JSONView, forbids: Bool, also known: Set<String>,
+        _ named: (String) throws -> Named?
+    ) throws -> (WireTermsProvision, member: Identifier?) {
+        let all = known.union(["actor", "action", "securityLabel", "purpose", "dataPeriod"])
+        for (key, _) in provision.members where !all.contains(key.string ?? "") {
+            throw problem("\(key.string ?? "")", "leave it out, or say it otherwise")
+        }
+        let (receiver, member) = try whom(provision, named)
+        var wire = receiver
+        wire.operations = try elements(provision, "action").map { action in
+            guard let code = action["coding"]?.elements.map({ $0 }).first?["code"]?.string,
+                let found = operations.first(where: { $0.code == code })
+            else { throw problem("action", operations.map(\.code).joined(separator: ", ")) }
+            return found.operation.rawValue
+        }.sorted()
+        wire.purposes = try purposes(provision, forbids: forbids)
+        guard !wire.purposes.isEmpty || provision["purpose"] == nil else {
+            throw problem("purpose", "to break the glass takes no consent")
+        }
+        wire.sensitivity = try sensitivity(provision, forbids: forbids)
+        if !forbids, let labels = provision["securityLabel"]?.elements,
+            !labels.contains(where: { $0["code"]?.string == "N" })
+        {
+            throw problem("securityLabel", "who may see sensitive data sees others, too: add N")
+        }
+        (wire.dataFromMs, wire.dataUntilMs) = try period(provision["dataPeriod"])
+        return (wire, member)
+    }
+
+    private static func whom(
+        _ provision: JSONView, _ named: (String) throws -> Named?
+    ) throws -> (WireTermsProvision, member: Identifier?) {
+        var wire = WireTermsProvision()
+        var member: Identifier?
+        for actor in try elements(provision, "actor") {
+            if let role = actor["role"], !has(role, "IRCP") {
+                throw problem("actor", "its role is IRCP: who receives data")
+            }
+            let reference = actor["reference"]
+            let identifier = reference?["identifier"]
+            let found = try reference?["reference"]?.string.flatMap(named)
+            let value = found?.value ?? identifier?["value"]?.string ?? ""
+            let id = Identifier(hex: value)
+            switch (found?.kind ?? identifier?["system"]?.string.flatMap(Actor.init), id) {
+            case (.member, let id?) where member == nil: member = id
+            case (.person, let id?) where wire.whom == nil: wire.person = id.bytes.field
+            case (.team, let id?) where wire.whom == nil: wire.team = id.bytes.field
+            case (.role, _) where wire.whom == nil: wire.role = value
+            case (.attribute, _) where wire.whom == nil: wire.attribute = value
+            default:
+                throw problem(
+                    "actor",
+                    "name one member, and there one person, team, role or attribute, by records of "
+                        + "this member that say who they are, or by identifiers of "
+                        + Actor.allCases.map(\.rawValue).joined(separator: ", ")
+                )
+            }
+        }
+        return (wire, member)
+    }
+
+    /// Records that a provision names, and those by which it names others.
+    private static func data(
+        _ provision: JSONView
+    ) throws -> (records: [String], contexts: [String]) {
+        var (records, contexts): ([String], [String]) = ([], [])
+        for data in try elements(provision, "data") {
+            guard let meaning = data["meaning"]?.string,
+                let record = data["reference"]?["reference"]?.string
+            else { throw problem("data", "it has a meaning and a reference") }
+            if meaning == instance {
+                records.append(record)
+            } else if RecordContext(reference: record)?.rawValue == meaning {
+                contexts.append(record)
+            } else {
+                throw problem(
+                    "data",
+                    "it names records as instance, an Encounter, a CarePlan or an EpisodeOfCare as "
+                        + "related, and whoever writes as authoredby")
+            }
+        }
+        return (records, contexts)
+    }
+
+    /// Without BTG, where something is permitted: to break the glass takes no consent.
+    private static func purposes(_ provision: JSONView, forbids: Bool) throws -> [String] {
+        let known = PurposeOfUse.allCases.map { $0.rawValue.uppercased() }
+        return try words(
+            provision, "purpose", ["v3-ActReason"],
+            known.joined(separator: ", ") + "; BTG is always permitted; a project of its own is "
+                + "HRESCH for whoever has an attribute, as project=lungs"
+        ) { code in
+            if code == "BTG", !forbids { return [] }
+            return PurposeOfUse(rawValue: code.lowercased()).map { [$0.rawValue] }
+        }
+    }
+
+    private static func sensitivity(_ provision: JSONView, forbids: Bool) throws -> [String] {
+        try words(
+            provision, "securityLabel", ["v3-Confidentiality", "v3-ActCode"],
+            "N where something is permitted; R for all that is sensitive, or of it ETH, ETHUD, "
+                + "GDIS, HIV, OPIOIDUD, PSY, SDV, SEX"
+        ) { code in
+            switch code {
+            case "N": return forbids ? nil : []
+            case "R": return Choice<Sensitivity>.all.codes
+            case "ETH": return [Sensitivity.sud.rawValue]
+            default: return Sensitivity(rawValue: code.lowercased()).map { [$0.rawValue] }
+            }
+        }
+    }
+
+    /// What the codes of a list mean here.
+    ///
+    /// - Parameter systems: of HL7: another one's codes may mean anything.
+    private static func words(
+        _ provision: JSONView, _ name: String, _ systems: [String], _ hint: String,
+        _ meaning: (String) -> [String]?
+    ) throws -> [String] {
+        var found: Set<String> = []
+        for coding in try elements(provision, name) {
+            let isKnown = coding["system"].map { system in
+                systems.contains { codes + $0 == system.string }
+            }
+            guard isKnown ?? true, let code = coding["code"]?.string,
+                let words = meaning(code.uppercased())
+            else { throw problem(name, hint) }
+            found.formUnion(words)
+        }
+        return found.sorted()
+    }
+
+    private static func has(_ concept: JSONView, _ code: String) -> Bool {
+        concept["coding"]?.elements.contains { $0["code"]?.string == code } ?? false
+    }
+
+    /// First and last millisecond; 0: open. The one that would be 0 is the next one inside.
+    private static func period(_ period: JSONView?) throws -> (fromMs: Int64, untilMs: Int64) {
+        guard let period else { return (0, 0) }
+        let members = period.members.map { $0 }
+        let isPlain = members.allSatisfy { key, value in
+            ["start", "end"].contains(key.string ?? "") && value.string != nil
+        }
+        guard isPlain, !members.isEmpty else { throw problem("period", "it has a start or an end") }
+        func time(
+            _ name: String, inside: Int64, _ pick: ((lowMs: Int64, highMs: Int64)) -> Int64
+        ) throws -> Int64 {
+            guard let text = period[name]?.string else { return 0 }
+            guard let ms = Instant.parse(text) ?? FHIRTime.range(text).map(pick) else {
+                throw problem("period", "its \(name) is no date")
+            }
+            return ms == 0 ? inside : ms
+        }
+        return (try time("start", inside: 1, \.lowMs), try time("end", inside: -1, \.highMs))
+    }
+
+    /// A list, as FHIR has it wherever this is asked. What is none, or is empty, would narrow
+    /// nothing.
+    static func elements(_ view: JSONView, _ name: String) throws -> [JSONView] {
+        guard let list = view[name] else { return [] }
+        let elements = list.elements.map { $0 }
+        guard (1...partsMax).contains(elements.count) else {
+            throw problem(name, "it is a list of 1 to \(partsMax)")
+        }
+        return elements
+    }
+
+    static func problem(_ element: String, _ hint: String) -> NodeError {
+        NodeError(
+            .unprocessable, "the consent's \(element) is not understood as it stands", hint: hint)
+    }
+}

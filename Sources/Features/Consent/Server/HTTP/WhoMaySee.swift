@@ -1,0 +1,171 @@
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import Directory
+import FHIR
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// GET /patients/{id}/consents: what a patient permits and forbids, and where they say it.
+extension Handlers {
+    /// People and care teams to choose from; `cairn directory` has all of them.
+    private static let choicesMax = 500
+
+    func patientConsents(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let patient = try call.resourceID(0)
+        let person = try ledgerPerson(call)
+        let reader = try reader(call)
+        try reader.named(patient, type: "Patient")
+        let known = try await node.access.consents.all(of: patient, for: person.id, as: reader)
+        let members = try node.peers.members()
+        let choices = try await node.access.careDirectory.choices(atMost: Handlers.choicesMax)
+        let stamping = try Stamping(person, node)
+        // Staff writes down what a patient says before a witness, and that takes two keys.
+        let speaks = [Role.patient, .guardian].contains { person.knownRoles.contains($0) }
+        let page = await page(call, title: "Who may see", kind: "consents")
+        return Answer.page(
+            page.html { html in
+                html.element("h1", "Who may see these records")
+                html.element(
+                    "p", [("class", "lead")],
+                    "What is said here holds at once. What is forbidden wins over everything but "
+                        + "an emergency, the law, and an order with its result.")
+                html.element("ul", [("id", "known")]) { html in
+                    for consent in known {
+                        html.element("li") { html in
+                            html.text(
+                                ConsentWords.sentence(consent.draft, members, choices)
+                                    + ConsentWords.speaker(consent) + " ")
+                            guard speaks else { return }
+                            html.element(
+                                "button",
+                                [
+                                    ("type", "button"), ("class", "plain"),
+                                    ("data-end", "\(consent.id)"),
+                                ], "Take back")
+                        }
+                    }
+                }
+                if known.isEmpty { html.element("p", "Nothing is said yet.") }
+                guard speaks else { return }
+                if !known.isEmpty { html.element("p", [("class", "quiet")], ConsentWords.end) }
+                ConsentForm.write(
+                    &html, patient: patient, choices,
+                    members: members.filter { $0.until == nil }, own: node.identity.member)
+                stamping.write(&html)
+                html.element("script", [("type", "module"), ("src", "/assets/consents.js")], "")
+            })
+    }
+}
+
+/// Where a patient says who may see their records. More can be said with `cairn consent`.
+enum ConsentForm {
+    static func write(
+        _ html: inout HTML, patient: String, _ choices: [CareDirectory.Grantee],
+        members: [PeerDirectory.Member], own: Identifier
+    ) {
+        // This one comes first.
+        let members = (members.filter { $0.id == own } + members.filter { $0.id != own })
+            .map { ("\($0.id)", $0.name) }
+        let roles = Permissions.authors.map(\.rawValue).sorted()
+        html.element(
+            "form", [("id", "consent"), ("class", "stack"), ("data-patient", patient)]
+        ) { html in
+            html.select("I", "type", [("permit", "permit"), ("deny", "forbid")])
+            html.select(
+                "these people", "role",
+                [("", "everybody")] + roles.map { ($0, $0.replacing("-", with: " ")) }
+                    + choices.map { ($0.value, $0.name + ($0.place.map { ", \($0)" } ?? "")) })
+            html.select("of", "member", members)
+            html.element("label") { html in
+                html.text("to see my records, until (or leave it empty)")
+                html.void("input", [("name", "until"), ("type", "date")])
+            }
+            html.element("button", [("class", "first")], "Stamp it")
+            html.element("p", [("role", "status"), ("id", "state")], "")
+        }
+    }
+}
+
+/// A consent as a sentence. What narrows it is at least mentioned.
+enum ConsentWords {
+    /// What somebody should know before they take something back.
+    static let end =
+        "What you take back holds no more from that moment on, and copies that another member got "
+        + "by it are destroyed. What somebody read, printed or took over into a record of their "
+        + "own stays with them."
+
+    /// Who said it, where it was not the patient.
+    static func speaker(_ consent: Consents.Known) -> String {
+        switch (Capacity(rawValue: consent.basis.opened.capacity), consent.draft.legal) {
+        case (.guardian, "prn"), (.guardian, "mth"), (.guardian, "fth"): " A parent said it."
+        case (.guardian, "guard"), (.guardian, ""): " A guardian said it."
+        case (.guardian, _): " Somebody with a power of attorney said it."
+        case (.witnessed, _): " Two of the staff wrote it down."
+        default: ""
+        }
+    }
+
+    ///
+    /// - Parameter choices: what people and teams are called.
+    static func sentence(
+        _ draft: ConsentDraft, _ members: [PeerDirectory.Member],
+        _ choices: [CareDirectory.Grantee]
+    ) -> String {
+        let provision = draft.provision
+        let member = members.first { $0.id == draft.grantee }?.name ?? "this member"
+        var words = who(provision.whom, choices)
+        words += provision.whom == .everyone(true) ? ", at every member, " : " at \(member) "
+        words += draft.forbids ? "may not see them" : "may see them"
+        if provision.purposes == ["etreat", "treat"] {
+            words += ", for treatment"
+        } else if !provision.purposes.isEmpty {
+            words += ", for \(codes(provision.purposes))"
+        }
+        if !provision.sensitivity.isEmpty {
+            words += draft.forbids ? ", as far as they are " : ", also what is "
+            words +=
+                provision.sensitivity == Choice<Sensitivity>.all.codes
+                ? "sensitive" : codes(provision.sensitivity)
+        }
+        if draft.isOfSome { words += ", and only some of them" }
+        if provision.dataFromMs != 0 || provision.dataUntilMs != 0 {
+            words += ", and only those of a certain time"
+        }
+        if draft.hasExceptions {
+            words += ", with exceptions"
+        }
+        if !draft.untouched.isEmpty {
+            words += ", which says nothing of what is \(codes(draft.untouched))"
+        }
+        if draft.fromMs != 0 { words += ", from \(FHIRTime.day(Int64(clamping: draft.fromMs)))" }
+        if draft.untilMs != 0 {
+            words += ", until \(FHIRTime.day(Int64(clamping: draft.untilMs)))"
+        }
+        return words + "."
+    }
+
+    private static func who(
+        _ whom: WireTermsProvision.OneOf_Whom?, _ choices: [CareDirectory.Grantee]
+    ) -> String {
+        func name(_ kind: String, _ id: some Collection<UInt8>) -> String? {
+            choices.first { $0.value.hasPrefix("\(kind):\(Hex.encode(id))") }?.name
+        }
+        return switch whom {
+        case .person(let id): name("person", id) ?? "Person \(Hex.encode(id))"
+        case .role(let role): "Everybody with the role \(role.replacing("-", with: " "))"
+        case .attribute(let attribute): "Everybody with \(attribute)"
+        case .team(let id): name("team", id) ?? "Care team \(Hex.encode(id))"
+        case .everyone, nil: "Everybody"
+        }
+    }
+
+    private static func codes(_ codes: [String]) -> String {
+        codes.map { $0.uppercased() }.joined(separator: ", ")
+    }
+}

@@ -1,0 +1,20 @@
+import AccessAudit
+package import AccessPolicy
+package import FeatureKit
+import LedgerRuntime
+import NodeSupport
+
+/// The directory of members, their staff and care teams.
+package enum DirectoryFeature: NodeFeature {
+    package static func open(_ context: NodeContext) throws {
+        let identity = context.identity
+        let times = EntryTimes(
+            context.configuration.directory.entryTimes, AccessSeal(identity), clock: context.clock)
+        context.services.add(Listings(context.records, identity, times))
+    }
+}
+
+extension AccessControl {
+    /// What other members call their people.
+    package var listings: Listings { services[Listings.self] }
+}

@@ -1,0 +1,99 @@
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import NodeSupport
+
+/// Whom records can be given to, as IHE's mCSD asks for it. What clients stored of the same types
+/// is below /fhir.
+extension Handlers {
+    /// GET /directory/{type}: a search, or what the directory can do.
+    func directory(_ call: Call) async throws -> Response {
+        if call.argument(0) == "metadata" { return try directoryCapabilities(call) }
+        return try await searchDirectory(call, query: call.query ?? "")
+    }
+
+    /// POST /directory/{type}/_search
+    func directoryForm(_ call: Call) async throws -> Response {
+        try await searchForm(call) { try await searchDirectory(call, query: $0) }
+    }
+
+    /// GET /directory/{type}/{id}
+    func directoryEntry(_ call: Call) async throws -> Response {
+        guard try call.fhirParameters().rest.isEmpty else {
+            throw NodeError(.badRequest, "one entry takes no parameters")
+        }
+        let page = try await findInDirectory(call, [("_id", try call.resourceID())])
+        guard let entry = page.entries.first else {
+            throw NodeError(
+                .notFound, "the directory has no \(try call.resourceType()) with this id")
+        }
+        return Answer.json(entry.json, isFHIR: true)
+    }
+
+    /// GET /directory/{type}, and POST /directory/{type}/_search
+    private func searchDirectory(_ call: Call, query: String) async throws -> Response {
+        let parameters: FHIRParameters
+        do {
+            parameters = FHIRParameters(try QueryString.pairs(query))
+        } catch { throw NodeError(.badRequest, error.description) }
+        try ContentNegotiation.requireJSON(call, format: parameters.format)
+        let page = try await findInDirectory(call, parameters.rest)
+        let base = call.origin + "/directory"
+        let links = SearchLinks(base: "\(base)/\(try call.resourceType())", query: query)
+        var writer = BundleWriter(
+            .searchset, lastUpdatedMs: Int64(clamping: page.timeMs), total: page.total,
+            selfLink: links.own, nextLink: page.nextCursor.map(links.next),
+            capacityBytes: 16 << 10)
+        let parts: [([CareDirectory.Entry], BundleWriter.SearchMode)] = [
+            (page.entries, .match), (page.included, .include),
+        ]
+        for (entries, mode) in parts {
+            for entry in entries {
+                writer.append(
+                    BundleWriter.Entry(
+                        fullUrl: "\(base)/\(entry.type)/\(entry.id)", resource: entry.json,
+                        searchMode: mode))
+            }
+        }
+        return Answer.json(writer.finish(), isFHIR: true)
+    }
+
+    private func findInDirectory(
+        _ call: Call, _ parameters: [(name: String, value: String)]
+    ) async throws -> CareDirectory.Page {
+        let type = try call.resourceType()
+        guard CareDirectory.types.contains(type) else {
+            throw NodeError(
+                .notFound, "the directory has none of these",
+                hint: "it has " + CareDirectory.types.joined(separator: ", "))
+        }
+        if let scope = try call.requireCaller().scope, try !scope.allows(type, .reading) {
+            throw NodeError(
+                .forbidden, "the application may not read the directory's \(type)",
+                hint: "let it ask for a scope that reaches them, as system/\(type).read")
+        }
+        let query: LinkedQuery
+        do throws(SearchError) {
+            query = try LinkedQuery(
+                type: type, parameters: parameters, links: CareDirectory.links,
+                base: ServerBase(call.origin + "/directory"))
+        } catch {
+            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
+        }
+        return try await node.access.careDirectory.search(query, address: call.fhirBase)
+    }
+
+    /// GET /directory/metadata: what can be asked of it, which clients look at first.
+    private func directoryCapabilities(_ call: Call) throws -> Response {
+        try call.fhirParameters().requireOnly(["mode", "_summary", "_elements"])
+        return Answer.json(
+            CapabilityStatement.json(
+                directory: CareDirectory.types, links: CareDirectory.links,
+                baseURL: call.origin + "/directory", softwareVersion: configuration.version,
+                dateMs: Int64(clamping: startedMs)),
+            isFHIR: true)
+    }
+}

@@ -1,0 +1,158 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import LedgerCore
+
+/// `cairn erasure`
+struct ErasureCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "erasure",
+        abstract: "Decide about erasures, and say what must be kept and for how long.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn erasure list
+                  cairn erasure approve 9ac1… --reason checked --out 41.cert
+                  cairn erasure hold --subject 41 --reason lawsuit
+                  cairn erasure retention schedule.txt
+                """),
+        subcommands: [
+            ErasureListCommand.self, ErasureApproveCommand.self, ErasureRefuseCommand.self,
+            ErasureAppealCommand.self, ErasureCertificateCommand.self, ErasureHoldCommand.self,
+            ErasureLiftCommand.self, ErasureRetentionCommand.self,
+        ])
+}
+
+/// `cairn erasure list`
+struct ErasureListCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "List erasures that are open, legal holds, and the retention schedule.",
+        discussion: CommandStatus.discussion(examples: "  cairn erasure list"))
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        try await server.show("/api/v1/erasures", output)
+    }
+}
+
+/// `cairn erasure approve`
+struct ErasureApproveCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "approve",
+        abstract: "Approve an erasure that was asked for. This cannot be taken back.",
+        discussion: CommandStatus.discussion(
+            examples: "  cairn erasure approve 9ac1… --reason checked --out 41.cert"))
+
+    @OptionGroup package var which: ErasureChoice
+    @OptionGroup package var why: ErasureReason
+
+    @Option(help: "The certificate's file.")
+    var out: String
+
+    @OptionGroup package var erasing: Erasing
+
+    init() {}
+
+    func run() async throws {
+        let (id, reason, out, erasing) = (try which.digest(), why.reason, out, erasing)
+        try await erasing.server.withClient { client, wallet in
+            _ = try await erasing.submit(
+                .decide(id, approved: true, reason: reason), client, wallet)
+            try await ErasureCertificateCommand.save(id, to: out, client, erasing)
+        }
+    }
+}
+
+/// `cairn erasure refuse`
+struct ErasureRefuseCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "refuse", abstract: "Refuse an erasure; whoever asked may appeal once.",
+        discussion: CommandStatus.discussion(
+            examples: "  cairn erasure refuse 9ac1… --reason must-be-kept"))
+
+    @OptionGroup package var which: ErasureChoice
+    @OptionGroup package var why: ErasureReason
+    @OptionGroup package var erasing: Erasing
+
+    init() {}
+
+    func run() async throws {
+        try await erasing.submit(
+            .decide(which.digest(), approved: false, reason: why.reason), done: "refused")
+    }
+}
+
+/// `cairn erasure appeal`
+struct ErasureAppealCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "appeal",
+        abstract: "Have a refusal looked at once more, by somebody else.",
+        discussion: CommandStatus.discussion(
+            examples: "  cairn erasure appeal 9ac1… --reason not-needed-any-more"))
+
+    @OptionGroup package var which: ErasureChoice
+    @OptionGroup package var why: ErasureReason
+    @OptionGroup package var erasing: Erasing
+
+    init() {}
+
+    func run() async throws {
+        try await erasing.submit(.appeal(which.digest(), reason: why.reason), done: "appealed")
+    }
+}
+
+/// `cairn erasure certificate`
+struct ErasureCertificateCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "certificate",
+        abstract: "Save the certificate of an erasure, with its timestamp as soon as there is one.",
+        discussion: CommandStatus.discussion(
+            examples: "  cairn erasure certificate 9ac1… --out 41.cert"))
+
+    @OptionGroup package var which: ErasureChoice
+
+    @Option(help: "The file to write.")
+    var out: String
+
+    @OptionGroup package var erasing: Erasing
+
+    init() {}
+
+    func run() async throws {
+        let (id, out, erasing) = (try which.digest(), out, erasing)
+        try await erasing.server.withClient { client, _ in
+            try await Self.save(id, to: out, client, erasing)
+        }
+    }
+
+    /// Waits until it is done; where that takes longer, says how to come by it later.
+    static func save(
+        _ id: Digest, to out: String, _ client: CairnHTTPClient, _ erasing: Erasing
+    ) async throws {
+        let certificate: [UInt8]
+        do {
+            certificate = try await client.erasureCertificate(id)
+        } catch let error as ClientError {
+            throw late(CommandFailure(error), id, out)
+        }
+        try FileWriting.write(certificate, to: out)
+        erasing.output.tell(
+            "\(out): \(certificate.count) bytes", [("erasure", "\(id)"), ("file", out)])
+        Output.error(
+            "note: older backups of the keys still open older backups of the data; "
+                + "make both anew with `cairn backup`\n")
+    }
+
+    /// The records are going all the same: to run the whole command again would not help.
+    static func late(_ failure: CommandFailure, _ id: Digest, _ out: String) -> CommandFailure {
+        guard failure.exit == .server else { return failure }
+        let command = "cairn erasure certificate \(id) --out \(TerminalText.argument(out))"
+        return CommandFailure(
+            failure.exit, failure.code, failure.message,
+            hint: "\(failure.hint); `\(command)` gets it then")
+    }
+}

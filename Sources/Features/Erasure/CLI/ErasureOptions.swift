@@ -1,0 +1,102 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import Identity
+import LedgerCore
+
+/// What the commands share that erase records, or keep them from it.
+struct Erasing: ParsableArguments {
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    /// Stamps a command of the contract erasure and hands it in; gives the transaction's id.
+    func submit(
+        _ act: ErasureAct, _ client: CairnHTTPClient, _ wallet: Wallet
+    ) async throws -> Digest {
+        try await client.submit(act.bytes, to: "erasure", wallet, channel: channel.channel)
+    }
+
+    /// The same, as all that a command does.
+    func submit(_ act: ErasureAct, done: String) async throws {
+        try await server.withClient { client, wallet in
+            let id = try await submit(act, client, wallet)
+            output.tell("\(done), transaction \(id)", [("transaction", "\(id)")])
+        }
+    }
+}
+
+/// Records on the command line: one with its files, or all of a patient.
+struct RecordChoice: ParsableArguments {
+    @Argument(help: "Type/ID, or a record's 32 hexadecimal digits.")
+    var record: String?
+
+    @Option(help: "A patient's id: all that is said of them.")
+    var subject: String?
+
+    init() {}
+
+    func validate() throws {
+        guard (record == nil) != (subject == nil) else {
+            throw ValidationError("name a record, or --subject ID")
+        }
+    }
+
+    /// Asks the node which records these are, and names them.
+    ///
+    /// - Parameter ground: refused where something stands in its way.
+    func records(
+        _ client: CairnHTTPClient, ground: String? = nil, what: String
+    ) async throws -> [Identifier] {
+        let query = subject.map { ("subject", $0) } ?? ("record", record ?? "")
+        let scope: [ErasedScope]
+        do {
+            scope = try await client.erasureScope(query, ground: ground)
+        } catch ClientError.refused(403, let answer) {
+            // A patient reads no lists of records, and may know the id of one.
+            guard let own = record.flatMap({ Identifier(hex: $0) }) else {
+                throw ClientError.refused(status: 403, answer)
+            }
+            return [own]
+        }
+        let names = scope.map(\.reference).joined(separator: ", ")
+        Output.error(
+            TerminalText.escaped("\(what) \(Counted.text(scope.count, "record")): \(names)") + "\n")
+        // A patient last: by them the others are found, and how long these are kept.
+        let isPatient = { (one: ErasedScope) in one.reference.hasPrefix("Patient/") }
+        return (scope.filter { !isPatient($0) } + scope.filter(isPatient)).map(\.record)
+    }
+}
+
+/// An erasure or a hold on the command line.
+struct ErasureChoice: ParsableArguments {
+    @Argument(help: "Its id, as `cairn erasure list` shows it.")
+    var id: String
+
+    init() {}
+
+    func validate() throws { _ = try digest() }
+
+    func digest() throws -> Digest {
+        guard let digest = Digest(hex: id) else {
+            throw ValidationError("an id has 64 hexadecimal digits, in lower case")
+        }
+        return digest
+    }
+}
+
+/// Why something is done, as a code.
+struct ErasureReason: ParsableArguments {
+    @Option(help: "A code that stands on the ledger: lower-case letters, digits, hyphens.")
+    var reason: String
+
+    init() {}
+
+    func validate() throws {
+        guard Name.isValid(reason) else {
+            throw ValidationError("a reason has lower-case letters, digits and hyphens")
+        }
+    }
+}

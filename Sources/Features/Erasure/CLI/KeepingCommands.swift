@@ -1,0 +1,110 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import LedgerCore
+
+/// `cairn erasure hold`
+struct ErasureHoldCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "hold",
+        abstract: "Place a legal hold: until it is lifted, nobody can erase these records.",
+        discussion: """
+            With --subject, what is written about the patient later is held too.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn erasure hold DocumentReference/7f3a --reason lawsuit
+                          cairn erasure hold --subject 41 --reason lawsuit
+                        """))
+
+    @OptionGroup package var choice: RecordChoice
+    @OptionGroup package var why: ErasureReason
+    @OptionGroup package var erasing: Erasing
+
+    init() {}
+
+    func run() async throws {
+        let (choice, reason, erasing) = (choice, why.reason, erasing)
+        try await erasing.server.withClient { client, wallet in
+            // The last one is the patient, and with that one all others are held.
+            let records = Array(
+                try await choice.records(client, what: "holding").suffix(ErasureAct.recordsMax))
+            let id = try await erasing.submit(
+                .hold(records: records, patients: choice.subject != nil, reason: reason), client,
+                wallet)
+            erasing.output.tell("hold \(id)", [("hold", "\(id)")])
+        }
+    }
+}
+
+/// `cairn erasure lift`
+struct ErasureLiftCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "lift", abstract: "Lift a legal hold.",
+        discussion: CommandStatus.discussion(
+            examples: "  cairn erasure lift 07be… --reason case-closed"))
+
+    @OptionGroup package var which: ErasureChoice
+    @OptionGroup package var why: ErasureReason
+    @OptionGroup package var erasing: Erasing
+
+    init() {}
+
+    func run() async throws {
+        try await erasing.submit(.lift(which.digest(), reason: why.reason), done: "lifted")
+    }
+}
+
+/// `cairn erasure retention`
+struct ErasureRetentionCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "retention",
+        abstract: "Say for how long this member keeps its records.",
+        discussion: """
+            The file has a rule on each line: type, country, from when the years count (change, \
+            birth or death), years. `*` stands for every type or country without a rule of its \
+            own, `#` begins a comment. It replaces the member's whole schedule.
+
+              * * change 10
+              imagingstudy de change 30
+
+
+            """
+                + CommandStatus.discussion(examples: "  cairn erasure retention schedule.txt"))
+
+    @Argument(help: "The file with the rules.")
+    var file: String
+
+    @OptionGroup package var erasing: Erasing
+
+    init() {}
+
+    func run() async throws {
+        let text = String(
+            decoding: try FileWriting.read(file, bytesMax: WireLimit.intentBytes), as: UTF8.self)
+        let rules = try Self.rules(text)
+        try await erasing.submit(
+            .retention(rules), done: "\(Counted.text(rules.count, "rule")) set")
+    }
+
+    /// Reads the lines of a schedule.
+    static func rules(_ text: String) throws -> [WireRetentionRule] {
+        try text.split(whereSeparator: \.isNewline).compactMap { line in
+            let words = line.prefix { $0 != "#" }.split(whereSeparator: \.isWhitespace)
+                .map(String.init)
+            if words.isEmpty { return nil }
+            guard words.count == 4, let years = UInt32(words[3]) else {
+                throw CommandFailure.usage(
+                    "this is no rule: \(line)", hint: "write TYPE COUNTRY change|birth|death YEARS")
+            }
+            var rule = WireRetentionRule()
+            rule.type = words[0] == "*" ? "" : words[0].lowercased()
+            rule.jurisdiction = words[1] == "*" ? "" : words[1].uppercased()
+            rule.trigger = words[2]
+            rule.years = years
+            return rule
+        }
+    }
+}

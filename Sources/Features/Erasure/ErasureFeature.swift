@@ -1,0 +1,62 @@
+import AccessPolicy
+package import FeatureKit
+package import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+package import NodeSupport
+import RecordStore
+
+/// Destroys records for good and certifies it.
+package enum ErasureFeature: NodeFeature {
+    package static func open(_ context: NodeContext) throws {
+        let records = context.records
+        context.services.add(
+            try Eraser(
+                records.committer.indexer, records.committer.engine, records.reader,
+                context.access.shares, identity: context.identity,
+                directory: context.configuration.directory, services: context.services,
+                clock: context.clock))
+        context.services.add(ErasureValidator(records: records))
+    }
+}
+
+extension ErasureFeature: BackupParticipant {
+    package static let backupFolders = [BackupFolder("erasures")]
+
+    /// What is erased from now on is recorded in that backup, too.
+    package static func willBackUp(_ source: DataDirectory, to target: String) throws {
+        try BackupPlaces(source).note(target)
+    }
+
+    package static func didRestore(_ draft: DataDirectory, from backup: String, of node: Data)
+        throws
+    {
+        try ErasedSince(backup).replay(in: draft, of: node)
+        // The backup may be needed again.
+        try BackupPlaces(draft).note(backup)
+    }
+}
+
+extension CairnNode {
+    /// What is erased for good.
+    package var eraser: Eraser { services[Eraser.self] }
+}
+
+extension Eraser: BlockObserver {
+    package var stage: BlockStage { .erasure }
+}
+
+extension Eraser: BackgroundWorker {
+    package func run(_ environment: WorkerEnvironment) async {
+        await withTaskExecutorPreference(SerialThread("cairn.erase")) { await run() }
+    }
+}
+
+/// Refuses erasures that retention rules, or the records themselves, do not allow.
+private struct ErasureValidator: IntentValidator {
+    let records: Records
+
+    func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
+        try await records.requireAllowed(intent, reader)
+    }
+}

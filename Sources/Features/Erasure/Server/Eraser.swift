@@ -1,0 +1,312 @@
+package import AccessPolicy
+package import Contracts
+import FeatureKit
+package import LedgerCore
+package import LedgerRuntime
+package import NodeSupport
+package import RecordStore
+import Synchronization
+package import Vault
+
+/// Carries out what was decided on the ledger: destroys this member's erased records and reports it
+/// there.
+///
+/// Contract:
+/// - An erasure begins once the block that approved it is applied and in the index. Nobody else is
+///   asked again: what may stop it was asked before.
+/// - The keys go first. From there on nothing opens the records, whatever is left of them.
+/// - Each step may be made again, so that a crash anywhere is gone on from at the next start, and a
+///   failure a while later.
+package final class Eraser: Sendable {
+    package let vault: Vault
+    package let index: RecordIndex
+    package let engine: LedgerEngine
+    package let reader: LedgerReader
+    package let table: ShareTable
+    package let identity: NodeIdentity
+    let directory: DataDirectory
+    package let receipts: ReceiptFolder
+    let clock: @Sendable () -> UInt64
+    private let changes: PatientChanges
+    /// The node owns them.
+    private unowned let services: FeatureServices
+
+    private struct State {
+        /// Erasures that may have to be carried out.
+        var waiting = Set<Digest>()
+        /// The one that is being looked at; what is decided about it meanwhile puts it back.
+        var current: Digest?
+        /// Erasures of which all is gone here, and older keys are still with others.
+        var elsewhere = Set<Digest>()
+        var problem: String?
+        /// Up to where blocks were looked at.
+        var height: UInt64
+    }
+    private let state: Mutex<State>
+    /// Whether somebody is being told what is left; anybody may ask, so one at a time.
+    let isAnswering = Atomic(false)
+    /// In which copies of other members' records come and go.
+    package let copyTurns = KeyedMutex()
+    /// Copies of which a part is here.
+    package let arriving = LargeArrivals()
+
+    /// Versions of erased records that the index does not have.
+    private let missed: [Digest: [ErasurePlan.Version]]
+
+    private static let pauseMs = 20
+    private static let retryMs = 5_000
+    private static let holdAttempts = 50
+
+    /// Destroys what keys there still are of records that the ledger has erased, as after a
+    /// restore: before anybody can read.
+    ///
+    /// - Parameter indexer: has brought the index up to the ledger.
+    init(
+        _ indexer: Indexer, _ engine: LedgerEngine, _ reader: LedgerReader, _ table: ShareTable,
+        identity: NodeIdentity, directory: DataDirectory, services: FeatureServices,
+        clock: @escaping @Sendable () -> UInt64
+    ) throws {
+        vault = indexer.vault
+        index = indexer.index
+        changes = indexer.changes
+        self.engine = engine
+        self.reader = reader
+        self.table = table
+        self.services = services
+        self.identity = identity
+        self.directory = directory
+        self.clock = clock
+        missed = indexer.erased.withLock { $0.known }
+        receipts = ReceiptFolder(path: directory.erasures)
+        var waiting = Set(try vault.begunErasures().map(\.erasure))
+        try reader.state.entries(prefix: StateKey.erasurePrefix) { key, _ in
+            guard let id = Digest(key.dropFirst()), let erasure = try reader.state.erasure(id),
+                try erasure.awaits(identity.member)
+                    || reader.state.waitsForStruck(erasure, of: identity.member)
+                    || indexer.index.lost.mayGrow && indexer.index.hasBack(erasure)
+            else { return }
+            waiting.insert(id)
+        }
+        waiting.formUnion(missed.keys)
+        waiting.formUnion(try Eraser.overdue(vault, reader.state, nowMs: clock()))
+        state = Mutex(State(waiting: waiting, height: engine.head.tip.height))
+        for id in missed.keys.sorted() {
+            guard let erasure = try reader.state.erasure(id) else { continue }
+            let all = try versions(of: erasure, id)
+            guard try !vault.remains(of: all.map(\.locator)).isEmpty else { continue }
+            _ = try destroyKeys(id, of: all)
+        }
+    }
+
+    /// Why an erasure does not go on; `nil` where all do.
+    package var problem: String? { state.withLock { $0.problem } }
+
+    /// Whether everything that was decided up to a height is carried out.
+    package func isDone(through height: UInt64) -> Bool {
+        state.withLock { $0.waiting.isEmpty && $0.current == nil && $0.height >= height }
+    }
+
+    /// Carries out an erasure, or the end of a share, as soon as it can.
+    package func carryOutSoon(_ id: Digest) {
+        state.withLock {
+            if $0.current != id, !$0.elsewhere.contains(id) { $0.waiting.insert(id) }
+        }
+    }
+
+    /// Takes note of published blocks.
+    package func note(_ blocks: [ExecutedBlock]) {
+        let named = blocks.flatMap(\.outcomes).filter { $0.refusal == nil }
+            .compactMap { Self.erasure(in: $0.transaction) }
+        // What cannot be read now is looked at by the next start.
+        let left = (try? waitingForStruck(after: blocks)) ?? []
+        state.withLock { state in
+            state.waiting.formUnion(named)
+            state.waiting.formUnion(left)
+            if let last = blocks.last { state.height = last.tip.height }
+        }
+    }
+
+    /// The erasure that a transaction asks for, or decides about.
+    static func erasure(in transaction: UnverifiedTransaction) -> Digest? {
+        guard transaction.intent.contract == Contracts.Name.erasure.rawValue,
+            let command = try? Wire.decode(
+                WireErasureCommand.self, from: transaction.intent.command, what: "command",
+                limitBytes: WireLimit.intentBytes)
+        else { return nil }
+        switch command.command {
+        case .request: return transaction.id
+        case .decide(let decide): return Digest(decide.erasure)
+        case .appeal(let appeal): return Digest(appeal.erasure)
+        default: return nil
+        }
+    }
+
+    /// Works in the background until it is cancelled.
+    func run() async {
+        while !Task.isCancelled {
+            var pauseMs = Eraser.pauseMs
+            for id in state.withLock({ $0.waiting.union($0.elsewhere).sorted() }) {
+                state.withLock { state in
+                    state.waiting.remove(id)
+                    state.elsewhere.remove(id)
+                    state.current = id
+                }
+                do {
+                    try await carryOut(id)
+                    state.withLock { state in
+                        state.current = nil
+                        state.problem = nil
+                    }
+                } catch {
+                    let words = (error as? NodeError)?.message ?? "\(error)"
+                    state.withLock { state in
+                        if error is ErasurePending {
+                            state.elsewhere.insert(id)
+                        } else {
+                            state.waiting.insert(id)
+                        }
+                        state.current = nil
+                        state.problem = "erasure \(id): \(words)"
+                    }
+                    pauseMs = Eraser.retryMs
+                }
+            }
+            try? await Task.sleep(for: .milliseconds(pauseMs))
+        }
+    }
+
+    /// Goes through all steps that are not yet made.
+    private func carryOut(
+        _ id: Digest
+    ) async throws {
+        if let share = try reader.state.share(id) { return try await purge(share, id) }
+        guard let erasure = try reader.state.erasure(id) else {
+            return try await finishWithdrawal(id)
+        }
+        guard Identifier(erasure.member) == identity.member else {
+            return try await eraseCopies(erasure, id)
+        }
+        let begun = try vault.begunErasures().first { $0.erasure == id }
+        let isAwaited = erasure.awaits(identity.member)
+        guard try begun != nil || isAwaited || index.hasBack(erasure) else {
+            return try await reportAgain(erasure, id)
+        }
+        if begun == nil, isAwaited {
+            for participant in participants { await participant.willErase(erasure) }
+        }
+        let work = try begun ?? destroyKeys(id, of: try versions(of: erasure, id))
+        CrashPoint.afterDestroying.pass()
+        let records = erasure.records.compactMap { Identifier($0) }
+        for participant in participants { try participant.erase(records, for: id) }
+        try forget(erasure)
+        CrashPoint.afterUnindexing.pass()
+        let plan = try ErasurePlan(work, identity)
+        if isAwaited { try await endClaims(plan.wire.claims, of: erasure, id) }
+        CrashPoint.afterUnclaiming.pass()
+        try await removeBytes(of: work)
+        CrashPoint.afterLettingGo.pass()
+        if isAwaited {
+            try await confirmErased()
+            try await report(plan, work, id)
+        }
+        CrashPoint.afterReporting.pass()
+        try BackupPlaces(directory).tell(receipts, identity.keys)
+        try vault.finish(work)
+    }
+
+    /// All versions of the records, as the index has them, and those that it never took in.
+    private func versions(
+        of erasure: WireErasureState, _ id: Digest
+    ) throws -> [ErasurePlan.Version] {
+        var all = missed[id] ?? []
+        for record in erasure.records.compactMap({ Identifier($0) }) {
+            // The index leaves these out, and there may still be keys of them.
+            let lost = index.lost.versions(of: record)
+            for locator in try vault.remains(of: lost.keys.sorted())
+            where !all.contains(where: { $0.locator == locator }) {
+                all.append(
+                    ErasurePlan.Version(
+                        record: record, version: lost[locator] ?? 0, locator: locator,
+                        transaction: nil))
+            }
+            for (row, place) in try index.places(of: record) {
+                guard let found = try reader.accepted(place.transaction) else {
+                    throw NodeError(.damaged, "the chain lacks an accepted transaction")
+                }
+                all.append(
+                    ErasurePlan.Version(
+                        record: record, version: row.version, locator: row.locator,
+                        transaction: found.transaction))
+            }
+        }
+        return all
+    }
+
+    /// Destroys data keys and commitment secrets, and notes what is left to do.
+    func destroyKeys(
+        _ id: Digest, of versions: [ErasurePlan.Version]
+    ) throws -> ErasureWork {
+        let plan = try ErasurePlan(id, of: versions, identity, nowMs: clock())
+        return try vault.destroyKeys(of: plan.locators, for: id, plan: plan.bytes) { step in
+            switch step {
+            case .prepared: CrashPoint.afterPreparing.pass()
+            case .committed: CrashPoint.afterRenewing.pass()
+            case .advanced: break
+            }
+        }
+    }
+
+    /// Index rows, and which patients the records were.
+    private func forget(_ erasure: WireErasureState) throws {
+        let records = erasure.records.compactMap { Identifier($0) }
+        var guarded: [Identifier] = []
+        for record in records {
+            let row = try index.current(record: record)
+            if row?.type == GuardianMark.type, let subject = try index.subject(of: record) {
+                guarded.append(subject)
+            }
+            guard row == nil || row?.type == "Patient" else { continue }
+            try vault.keystore.forgetPatient(named: row?.fhirID ?? "\(record)")
+        }
+        // What a guardian said ends with what made them one: also where the disk is too full to
+        // write the index anew, for the rows are gone, and the next attempt finds none.
+        defer { guarded.forEach(changes.noteGuardian) }
+        try index.erase(records)
+    }
+
+    private var participants: [any ErasureParticipant] {
+        services.all((any ErasureParticipant).self)
+    }
+
+    /// Waits until no feature keeps anything that opens what was erased.
+    func confirmErased() async throws {
+        for participant in participants { try await participant.confirmErased() }
+    }
+
+    /// Packs, copies and fragments; a backup that copies them comes first.
+    func removeBytes(of work: ErasureWork) async throws {
+        var hold = CollectionHold.forRound(directory)
+        // A round of collection is over soon.
+        for _ in 0..<Eraser.holdAttempts where hold == nil {
+            try await Task.sleep(for: .milliseconds(Eraser.pauseMs))
+            hold = CollectionHold.forRound(directory)
+        }
+        guard let hold else {
+            throw NodeError(.unavailable, "a backup is being made, and sealed bytes wait for it")
+        }
+        defer { hold.release() }
+        let isGone = try await vault.removeBytes(of: work) { CrashPoint.afterWithdrawing.pass() }
+        guard isGone else {
+            throw NodeError(.unavailable, "a provider has not let go of an erased pack")
+        }
+    }
+}
+
+extension RecordIndex {
+    /// Whether an older backup has brought back what the ledger counts as erased.
+    fileprivate func hasBack(_ erasure: WireErasureState) throws -> Bool {
+        guard [.approved, .done].contains(erasure.standing) else { return false }
+        return try erasure.records.compactMap { Identifier($0) }
+            .contains { try current(record: $0) != nil }
+    }
+}

@@ -1,0 +1,64 @@
+package import Contracts
+package import FeatureKit
+package import Identity
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+extension Eraser: NoticeSource {
+    package var contract: Contracts.Name { .erasure }
+    package var statePrefix: [UInt8] { StateKey.erasurePrefix }
+    package var announcedOnce: Set<Notice.Kind> { [] }
+
+    package func entry(of transaction: UnverifiedTransaction) -> Digest? {
+        Eraser.erasure(in: transaction)
+    }
+
+    package func lastNoticeMs(of id: Digest) throws -> UInt64? {
+        try reader.state.erasure(id).map {
+            [.asked, .appealed].contains($0.standing) ? UInt64.max : $0.decidedMs
+        }
+    }
+
+    package func notice(of id: Digest, to caller: Caller) throws -> Notice? {
+        try reader.state.erasure(id).flatMap { notice(id, $0, caller) }
+    }
+
+    /// Whoever decides hears of what waits, and whoever asked of what was decided. Other patients
+    /// see among the reads that records of theirs went.
+    private func notice(_ id: Digest, _ entry: WireErasureState, _ caller: Caller) -> Notice? {
+        guard Identifier(entry.member) == identity.member else { return nil }
+        let isOwn = Identifier(entry.asker) == caller.person
+        let isOfficers = Identifier(entry.officer) == caller.person
+        switch entry.standing {
+        case .asked where !isOwn && caller.holds(.privacyOfficer):
+            return Notice(kind: .erasureAwaits, atMs: entry.askedMs, about: "\(id)")
+        case .appealed where !isOwn && !isOfficers && caller.reviewsEmergencies:
+            return Notice(kind: .erasureAwaits, atMs: entry.decidedMs, about: "\(id)")
+        case .approved, .refused, .done:
+            guard isOwn, !isOfficers else { return nil }
+            return Notice(kind: .erasureDecided, atMs: entry.decidedMs, about: "\(id)")
+        default: return nil
+        }
+    }
+}
+
+extension Notice.Kind {
+    /// One's decision is awaited on records that are to be erased: the erasure's id.
+    package static let erasureAwaits = Notice.Kind(
+        "erasure-awaits", isAwaited: true, headline: "An erasure awaits your decision",
+        command: "cairn erasure approve"
+    ) { about in
+        "an erasure awaits your decision: cairn erasure approve \(about)"
+    }
+    /// It was decided about records that one wanted erased: the erasure's id.
+    package static let erasureDecided = Notice.Kind(
+        "erasure-decided", headline: "It was decided about the erasure that you asked for"
+    ) { about in
+        "it was decided about the erasure that you asked for: \(about)"
+    }
+}
+
+extension ErasureFeature: NoticeKindProvider {
+    package static let noticeKinds: [Notice.Kind] = [.erasureAwaits, .erasureDecided]
+}

@@ -1,0 +1,213 @@
+import AccessPolicy
+import Contracts
+import FHIR
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+package import RecordStore
+
+/// What the custodian's node asks before records may go. The contract asks for offices and for
+/// holds on the records named; only the node knows how old a record is, and whose.
+extension Records {
+    /// Refuses records that must still be kept.
+    ///
+    /// - Parameter ground: one of `ErasureGround`, as the ledger writes it.
+    /// - Throws: `NodeError`: `conflict` with what stands in the way and until when.
+    package func requireErasable(_ rows: [VersionRow], ground: String) async throws {
+        guard let ground = ErasureGround(rawValue: ground) else {
+            throw NodeError(
+                .badRequest, "the ground is not on the list",
+                hint: ErasureGround.allCases.map(\.rawValue).joined(separator: ", "))
+        }
+
+        let held = try heldPatients()
+        for row in rows {
+            // A file is held with what names it.
+            let naming = row.type == "Binary" ? try index.found(naming: row) : []
+            let isHeld = try ([row.record] + naming.map(\.row.record)).contains { record in
+                if try !state.recordGuard(record).holds.isEmpty { return true }
+                return try index.subject(of: record).map { held.contains($0) } ?? false
+            }
+            guard !isHeld else {
+                throw NodeError(
+                    .conflict, "legal-hold: \(row.reference) must stay as long as a hold is on it",
+                    hint: "cairn erasure list names the officer who placed it")
+            }
+        }
+        if ground == .patientAuthored { try requireWrittenByPatient(rows) }
+        guard ground.waitsForRetention else { return }
+        let schedule = try state.retention(of: committer.member)
+        let place = try state.member(committer.member)?.description_p.jurisdiction ?? ""
+        for row in rows {
+            guard
+                let rule = Retention.rule(for: row.type.lowercased(), in: place, of: schedule),
+                let trigger = Retention.Trigger(rawValue: rule.trigger)
+            else { continue }
+            try await require(row, rule, trigger)
+        }
+    }
+
+    /// Refuses the ground that a patient wrote the records where anybody else wrote a version.
+    private func requireWrittenByPatient(_ rows: [VersionRow]) throws {
+        let subjects = Set(try rows.compactMap { try index.subject(of: $0.record) })
+        for row in rows {
+            for (_, place) in try index.places(of: row.record) {
+                let author = try reader.accepted(place.transaction)?.transaction.intent.author
+                guard let author, try isPatient(author, of: subjects) else {
+                    throw NodeError(
+                        .conflict, "author: \(row.reference) was not written by its patient alone",
+                        hint: "where the patient wants it gone all the same, the ground is "
+                            + ErasureGround.patientRequest.rawValue)
+                }
+            }
+        }
+    }
+
+    /// Whether a person is the one whom all these compartments are about.
+    private func isPatient(_ person: Identifier, of subjects: Set<Identifier>) throws -> Bool {
+        let roles = try state.person(person)?.roles ?? []
+        return try !subjects.isEmpty && roles.contains(Role.patient.rawValue)
+            && subjects.isSubset(of: self.subjects(ofPerson: person))
+    }
+
+    /// The compartments that are a person's own.
+    private func subjects(ofPerson person: Identifier) throws -> Set<Identifier> {
+        Set(try patients(ofPerson: person).compactMap { try index.subject(of: $0.record) })
+    }
+
+    private func require(
+        _ row: VersionRow, _ rule: WireRetentionRule, _ trigger: Retention.Trigger
+    ) async throws {
+        let since = try await since(trigger, row)
+        let until = since.flatMap { RetentionDate.after($0, years: rule.years) }
+        if let until, until <= Int64(clamping: clock()) { return }
+        let when = until.map { "until \(FHIRTime.day($0))" } ?? "for now"
+        throw NodeError(
+            .conflict,
+            "retention: \(row.reference) is kept \(when): \(rule.years) years from \(rule.trigger)",
+            hint: "the schedule is on the ledger; grounds that do not wait for it are listed in "
+                + "docs/guides/erasure.md")
+    }
+
+    /// From when a rule's years count, milliseconds since 1970; `nil` where that has not come yet,
+    /// or nobody knows.
+    private func since(
+        _ trigger: Retention.Trigger, _ row: VersionRow
+    ) async throws -> Int64? {
+        let name: String
+        switch trigger {
+        case .change: return row.lastUpdatedMs
+        case .birth: name = "birthDate"
+        case .death: name = "deceasedDateTime"
+        }
+        guard let subject = try index.subject(of: row.record),
+            // Asked for each record that goes: a look at all of them each time would take hours.
+            let patient = try index.records(ofSubject: subject, type: "Patient").first(where: {
+                !$0.deleted
+            })
+        else { return nil }
+        let stored = try await open(patient)
+        guard stored.sidecar.form == .fhirJSON else { return nil }
+        let day = try JSONDocument(parsing: try stored.served()).root[name]?.string
+        // What is known as a year only counts from its end.
+        return day.flatMap { FHIRTime.range($0)?.highMs }
+    }
+
+    /// Patients of whom everything must stay, also what came after the hold.
+    private func heldPatients() throws -> Set<Identifier> {
+        var held = Set<Identifier>()
+        for (_, hold) in try state.holds()
+        where hold.patients && hold.liftedBy.isEmpty
+            && Identifier(hold.member) == committer.member
+        {
+            for record in hold.records.compactMap({ Identifier($0) }) {
+                try index.subject(of: record).map { _ = held.insert($0) }
+            }
+        }
+        return held
+    }
+
+    /// Refuses a command of the contract erasure that this node's member may not give.
+    func requireAllowed(_ intent: Intent, _ reader: RecordReader?) async throws {
+        guard intent.contract == Contracts.Name.erasure.rawValue else { return }
+        let command = try Wire.decode(
+            WireErasureCommand.self, from: intent.command, what: "command",
+            limitBytes: WireLimit.intentBytes)
+        switch command.command {
+        case .request(let request):
+            let rows = try rows(request.records)
+            try await requireOwn(rows, intent.author)
+            // What stands in the way tells of the records: those hear of it who may decide.
+            guard try !request.reason.isEmpty && mayDecide(intent.author) else { return }
+            try await requireErasable(rows, ground: request.ground)
+            try await reader?.noteErasure(of: rows)
+        case .decide(let decide) where decide.approved:
+            guard let id = Digest(decide.erasure), let erasure = try state.erasure(id),
+                try mayDecide(intent.author)
+            else { return }
+            let rows = try rows(erasure.records)
+            try await requireAsAsked(rows, id)
+            try await requireFiles(of: rows)
+            try await requireErasable(rows, ground: erasure.ground)
+            try await reader?.noteErasure(of: rows)
+        default: return
+        }
+    }
+
+    /// Refuses to let records go and leave their files: patients ask for a record by its id alone,
+    /// and afterwards nobody could tell whose these were.
+    private func requireFiles(of rows: [VersionRow]) async throws {
+        let going = Set(rows.map(\.record))
+        let left = try await files(of: rows).filter {
+            try !going.contains($0.record) && state.recordGuard($0.record).asked.isEmpty
+        }
+        guard left.isEmpty else {
+            let names = Set(left.map(\.reference)).sorted().joined(separator: ", ")
+            throw NodeError(
+                .conflict, "nobody asked for the files that go with these records: \(names)",
+                hint: "erase each of them first, then approve this")
+        }
+    }
+
+    /// Whether the ledger may take a decision of somebody. Patients are not told of records that
+    /// went where others only tried.
+    private func mayDecide(_ author: Identifier) throws -> Bool {
+        let roles = try PeopleDirectory(state: state).person(author)?.knownRoles ?? []
+        return roles.contains(.privacyOfficer) || roles.contains(.administrator)
+    }
+
+    /// What is not here is the contract's matter.
+    private func rows(_ records: [some Sequence<UInt8>]) throws -> [VersionRow] {
+        try records.compactMap { Identifier($0) }.compactMap { try index.current(record: $0) }
+    }
+
+    /// A patient asks for what is said about themselves, a guardian for that about which they
+    /// decide, and nothing else.
+    private func requireOwn(_ rows: [VersionRow], _ author: Identifier) async throws {
+        let own = [Role.patient, .guardian].map(\.rawValue)
+        guard try (state.person(author)?.roles ?? []).allSatisfy(own.contains) else { return }
+        for row in rows {
+            if let subject = try index.subject(of: row.record),
+                let speaker = try await speaker(author, for: subject),
+                try !mayHave(speaker.except, row.record)
+            {
+                continue
+            }
+            throw NodeError(
+                .forbidden, "patients and guardians ask for the erasure of records of their own",
+                hint: "ask the member's privacy officer")
+        }
+    }
+}
+
+/// Whole years after a day.
+enum RetentionDate {
+    /// The end of that day so many years later, milliseconds since 1970 in UTC.
+    static func after(_ ms: Int64, years: UInt32) -> Int64? {
+        let parts = FHIRTime.date(ms).split(separator: "-").map(String.init)
+        guard parts.count == 3, let year = Int(parts[0]) else { return nil }
+        // The 29th of February comes every fourth year.
+        let day = parts[1] == "02" && parts[2] == "29" ? "28" : parts[2]
+        return FHIRTime.range("\(year + Int(years))-\(parts[1])-\(day)")?.highMs
+    }
+}

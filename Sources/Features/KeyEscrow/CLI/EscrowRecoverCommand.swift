@@ -1,0 +1,123 @@
+import ArgumentParser
+import Backup
+import CLIKit
+import CairnClient
+import FoundationEssentials
+import Identity
+import LedgerCore
+import NodeSupport
+
+/// `cairn escrow recover`
+struct EscrowRecoverCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "recover",
+        abstract: "Make a lost node's folder again, from a backup and the keys that others keep.",
+        discussion: """
+            It shows a key, and waits until administrators of enough holders have let their parts \
+            go to that: call them, and compare. It may be stopped and run again meanwhile. Then it \
+            restores as `cairn restore` does, without any key or passphrase of the old machine.
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn escrow recover --from ../backup --data ./data
+                        """))
+
+    @Option(help: "The folder of a backup that was made with --escrow.")
+    var from: String
+
+    @Option(help: "The data directory to make; it does not exist, or is empty.")
+    var data: String
+
+    @Option(help: "The https address of a holder's node, where it has moved; once for each.")
+    var holder: [String] = []
+
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        for text in holder where ServerAddress(text)?.scheme != "https" {
+            throw ValidationError("\(text) is no https address")
+        }
+    }
+
+    /// Between two questions whether something was let go.
+    private static let pauseMs = 500
+
+    func run() async throws {
+        OpenFiles.raiseLimit()
+        let directory = DataDirectory(data)
+        // Before anybody is called on the telephone.
+        try CommandFailure.telling { try Restore.requirePlace(for: directory) }
+        let keyPath = directory.path + ".recovery"
+        let key = try FileSystem.exists(keyPath) ? .read(keyPath) : newKey(keyPath)
+        var recovery = try CommandFailure.telling { try EscrowRecovery(backup: from, key: key) }
+        var clients: [String: PeerClient] = [:]
+        for url in holder.isEmpty ? recovery.plan.holders : holder {
+            guard let server = ServerAddress(url) else { continue }
+            clients[server.description] = try EscrowWiring.stranger(server)
+        }
+        Output.error(
+            """
+            These keys open with \(recovery.plan.threshold) of \(recovery.plan.holders.count) \
+            holders. Call their administrators, and let them run:
+
+              cairn escrow release \(recovery.owner) \(recovery.keyName)
+
+            """)
+        let summary: Restore.Summary
+        do {
+            let found = try await collect(&recovery, clients)
+            let keys = directory.path + ".recovered-keys"
+            try await recovery.fetch(found, to: keys) { [clients] holder, request in
+                guard let client = clients[holder] else { return [] }
+                return try await EscrowWiring.post(EscrowPath.file.text, request, client)
+            }
+            defer { try? FileManager.default.removeItem(atPath: keys) }
+            summary = try recovery.restore(
+                found, from: from, keys: keys, to: directory, features: Installation.current)
+        } catch {
+            for client in clients.values { await client.shutdown() }
+            throw (error as? NodeError).map { CommandFailure(backup: $0) } ?? error
+        }
+        for client in clients.values { await client.shutdown() }
+        try? FileManager.default.removeItem(atPath: keyPath)
+        output.tell(
+            "\(data): \(Counted.text(summary.files, "file")), \(summary.bytes) bytes, and the keys "
+                + "of member \(recovery.owner); start it with cairn serve --data \(data)",
+            [("member", "\(recovery.owner)"), ("network", "\(summary.network)")])
+    }
+
+    private func newKey(_ path: String) throws -> OfflineKey {
+        let key = try OfflineKey.generate()
+        try key.write(to: path)
+        return key
+    }
+
+    /// Asks all holders until enough have let their parts go.
+    private func collect(
+        _ recovery: inout EscrowRecovery, _ clients: [String: PeerClient]
+    ) async throws -> EscrowRecovery.Found {
+        var told: Set<String> = []
+        func tell(_ text: String) {
+            guard told.insert(text).inserted else { return }
+            Output.error(TerminalText.escaped(text) + "\n")
+        }
+        while true {
+            for (url, client) in clients.sorted(by: { $0.key < $1.key }) {
+                do {
+                    let answer = try await EscrowWiring.post(
+                        EscrowPath.request.text, recovery.request, client)
+                    if try recovery.take(answer, from: url) { tell("\(url) has let its part go") }
+                } catch {
+                    tell("\(url): \((error as? NodeError)?.message ?? "its answer is none")")
+                }
+            }
+            for url in recovery.withoutKeys { tell("\(url) has no keys of this member") }
+            for url in recovery.altered { tell("\(url) gives a part that was altered") }
+            if let found = try recovery.found() { return found }
+            try await Task.sleep(for: .milliseconds(EscrowRecoverCommand.pauseMs))
+        }
+    }
+}

@@ -1,0 +1,53 @@
+import Backup
+package import FeatureKit
+import LedgerCore
+import LedgerRuntime
+package import NodeSupport
+import RecordStore
+
+/// Has other members keep shares of this member's keys, and its emergency sets.
+package enum KeyEscrowFeature: NodeFeature {
+    package static func open(_ context: NodeContext) {
+        context.services.add(
+            EscrowObligations(
+                files: EscrowFiles(context.configuration.directory), index: context.records.index,
+                peers: PeerDirectory(state: context.records.state)))
+    }
+}
+
+extension KeyEscrowFeature: SealingKeyUser {
+    package static func reencrypt(in directory: DataDirectory, _ identity: NodeIdentity) throws {
+        try EscrowHoldings.sealAnew(in: directory, identity)
+    }
+}
+
+/// Accounts for the keys and emergency sets that other members hold.
+private struct EscrowObligations: ErasureParticipant, RecordHolderSource {
+    let files: EscrowFiles
+    let index: RecordIndex
+    let peers: PeerDirectory
+
+    /// Holders answer within seconds, or are away.
+    private static let attempts = 150
+    private static let pause = Duration.milliseconds(20)
+
+    /// Has the patients' emergency sets made anew, wherever there are any.
+    func erase(_ records: [Identifier], for erasure: Digest) throws {
+        try files.owe(Set(try records.compactMap { try index.subject(of: $0) }), for: erasure)
+    }
+
+    /// Waits a moment until nothing that others keep of this member's keys opens what was erased.
+    func confirmErased() async throws {
+        for _ in 0..<EscrowObligations.attempts {
+            if try files.hasEndedOlder() { return }
+            try await Task.sleep(for: EscrowObligations.pause)
+        }
+        throw ErasurePending(
+            "members that keep this one's keys have older ones; cairn escrow status names them")
+    }
+
+    func holders(of rows: [VersionRow]) throws -> [(has: String, member: Identifier)] {
+        let nodes = Set((try files.state()?.holders ?? []).compactMap { Identifier($0.node) })
+        return try peers.nodes().filter { nodes.contains($0.id) }.map { ("keys", $0.member) }
+    }
+}

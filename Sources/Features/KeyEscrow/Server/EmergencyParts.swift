@@ -1,0 +1,48 @@
+package import BreakGlass
+package import FeatureKit
+import FoundationEssentials
+import LedgerCore
+package import LedgerRuntime
+import NodeSupport
+import Sharing
+import Synchronization
+
+extension BreakGlassService {
+    /// Gives another member's node, where the glass was broken, this node's part of an emergency
+    /// set. Nobody is asked; the event is on the ledger, or its signature is kept.
+    ///
+    /// - Throws: `NodeError.forbidden` for anything but an emergency of that node's people, now.
+    package func givePart(
+        _ asked: [UInt8], to peer: PeerDirectory.Node, _ holdings: EscrowHoldings
+    ) async throws -> [UInt8] {
+        let request = try Wire.decode(
+            WireEscrowRequest.self, from: asked, what: "request",
+            limitBytes: EscrowLimit.messageBytes)
+        let custodian = try Identifier(field: request.owner, of: "request")
+        let keys = try peer.stampKeys.map { try ParsedKey($0) }
+        guard let glass = try? BrokenGlass(request.glass),
+            try isOwn(glass, of: peer, keys, asking: custodian), glass.untilMs > clock()
+        else {
+            throw NodeError(
+                .forbidden, "node \(peer.id) names an emergency that is none of its own")
+        }
+        let isFinal = try await isFinal(
+            glass.id, since: .now, within: BreakGlassService.silentForSet)
+        guard try isFinal || keepEvidence(glass, of: peer.member) else {
+            throw NodeError(
+                .busy, "node \(peer.id) names many emergencies that the ledger does not have",
+                hint: "this one counts as soon as the ledger has it")
+        }
+        return try holdings.answer(request, about: glass.terms.wanted)
+    }
+}
+
+extension CairnNode {
+    /// Lets emergencies open what others keep for members whose node is away, until it is closed.
+    package func openEmergencySets(_ connect: @escaping HolderConnection.Connect) {
+        access.emergencies.opener.withLock {
+            $0 = EmergencySetOpener(
+                holdings: escrowHoldings, taker: sharing.taker, connect: connect)
+        }
+    }
+}

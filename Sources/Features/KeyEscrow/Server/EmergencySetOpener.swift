@@ -1,0 +1,169 @@
+import BreakGlass
+import Crypto
+import FoundationEssentials
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Ordering
+import Sharing
+import struct LedgerCore.Digest
+
+/// Opens the emergency set of a patient whose custodian's node does not answer: what other members'
+/// nodes keep of it, put together out of as many parts as that takes.
+struct EmergencySetOpener: Sendable {
+    let holdings: EscrowHoldings
+    let taker: ShareReceiver
+    let connect: HolderConnection.Connect
+
+    private typealias Answer = (url: String, bytes: Result<[UInt8], any Error>)
+
+    /// Opens the sets that the identifier leads to, until one is of who is wanted.
+    ///
+    /// - Parameter take: throws `NodeError.notFound` for somebody else's.
+    func open(
+        _ glass: BrokenGlass, of custodian: Identifier, at start: ContinuousClock.Instant,
+        unless isAnswered: () throws -> Bool, take: (WireEmergencySet) async throws -> Void
+    ) async throws {
+        var problem: NodeError?
+        for id in try holdings.sets(of: glass.terms.wanted, at: custodian) {
+            do {
+                return try await open(
+                    id, glass, of: custodian, at: start, unless: isAnswered, take: take)
+            } catch let error as NodeError {
+                // One that does not open yet is tried again, and keeps no other back.
+                if problem == nil || error.code != .notFound { problem = error }
+            }
+        }
+        if let problem { throw problem }
+    }
+
+    /// Asks all holders at once, and goes on with the first that suffice. Does nothing where this
+    /// node has no part: it does not know whom to ask.
+    ///
+    /// - Parameters:
+    ///   - start: it connects before, and says who is wanted from then on.
+    ///   - isAnswered: asked at that moment: whether the set is not needed any more.
+    ///   - take: gets the set, while what is not needed any more is still being closed.
+    /// - Throws: `NodeError.unavailable` with who did not answer, and why.
+    private func open(
+        _ id: Identifier, _ glass: BrokenGlass, of custodian: Identifier,
+        at start: ContinuousClock.Instant, unless isAnswered: () throws -> Bool,
+        take: (WireEmergencySet) async throws -> Void
+    ) async throws {
+        let wanted = glass.terms.wanted
+        guard try !isAnswered(), let own = try holdings.set(of: wanted, at: custodian, id) else {
+            return
+        }
+        var plan = WireEscrowPlan()
+        plan.owner = custodian.bytes.field
+        let parts = EscrowRecovery(
+            plan: plan, network: holdings.identity.genesis.digest, key: try .generate())
+        var request = parts.wire(id)
+        request.glass = try glass.asked(signingWith: taker.engine.stampKey)
+        let asked = Wire.encode(request)
+        let (answers, sink) = AsyncStream.makeStream(of: Answer.self)
+        let isBegun = Watched(false)
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            defer { group.cancelAll() }
+            for url in own.held.holders {
+                group.addTask { await ask(url, asked, once: isBegun, sink) }
+            }
+            try await Task.sleep(until: start, clock: .continuous)
+            guard try !isAnswered() else { return }
+            isBegun.change { $0 = true }
+            var found = Found(parts: parts)
+            try found.take(holdings.answer(request, about: wanted), from: "here")
+            var problems: [String] = []
+            for await (url, answer) in answers.prefix(own.held.holders.count) {
+                do {
+                    try found.take(answer.get(), from: url)
+                } catch {
+                    problems.append("\(url): \((error as? NodeError)?.message ?? "\(error)")")
+                }
+                if let set = try found.opened() { return try await take(set) }
+            }
+            throw NodeError(
+                .unavailable,
+                ([
+                    "\(found.numbers.count) of the \(own.holding.deposit.threshold) parts are here "
+                        + "that open the emergency set"
+                ] + problems.sorted()).joined(separator: "; "),
+                hint: "it opens as soon as another of these nodes answers")
+        }
+    }
+
+    /// Gives one answer, and closes the connection after that.
+    private func ask(
+        _ url: String, _ request: [UInt8], once isBegun: Watched<Bool>,
+        _ answers: AsyncStream<Answer>.Continuation
+    ) async {
+        do {
+            let connection = try await connect(url)
+            answers.yield((url, await answer(of: connection, request, once: isBegun)))
+            await connection.close()
+        } catch {
+            answers.yield((url, .failure(error)))
+        }
+    }
+
+    private func answer(
+        of holder: HolderConnection, _ request: [UInt8], once isBegun: Watched<Bool>
+    ) async -> Result<[UInt8], any Error> {
+        // This node's own part is there already.
+        guard holder.node.id != holdings.identity.node else {
+            return .success(Wire.encode(WireEscrowAnswer()))
+        }
+        await isBegun.wait { !$0 }
+        do {
+            try Task.checkCancellation()
+            return .success(try await holder.post(EscrowPath.emergency.text, request))
+        } catch {
+            return .failure(error)
+        }
+    }
+
+    /// What has come up to now.
+    private struct Found {
+        var parts: EscrowRecovery
+        var numbers: Set<UInt32> = []
+        private var sealed: [Digest: Data] = [:]
+
+        init(parts: EscrowRecovery) { self.parts = parts }
+
+        mutating func take(_ bytes: [UInt8], from holder: String) throws {
+            _ = try parts.take(bytes, from: holder)
+            let answer = try Wire.decode(
+                WireEscrowAnswer.self, from: bytes, what: "answer",
+                limitBytes: EscrowLimit.answerBytes)
+            numbers.formUnion(answer.deposits.map(\.number))
+            for set in answer.sets { sealed[Digest.sha256([UInt8](set))] = set }
+        }
+
+        /// The set, once enough parts are here.
+        func opened() throws -> WireEmergencySet? {
+            guard let found = try parts.found(), let sealed = sealed[found.digest] else {
+                return nil
+            }
+            let bytes = try AES.GCM.open(
+                AES.GCM.SealedBox(combined: sealed), using: SymmetricKey(data: found.secret))
+            return try Wire.decode(
+                WireEmergencySet.self, from: [UInt8](bytes), what: "emergency set",
+                limitBytes: EscrowLimit.answerBytes)
+        }
+    }
+}
+
+extension EmergencySetOpener: EmergencySetSource {
+    func open(
+        _ glass: BrokenGlass, of custodian: Identifier, at start: ContinuousClock.Instant,
+        unless isAnswered: () throws -> Bool, willStore: () async throws -> Void
+    ) async throws {
+        try await open(
+            glass, of: custodian, at: start, unless: isAnswered,
+            take: { set in
+                try await willStore()
+                try await taker.take(set, for: glass, of: custodian)
+            })
+    }
+}

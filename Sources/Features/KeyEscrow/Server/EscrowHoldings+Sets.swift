@@ -1,0 +1,164 @@
+import AccessPolicy
+import Crypto
+import FoundationEssentials
+import Glibc
+package import LedgerCore
+import NodeSupport
+import Synchronization
+package import struct LedgerCore.Digest
+
+/// Emergency sets of other members' patients: `DIR/keys/sets/MEMBER/ID.set`, which no part opens
+/// alone, `ID.part`, this node's part of what does, and for each identifier of the patient a file
+/// that names the set, and those of others who have the same one.
+extension EscrowHoldings {
+    /// Sets that one identifier leads to.
+    private static let sharedMax = 64
+
+    private func sets(_ owner: Identifier) -> String { "\(directory.heldSets)/\(owner)" }
+
+    /// What an identifier is called, so that none stands on a disk.
+    static func name(of identifier: String, at owner: Identifier) -> Digest {
+        Domain.emergencyName.digest(owner.bytes, Array(identifier.utf8))
+    }
+
+    /// Takes a patient's set in the place of the one before. Without a deposit all of the owner's
+    /// sets end, and without content this one. Of one owner one call at a time.
+    package func take(set bytes: [UInt8], from owner: Identifier) throws {
+        let held = try Wire.decode(
+            WireHeldSet.self, from: bytes, what: "emergency set", limitBytes: EscrowLimit.setBytes)
+        let folder = sets(owner)
+        guard held.hasDeposit else { return try endSets(in: folder) }
+        guard held.names.count <= EscrowLimit.names else {
+            throw NodeError(.tooLarge, "the emergency set has more names than a holder keeps")
+        }
+        let names = try held.names.map { try Digest(field: $0, of: "emergency set") }
+        let secret = held.sealed.isEmpty ? nil : opened(held.deposit)
+        guard let id = Identifier(held.deposit.deposit), held.deposit.owner == owner.bytes.field,
+            held.sealed.isEmpty
+                || secret != nil
+                    && Digest.sha256([UInt8](held.sealed)).bytes.field == held.deposit.file
+        else {
+            throw NodeError(
+                .badRequest, "the emergency set is not whole, or its part does not open",
+                hint: "hand it over again")
+        }
+        try requireSpace(bytes.count)
+        try FileSystem.makeDirectory(folder, mode: 0o700)
+        try EscrowHoldings.changing.withLock { _ in
+            try endSet(id, in: folder)
+            guard let secret else { return }
+            var kept = held
+            kept.clearDeposit()
+            for path in Set(names).map({ "\(folder)/\($0)" }) {
+                try keep(ids(at: path) + [id], at: path)
+            }
+            try FileSystem.write(Wire.encode(kept), to: "\(folder)/\(id).set", mode: 0o600)
+            var holding = WireEscrowHolding()
+            holding.deposit = held.deposit
+            try EscrowHoldings.keep(holding, secret, at: "\(folder)/\(id).part", identity)
+        }
+    }
+
+    /// Destroys all sets of a member, their parts first.
+    private func endSets(in folder: String) throws {
+        guard !FileSystem.isAbsent(folder) else { return }
+        for name in try FileSystem.names(in: folder) where name.hasSuffix(".part") {
+            try EscrowHoldings.changing.withLock { _ in
+                try EscrowHoldings.erase("\(folder)/\(name)")
+            }
+        }
+        FileSystem.removeTree(folder)
+    }
+
+    /// Destroys a set, its part first.
+    private func endSet(_ id: Identifier, in folder: String) throws {
+        let (part, set) = ("\(folder)/\(id).part", "\(folder)/\(id).set")
+        if !FileSystem.isAbsent(part) { try EscrowHoldings.erase(part) }
+        guard !FileSystem.isAbsent(set) else { return }
+        for name in (try? read(set))?.names.compactMap({ Digest($0) }) ?? [] {
+            let path = "\(folder)/\(name)"
+            let all = (try? ids(at: path)) ?? []
+            if all.contains(id) { try keep(all.filter { $0 != id }, at: path) }
+        }
+        unlink(set)
+        try FileSystem.syncParent(of: set)
+    }
+
+    /// The sets that an identifier leads to, the newest last.
+    private func ids(at path: String) throws -> [Identifier] {
+        if FileSystem.isAbsent(path) { return [] }
+        let bytes = try FileSystem.read(
+            path, limitBytes: EscrowHoldings.sharedMax * Identifier.size)
+        return stride(from: 0, to: bytes.count, by: Identifier.size).compactMap {
+            Identifier(bytes[$0..<min($0 + Identifier.size, bytes.count)])
+        }
+    }
+
+    private func keep(_ ids: [Identifier], at path: String) throws {
+        guard !ids.isEmpty else {
+            unlink(path)
+            return
+        }
+        try FileSystem.write(
+            ids.suffix(EscrowHoldings.sharedMax).flatMap(\.bytes), to: path, mode: 0o600)
+    }
+
+    private func read(_ path: String) throws -> WireHeldSet {
+        try Wire.decode(
+            WireHeldSet.self, from: try FileSystem.read(path, limitBytes: EscrowLimit.setBytes),
+            what: "emergency set", limitBytes: EscrowLimit.setBytes)
+    }
+
+    /// Sets of a member's patients who have the identifier of who is wanted, the newest first: a
+    /// family may have one number.
+    func sets(of wanted: WireWantedPatient, at owner: Identifier) throws -> [Identifier] {
+        try EscrowHoldings.changing.withLock { _ in try ids(of: wanted, at: owner) }
+    }
+
+    private func ids(of wanted: WireWantedPatient, at owner: Identifier) throws -> [Identifier] {
+        for value in wanted.values {
+            let name = EscrowHoldings.name(of: value, at: owner)
+            let all = try ids(at: "\(sets(owner))/\(name)")
+            if !all.isEmpty { return all.reversed() }
+        }
+        return []
+    }
+
+    /// What this node keeps of a member's patient; `nil` where that is nothing.
+    ///
+    /// - Parameter one: of the sets that the identifier leads to; `nil`: the newest.
+    func set(
+        of wanted: WireWantedPatient, at owner: Identifier, _ one: Identifier? = nil
+    ) throws -> (held: WireHeldSet, holding: WireEscrowHolding)? {
+        let folder = sets(owner)
+        return try EscrowHoldings.changing.withLock { _ in
+            let all = try ids(of: wanted, at: owner).filter { one == nil || $0 == one }
+            guard let id = all.first(where: { !FileSystem.isAbsent("\(folder)/\($0).part") })
+            else { return nil }
+            let part = try FileSystem.read(
+                "\(folder)/\(id).part", limitBytes: EscrowLimit.messageBytes)
+            // One that was written over, before it was removed.
+            guard
+                let holding = try? Wire.decode(
+                    WireEscrowHolding.self, from: part, what: "part",
+                    limitBytes: EscrowLimit.messageBytes)
+            else { return nil }
+            return (try read("\(folder)/\(id).set"), holding)
+        }
+    }
+
+    /// This node's part of an emergency set, sealed to a request's key, with the set. Who asks, and
+    /// why, was looked at.
+    func answer(_ request: WireEscrowRequest, about wanted: WireWantedPatient) throws -> [UInt8] {
+        var answer = WireEscrowAnswer()
+        let owner = try Identifier(field: request.owner, of: "request")
+        if let (held, holding) = try set(of: wanted, at: owner, Identifier(request.deposit)),
+            let deposit = try sealed(holding.deposit, to: request.key)
+        {
+            answer.kept = 1
+            answer.deposits = [deposit]
+            answer.sets = [held.sealed]
+        }
+        return Wire.encode(answer)
+    }
+}

@@ -1,0 +1,65 @@
+import AccessPolicy
+package import FeatureKit
+package import FoundationEssentials
+import LedgerCore
+package import NodeSupport
+import RecordStore
+import Synchronization
+
+/// Inboxes, live streams, FHIR Subscriptions and mail.
+package enum NotificationsFeature: NodeFeature {
+    package static func open(_ context: NodeContext) throws {
+        let services = context.services
+        services.add(LedgerEventCache(context.records.reader, services))
+        services.add(RecentActs(context.records.state, services))
+        services.add(NoticeDelivery(try Subscriptions(context.access)))
+    }
+}
+
+extension NotificationsFeature: BackupParticipant {
+    /// Before the chain, so that no subscription goes on from behind the copy's end.
+    package static let backupFolders = [
+        BackupFolder("notices", precedesChain: true, filesMayVanish: true) {
+            Subscriptions.isKept($0)
+        }
+    ]
+
+    package static func didRestore(_ draft: DataDirectory, from backup: String, of node: Data)
+        throws
+    {
+        try Subscriptions.noteRestore(draft.notices)
+    }
+}
+
+extension AccessControl {
+    var happenings: LedgerEventCache { services[LedgerEventCache.self] }
+    var acts: RecentActs { services[RecentActs.self] }
+}
+
+extension CairnNode {
+    /// Who is told outside of this node.
+    package var subscriptions: Subscriptions { services[NoticeDelivery.self].subscriptions }
+}
+
+/// Sends notifications while the node runs, and mails patients before their records are erased.
+private final class NoticeDelivery: BackgroundWorker, ErasureParticipant {
+    let subscriptions: Subscriptions
+    private let sendsMail = Atomic(false)
+
+    init(_ subscriptions: Subscriptions) { self.subscriptions = subscriptions }
+
+    func prepare(_ environment: WorkerEnvironment) {
+        sendsMail.store(environment.outside?.notices?.mail != nil, ordering: .releasing)
+    }
+
+    func run(_ environment: WorkerEnvironment) async {
+        guard let notices = environment.outside?.notices else { return }
+        await withTaskExecutorPreference(SerialThread("cairn.notices")) {
+            await subscriptions.run(notices) { environment.servesRecords() }
+        }
+    }
+
+    func willErase(_ erasure: WireErasureState) async {
+        if sendsMail.load(ordering: .acquiring) { await subscriptions.writeAboutErasure(erasure) }
+    }
+}

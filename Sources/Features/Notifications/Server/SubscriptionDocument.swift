@@ -1,0 +1,264 @@
+package import FHIR
+import LedgerCore
+package import NodeSupport
+
+/// A subscription as FHIR R4 has it, by HL7's backport of R5's topics, and what receivers get.
+package enum SubscriptionDocument {
+    /// What one is about.
+    package enum Topic: String, CaseIterable {
+        /// What concerns its person: what the inbox shows.
+        case inbox = "urn:cairn:topic:inbox"
+        /// What is written about one patient, as far as its person may read it.
+        case records = "urn:cairn:topic:records"
+    }
+
+    /// Why a message is sent, or what it answers.
+    package enum Message: String {
+        case handshake, heartbeat
+        case events = "event-notification"
+        case status = "query-status"
+        case query = "query-event"
+    }
+
+    /// An event, and the record that it is about, where that is told.
+    package struct Event {
+        package let event: WireNoticeEvent
+        let reference: String?
+    }
+
+    private static let backport = "http://hl7.org/fhir/uv/subscriptions-backport"
+    private static let structure = backport + "/StructureDefinition/backport-"
+    private static let filter = structure + "filter-criteria"
+    private static let heartbeat = structure + "heartbeat-period"
+    private static let timeout = structure + "timeout"
+    private static let maxCount = structure + "max-count"
+    private static let content = structure + "payload-content"
+    /// Of a channel that writes mail, and of its addresses.
+    static let mail = "email"
+    static let mailScheme = "mailto:"
+    static let noticeSystem = "urn:cairn:notice:"
+    /// Seconds between heartbeats.
+    private static let heartbeats: ClosedRange<UInt32> = 10...86_400
+    /// Of an address, and of what is sent along as `Authorization`.
+    private static let textBytesMax = 2_048
+
+    // MARK: Reading
+
+    /// Reads one.
+    ///
+    /// - Returns: what it asks for; its person and places are still to be filled in.
+    /// - Throws: `NodeError`: `unprocessable` with the element that is not understood.
+    package static func read(_ resource: JSONView) throws -> WireSubscription {
+        let issues = ResourceValidator().validate(resource, expectedType: "Subscription")
+        guard !issues.contains(where: \.isError) else {
+            throw NodeError(
+                .unprocessable, "this is no Subscription of FHIR R4",
+                hint: "correct the elements that are named, then send it again", issues: issues)
+        }
+        try requireOnly(
+            [
+                "resourceType", "id", "meta", "text", "status", "reason", "criteria", "_criteria",
+                "channel", "end",
+            ], in: resource)
+        guard let topic = resource["criteria"]?.string.flatMap(Topic.init) else {
+            throw problem(
+                "criteria",
+                "it is a topic: " + Topic.allCases.map(\.rawValue).joined(separator: ", "))
+        }
+        var draft = WireSubscription()
+        let filters = try extensions(resource["_criteria"], [filter])
+        if topic == .records {
+            let text = filters.first?.value["valueString"]?.string ?? ""
+            let name = ["patient=Patient/", "patient="].first { text.hasPrefix($0) } ?? ""
+            draft.patient = String(text.dropFirst(name.count))
+            guard filters.count == 1, !name.isEmpty, ReferenceTarget.isID(draft.patient) else {
+                throw problem("criteria", "one \(filter) says whose: patient=Patient/41")
+            }
+        } else if !filters.isEmpty {
+            throw problem("criteria", "this topic takes no filter")
+        }
+        if let end = resource["end"]?.string.flatMap(Instant.parse) {
+            draft.untilMs = UInt64(clamping: end)
+        }
+        if let channel = resource["channel"] { try read(channel, into: &draft) }
+        return draft
+    }
+
+    private static func read(_ channel: JSONView, into draft: inout WireSubscription) throws {
+        try requireOnly(
+            ["type", "endpoint", "payload", "_payload", "header", "extension"], in: channel)
+        draft.channel = channel["type"]?.string ?? ""
+        draft.endpoint = channel["endpoint"]?.string ?? ""
+        let isMail = draft.channel == mail
+        guard isMail || draft.channel == "rest-hook" else {
+            throw problem("channel.type", "this node tells by rest-hook or email")
+        }
+        let isPlain = draft.endpoint.utf8.allSatisfy { (0x21...0x7e).contains($0) }
+        let schemes = isMail ? [mailScheme] : ["https://", "http://"]
+        guard schemes.contains(where: { draft.endpoint.hasPrefix($0) }), isPlain,
+            draft.endpoint.utf8.count <= textBytesMax
+        else {
+            throw problem(
+                "channel.endpoint",
+                isMail ? "it is mailto: with an address" : "it is an https address")
+        }
+        guard
+            !isMail
+                || ["payload", "_payload", "header", "extension"].allSatisfy({
+                    channel[$0] == nil
+                })
+        else {
+            throw problem("channel", "mail has a type and an endpoint: it says the same each time")
+        }
+        let payload = channel["payload"]?.string
+        let contents = try extensions(channel["_payload"], [content])
+        guard payload == nil || payload == NoticeCall.mediaType,
+            contents.allSatisfy({ $0.value["valueCode"]?.isString("empty") == true })
+        else {
+            throw problem(
+                "channel.payload",
+                "notices are \(NoticeCall.mediaType) with the content empty: what they are about "
+                    + "is read at $events")
+        }
+        for field in channel["header"]?.elements.compactMap(\.string) ?? [] {
+            let name = "authorization:"
+            let value = field.dropFirst(name.count).drop { $0 == " " }
+            guard field.lowercased().hasPrefix(name), draft.authorization.isEmpty, !value.isEmpty,
+                value.utf8.allSatisfy({ (0x20...0x7e).contains($0) }),
+                value.utf8.count <= textBytesMax
+            else { throw problem("channel.header", "it is one field, Authorization") }
+            draft.authorization = String(value)
+        }
+        for (url, value) in try extensions(channel, [heartbeat, timeout, maxCount]) {
+            let name = url == maxCount ? "valuePositiveInt" : "valueUnsignedInt"
+            try read(value[name]?.numberText.flatMap { UInt32($0) } ?? 0, of: url, into: &draft)
+        }
+    }
+
+    /// Takes a number that an extension of the channel has. Who would take more than there is gets
+    /// what there is, and reads so in the answer.
+    private static func read(
+        _ number: UInt32, of url: String, into draft: inout WireSubscription
+    ) throws {
+        if url == heartbeat {
+            guard heartbeats.contains(number) else {
+                throw problem(
+                    "channel.extension",
+                    "heartbeats come every \(heartbeats.lowerBound) to \(heartbeats.upperBound) s")
+            }
+            draft.heartbeatSeconds = number
+            return
+        }
+        guard number > 0 else { throw problem("channel.extension", "\(url) is 1 or more") }
+        if url == timeout {
+            draft.timeoutSeconds = min(number, NoticeCall.secondsMax)
+        } else {
+            draft.maxCount = min(number, UInt32(Subscriptions.togetherMax))
+        }
+    }
+
+    private static func extensions(
+        _ element: JSONView?, _ known: Set<String>
+    ) throws -> [(url: String, value: JSONView)] {
+        try element?["extension"]?.elements.map { value -> (url: String, value: JSONView) in
+            let url = value["url"]?.string ?? ""
+            guard known.contains(url) else {
+                throw problem("extension", "\(url) is not known here")
+            }
+            return (url, value)
+        } ?? []
+    }
+
+    private static func requireOnly(_ known: Set<String>, in element: JSONView) throws {
+        for (key, _) in element.members where !known.contains(key.string ?? "") {
+            throw problem(key.string ?? "", "leave it out: it would change nothing")
+        }
+    }
+
+    private static func problem(_ element: String, _ hint: String) -> NodeError {
+        NodeError(
+            .unprocessable, "\(element) of the Subscription is not understood", hint: hint)
+    }
+
+    // MARK: Writing
+
+    static func status(_ known: Subscriptions.Known) -> String {
+        known.problem != nil ? "error" : known.kept.active ? "active" : "requested"
+    }
+
+    static func topic(_ kept: WireSubscription) -> Topic {
+        kept.subject.isEmpty ? .inbox : .records
+    }
+
+    /// The resource. What is sent along as `Authorization` is not shown again.
+    package static func json(_ known: Subscriptions.Known) -> [UInt8] {
+        let kept = known.kept
+        var writer = JSONWriter(capacityBytes: 1_024)
+        writer.beginObject()
+        writer.member("resourceType", "Subscription")
+        writer.member("id", Hex.encode(kept.id))
+        writer.member("status", status(known))
+        writer.member("reason", "Notices")
+        writer.member("criteria", topic(kept).rawValue)
+        if !kept.patient.isEmpty {
+            writer.key("_criteria")
+            writer.beginObject()
+            write(filter, "valueString", to: &writer) {
+                $0.string("patient=Patient/\(kept.patient)")
+            }
+            writer.endObject()
+        }
+        if let problem = known.problem { writer.member("error", problem) }
+        writer.key("channel")
+        writer.beginObject()
+        write(numbersOf: kept, to: &writer)
+        writer.member("type", kept.channel)
+        writer.member("endpoint", kept.endpoint)
+        if kept.channel != mail {
+            writer.member("payload", NoticeCall.mediaType)
+            writer.key("_payload")
+            writer.beginObject()
+            write(content, "valueCode", to: &writer) { $0.string("empty") }
+            writer.endObject()
+        }
+        writer.endObject()
+        if kept.untilMs > 0 {
+            writer.member("end", Instant.format(Int64(clamping: kept.untilMs)))
+        }
+        writer.endObject()
+        return writer.bytes
+    }
+
+    private static func write(numbersOf kept: WireSubscription, to writer: inout JSONWriter) {
+        let numbers = [
+            (url: heartbeat, name: "valueUnsignedInt", value: kept.heartbeatSeconds),
+            (url: timeout, name: "valueUnsignedInt", value: kept.timeoutSeconds),
+            (url: maxCount, name: "valuePositiveInt", value: kept.maxCount),
+        ].filter { $0.value > 0 }
+        guard !numbers.isEmpty else { return }
+        writer.key("extension")
+        writer.beginArray()
+        for number in numbers {
+            writer.beginObject()
+            writer.member("url", number.url)
+            writer.key(number.name)
+            writer.integer(Int(number.value))
+            writer.endObject()
+        }
+        writer.endArray()
+    }
+
+    private static func write(
+        _ url: String, _ name: String, to writer: inout JSONWriter,
+        _ value: (inout JSONWriter) -> Void
+    ) {
+        writer.key("extension")
+        writer.beginArray()
+        writer.beginObject()
+        writer.member("url", url)
+        writer.key(name)
+        value(&writer)
+        writer.endObject()
+        writer.endArray()
+    }
+}

@@ -1,0 +1,158 @@
+import AccessPolicy
+import Identity
+import LedgerCore
+import NodeSupport
+
+/// Brings notices to those who asked for them, in order, until they are confirmed.
+extension Subscriptions {
+    /// Between two looks at what is new.
+    private static let pauseMs = 250
+    /// After a failure, and after many.
+    private static let retryMs: UInt64 = 100
+    private static let retryMsMax: UInt64 = 60_000
+    /// Receivers that are waited for at once.
+    private static let sendingMax = 64
+    /// Of these, one person's.
+    private static let onesSendingMax = 4
+    /// Events of one message.
+    static let togetherMax = 100
+    /// Between two mails: each says the same, and one suffices for all that came meanwhile.
+    static let mailMs: UInt64 = 600_000
+
+    /// Works until it is cancelled. A receiver that is slow, or away, holds up nobody else.
+    ///
+    /// - Parameter isCurrent: whether the node knows who may hear of something; after a restore it
+    ///   may have to ask others first.
+    func run(_ transport: NoticeTransport, isCurrent: @Sendable () -> Bool) async {
+        await withDiscardingTaskGroup { group in
+            var people = PeopleProgress()
+            while !Task.isCancelled {
+                if isCurrent() {
+                    if transport.mail != nil {
+                        try? await writeAboutPeople(&people)
+                        await writeAboutEmergencies(&people)
+                    }
+                    await look()
+                    for id in due() { group.addTask { [self] in await send(id, transport) } }
+                }
+                try? await Task.sleep(for: .milliseconds(Subscriptions.pauseMs))
+            }
+        }
+    }
+
+    /// Those that have something to say now: each is taken once, until it was sent.
+    func due() -> [Identifier] {
+        let now = access.clock()
+        // Who waited longest comes first: receivers that hang would take all places again.
+        let all = ids.compactMap { id in entry(id).map { (id, $0) } }
+            .sorted { ($0.1.round, $0.0) < ($1.1.round, $1.0) }
+        let round = (all.last?.1.round ?? 0) + 1
+        let free = Subscriptions.sendingMax - all.count { $0.1.isSending }
+        var ones = [Identifier?: Int]()
+        for (_, entry) in all where entry.isSending {
+            ones[Identifier(entry.kept.person), default: 0] += 1
+        }
+        let due = all.filter { _, entry in
+            guard entry.isDue(atMs: now) else { return false }
+            let person = Identifier(entry.kept.person)
+            ones[person, default: 0] += 1
+            return ones[person, default: 0] <= Subscriptions.onesSendingMax
+        }.prefix(max(0, free)).map(\.0)
+        for id in due {
+            try? change(id, saves: false) { ($0.isSending, $0.round) = (true, round) }
+        }
+        return due
+    }
+
+    private func send(_ id: Identifier, _ transport: NoticeTransport) async {
+        guard let kept = entry(id)?.kept else { return }
+        do {
+            let waiting = kept.active ? kept.events.filter { $0.number > kept.confirmed } : []
+            let next = waiting.prefix(kept.isMail ? .max : kept.togetherMax)
+            var told = [WireNoticeEvent]()
+            if !next.isEmpty {
+                // Long after it happened, somebody may not hear of it any more.
+                guard let listener = try listener(for: kept) else { return try end(id) }
+                told = try next.filter { try mayHear($0, kept, listener) }
+            }
+            if next.isEmpty || !told.isEmpty {
+                let kind: SubscriptionDocument.Message =
+                    !kept.active ? .handshake : next.isEmpty ? .heartbeat : .events
+                try await post(kind, told, kept, transport)
+            }
+            let withheld = Set(next.map(\.number)).subtracting(told.map(\.number))
+            let now = access.clock()
+            try change(id, saves: !kept.active || !next.isEmpty) { entry in
+                (entry.isSending, entry.failures, entry.problem) = (false, 0, nil)
+                if next.isEmpty || !told.isEmpty { entry.reachedMs = now }
+                if kept.isMail, kept.once || !told.isEmpty {
+                    entry.nextMs = now + Subscriptions.mailMs
+                }
+                if kept.once { entry.kept.untilMs = entry.nextMs }
+                entry.kept.active = true
+                if let last = next.last {
+                    confirm(last.number, without: withheld, in: &entry.kept)
+                }
+            }
+        } catch {
+            let words = (error as? NodeError)?.message ?? "the receiver cannot be reached"
+            let now = access.clock()
+            try? change(id, saves: false) { entry in
+                let pause = Subscriptions.retryMs << UInt64(min(entry.failures, 16))
+                entry.nextMs = now + min(pause, Subscriptions.retryMsMax)
+                entry.failures += 1
+                (entry.isSending, entry.problem) = (false, words)
+            }
+        }
+    }
+
+    private func post(
+        _ kind: SubscriptionDocument.Message, _ events: [WireNoticeEvent],
+        _ kept: WireSubscription, _ transport: NoticeTransport
+    ) async throws {
+        if kept.isMail {
+            guard let mail = transport.mail else {
+                throw NodeError(.unavailable, "this node sends no mail")
+            }
+            return try await mail(
+                String(kept.endpoint.dropFirst(SubscriptionDocument.mailScheme.count)))
+        }
+        let body = SubscriptionDocument.message(
+            kind, Known(kept: kept, problem: nil),
+            events.map { SubscriptionDocument.Event(event: $0, reference: nil) },
+            isEmpty: true)
+        let (identity, seconds) = (access.identity, Int64(access.clock() / 1_000))
+        let status = try await transport.post(
+            NoticeCall(
+                url: kept.endpoint, body: body, authorization: kept.authorization,
+                seconds: kept.timeoutSeconds > 0 ? kept.timeoutSeconds : NoticeCall.secondsMax
+            ) { parts in
+                var random = SystemRandomNumberGenerator()
+                return try RequestSigner.sign(
+                    parts, contentDigest: Digest.sha256(body),
+                    key: WalletKey(identity.keys.stamp), createdSeconds: seconds,
+                    nonce: Identifier(using: &random))
+            })
+        guard (200..<300).contains(status) else {
+            throw NodeError(.unavailable, "the receiver answered with status \(status)")
+        }
+    }
+}
+
+extension WireSubscription {
+    fileprivate var isMail: Bool { channel == SubscriptionDocument.mail }
+    /// Events of one message to this receiver.
+    fileprivate var togetherMax: Int { maxCount > 0 ? Int(maxCount) : Subscriptions.togetherMax }
+}
+
+extension Subscriptions.Entry {
+    /// Whether there is a reason to write to the receiver.
+    fileprivate func isDue(atMs now: UInt64) -> Bool {
+        // No pause is longer: the clock was ahead, and is right again.
+        let isWrong = nextMs > now + Subscriptions.mailMs
+        guard !isSending, !kept.isOver(atMs: now), now >= nextMs || isWrong else { return false }
+        let beatMs = UInt64(kept.heartbeatSeconds) * 1_000
+        return !kept.active || kept.newest > kept.confirmed
+            || (beatMs > 0 && (now >= reachedMs + beatMs || reachedMs > now))
+    }
+}

@@ -1,0 +1,72 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+import LedgerCore
+
+/// `cairn approve`
+struct ApproveCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "approve",
+        abstract: "Agree that a file leaves your member, or refuse it.",
+        discussion: """
+            `cairn inbox` shows what awaits your answer, and `cairn release list` who asked and \
+            who has answered. One refusal ends it. What concerns the whole ledger is approved with \
+            `cairn network approve`.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn approve 07be…
+                          cairn approve 07be… --refuse not-needed
+                        """))
+
+    @Argument(help: "The release's id.")
+    var id: String
+
+    @Option(
+        help: """
+            Refuse it, for a reason that stands on the ledger: lower-case letters, digits, hyphens.
+            """)
+    var refuse: String?
+
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        _ = try ReleaseID.read(id)
+        guard refuse.map(Name.isValid) ?? true else {
+            throw ValidationError("a reason has lower-case letters, digits and hyphens")
+        }
+    }
+
+    func run() async throws {
+        let (id, refusal) = (try ReleaseID.read(id), refuse)
+        let (channel, output) = (channel.channel, output)
+        try await server.withClient { client, wallet in
+            let known = try await ApproveCommand.find(id, client)
+            let verb = refusal == nil ? "approving" : "refusing"
+            Output.error(
+                TerminalText.escaped("\(verb): \(known["text"]?.string ?? "")") + "\n")
+            _ = try await ReleaseAct.answer(
+                id, agrees: refusal == nil, reason: refusal ?? "agreed"
+            ).submit(client, wallet, channel)
+            let standing = try await ApproveCommand.find(id, client)["standing"]?.string ?? ""
+            output.tell(
+                "release \(id): \(standing)", [("release", "\(id)"), ("standing", standing)])
+        }
+    }
+
+    private static func find(_ id: Digest, _ client: CairnHTTPClient) async throws -> JSONView {
+        guard let found = try await ReleaseID.find(id, client) else {
+            throw CommandFailure(
+                .refused, "unknown-release", "nobody asks you about \(id)",
+                hint: "`cairn release list` shows what you are asked about")
+        }
+        return found
+    }
+}

@@ -1,0 +1,248 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import Contracts
+import FHIR
+import Identity
+import LedgerCore
+
+/// `cairn release`
+struct ReleaseCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "release",
+        abstract: "Ask a member for a file that several people must agree to hand out.",
+        discussion: """
+            They answer with `cairn approve`. One refusal ends it, and so does its last day. Once \
+            all have agreed, the file comes once, sealed to you, and `cairn open` opens it. \
+            docs/guides/releases.md has the rules.
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn release policy "outOf(2, role:administrator, role:administrator)"
+                          cairn release ask DocumentReference/7f3a --purpose hresch
+                          cairn release list
+                          cairn release fetch 07be… --out report.sealed
+                        """),
+        subcommands: [
+            ReleaseAskCommand.self, ReleaseListCommand.self, ReleaseFetchCommand.self,
+            ReleasePolicyCommand.self,
+        ])
+}
+
+/// `cairn release ask`
+struct ReleaseAskCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ask",
+        abstract: "Ask for a record as it is now, or for a file.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn release ask Binary/91c0 --purpose treat
+                  cairn release ask Binary/91c0 --purpose hresch --at https://clinic
+                """))
+
+    @Argument(help: "Type/ID.")
+    var record: String
+
+    @Option(
+        help: "What for: \(PurposeOfUse.allCases.map(\.rawValue).joined(separator: ", ")).")
+    var purpose = PurposeOfUse.treat.rawValue
+
+    @Option(help: "How many days they have to answer, 1 to 30.")
+    var days: UInt64 = 7
+
+    @OptionGroup package var holder: HolderOptions
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard (1...30).contains(days) else { throw ValidationError("--days is 1 to 30") }
+        guard PurposeOfUse(rawValue: purpose) != nil else {
+            throw ValidationError("\(purpose) is no purpose; --help lists them")
+        }
+    }
+
+    func run() async throws {
+        let (record, purpose, holder) = (record, purpose, holder)
+        let (channel, output) = (channel.channel, output)
+        let untilMs = WallClock.nowMs() + days * 86_400_000
+        try await server.withClient { client, wallet in
+            let card = try SealingCard(wallet)
+            let prepared = try await holder.with(client, wallet) {
+                try await $0.prepareRelease(record, for: card)
+            }
+            let id = try await ReleaseAct.ask(prepared, purpose: purpose, untilMs: untilMs)
+                .submit(client, wallet, channel)
+            output.tell("release \(id)", [("release", "\(id)")])
+        }
+    }
+}
+
+/// `cairn release list`
+struct ReleaseListCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "List what you asked for, and what you are asked about.",
+        discussion: CommandStatus.discussion(examples: "  cairn release list"))
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        try await server.list(
+            "releases", at: "/api/v1/releases", output,
+            nothing: "nobody asks you for a file, nor did you ask"
+        ) { release in
+            let awaits = release["awaitsYou"]?.bool == true ? " Your answer is awaited." : ""
+            return "\(release["id"]?.string ?? "")  \(release["text"]?.string ?? "")\(awaits)"
+        }
+    }
+}
+
+/// `cairn release fetch`
+struct ReleaseFetchCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "fetch",
+        abstract: "Fetch a file that all agreed to hand out: it comes once.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn release fetch 07be… --out report.sealed
+                  cairn open report.sealed --out report.pdf
+                """))
+
+    @Argument(help: "Its id, as `cairn release list` shows it.")
+    var id: String
+
+    @Option(help: "The file to write, which `cairn open` opens.")
+    var out: String
+
+    @OptionGroup package var holder: HolderOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws { _ = try ReleaseID.read(id) }
+
+    func run() async throws {
+        let (id, out, holder, output) = (try ReleaseID.read(id), out, holder, output)
+        try await server.withClient { client, wallet in
+            // Where it cannot be written, it is not asked for.
+            let file = try FileStreaming(out)
+            try await holder.with(client, wallet) {
+                try await $0.fetchRelease(id) { try file.write($0) }
+            }
+            try file.finish()
+            output.tell("\(out): sealed to you; `cairn open` opens it", [("file", out)])
+        }
+    }
+}
+
+/// `cairn release policy`
+struct ReleasePolicyCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "policy",
+        abstract: "Say who must agree before a file leaves your member.",
+        discussion: """
+            It takes an administrator. Without a policy nobody can ask. Whoever asks counts as one \
+            who agrees, where the policy names them. `cairn network --help` has the words. Where \
+            there is a policy, those whom it names agree to the next one with `cairn approve`; \
+            patients are not asked.
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn release policy "and(role:patient, role:administrator)"
+                        """))
+
+    @Argument(help: "Whose stamps a release takes.")
+    var policy: String
+
+    @Option(help: "How many days an approved file can be fetched, 1 to 30.")
+    var openDays: UInt64 = 1
+
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard (1...30).contains(openDays) else { throw ValidationError("--open-days is 1 to 30") }
+    }
+
+    func run() async throws {
+        let (text, openMs) = (policy, openDays * 86_400_000)
+        let (channel, output) = (channel.channel, output)
+        try await server.withClient { client, wallet in
+            let now = WallClock.nowMs()
+            let status = try await client.contracts(channel: channel)
+            guard
+                let policy = try PolicyOption.read(
+                    text, status, sinceMs: now, nowMs: now, as: "the policy")
+            else { return }
+            let id = try await ReleaseAct.policy(policy, openMs: openMs)
+                .submit(client, wallet, channel)
+            let isWaiting = try await ReleaseID.find(id, client)?["standing"]?.string == "pending"
+            output.tell(
+                isWaiting
+                    ? "others must agree before files take \(text): cairn approve \(id)"
+                    : "files take \(text)",
+                [("policy", policy.text()), ("release", "\(id)")])
+        }
+    }
+}
+
+/// The node that has a file.
+struct HolderOptions: ParsableArguments {
+    @Option(
+        name: .customLong("at"),
+        help: "The address of a node of the member that has it. (default: your own member's)")
+    var address: String?
+
+    init() {}
+
+    /// Runs `body` with a client of that node.
+    func with<Result: Sendable>(
+        _ own: CairnHTTPClient, _ wallet: Wallet, _ body: (CairnHTTPClient) async throws -> Result
+    ) async throws -> Result {
+        guard let address else { return try await body(own) }
+        guard let server = ServerAddress(address) else {
+            throw CommandFailure.usage(
+                "\(address) is no server address", hint: "write it as http://host:port")
+        }
+        return try await CairnHTTPClient.with(
+            server: server, credentials: .wallet(wallet), body: body)
+    }
+}
+
+enum ReleaseID {
+    static func read(_ text: String) throws -> Digest {
+        guard let id = Digest(hex: text) else {
+            throw ValidationError("an id has 64 hexadecimal digits, in lower case")
+        }
+        return id
+    }
+
+    /// One that the wallet's person asked for, or is asked about, as the node shows it.
+    static func find(_ id: Digest, _ client: CairnHTTPClient) async throws -> JSONView? {
+        let answer = try await client.send(ClientRequest(.get, "/api/v1/releases"))
+        return try JSONDocument(parsing: answer.body).root["releases"]?.elements.first {
+            $0["id"]?.string == "\(id)"
+        }
+    }
+}
+
+extension ReleaseAct {
+    /// Stamps it and hands it in; gives the transaction's id.
+    func submit(
+        _ client: CairnHTTPClient, _ wallet: Wallet, _ channel: String
+    ) async throws -> Digest {
+        try await client.submit(bytes, to: "release", wallet, channel: channel)
+    }
+}

@@ -1,0 +1,21 @@
+package import AccessPolicy
+package import FeatureKit
+package import LedgerCore
+import NodeSupport
+
+/// Files that a member hands out once several people have approved.
+package enum ReleasesFeature: NodeFeature {
+    package static func open(_ context: NodeContext) {
+        context.services.add(ReleaseService(access: context.access))
+    }
+}
+
+extension ReleaseService: BlockObserver {}
+
+extension ReleaseService: IntentValidator {
+    package func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?)
+        async throws
+    {
+        if reader != nil { try await requireAsked(intent) }
+    }
+}

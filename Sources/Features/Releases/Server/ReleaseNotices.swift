@@ -1,0 +1,70 @@
+import AccessPolicy
+package import Contracts
+package import FeatureKit
+package import Identity
+package import LedgerCore
+import ReleasesContract
+
+extension ReleaseService: NoticeSource {
+    package var contract: Contracts.Name { .release }
+    package var statePrefix: [UInt8] { StateKey.releasePrefix }
+    /// Not once more with each answer of others.
+    package var announcedOnce: Set<Notice.Kind> { [.releaseAwaits] }
+
+    package func entry(of transaction: UnverifiedTransaction) throws -> Digest? {
+        switch try Wire.decode(
+            WireReleaseCommand.self, from: transaction.intent.command, what: "command",
+            limitBytes: WireLimit.intentBytes
+        ).command {
+        case .ask: transaction.id
+        case .answer(let answer): Digest(answer.release)
+        case .give(let give): Digest(give.release)
+        case .policy: transaction.id
+        case nil: nil
+        }
+    }
+
+    package func lastNoticeMs(of id: Digest) throws -> UInt64? {
+        guard let release = try state.release(id) else { return nil }
+        // Until a file is handed out, it can still await somebody.
+        let isOpen = release.standing == .run && release.givenMs == 0
+        return isOpen ? max(release.toldMs, release.asked.untilMs) : release.toldMs
+    }
+
+    package func notice(of id: Digest, to caller: Caller) async throws -> Notice? {
+        guard let entry = try state.release(id) else { return nil }
+        return try await asked(id, entry, for: caller.person).flatMap { notice($0, caller.person) }
+    }
+
+    private func notice(_ asked: ReleaseService.Asked, _ person: Identifier) -> Notice? {
+        let entry = asked.entry
+        if asked.awaitsYou {
+            return Notice(kind: .releaseAwaits, atMs: entry.sinceMs, about: "\(asked.id)")
+        }
+        guard Identifier(entry.person) == person, asked.standing != .pending,
+            // Of a policy, another one may have come first: nobody says when.
+            asked.standing != .expired || entry.toldMs <= access.clock()
+        else { return nil }
+        return Notice(kind: .releaseDecided, atMs: entry.toldMs, about: "\(asked.id)")
+    }
+}
+
+extension Notice.Kind {
+    /// One's answer is awaited: a release's id.
+    package static let releaseAwaits = Notice.Kind(
+        "release-awaits", isAwaited: true,
+        headline: "A file, or who must agree to such, awaits your answer under “Asked for”"
+    ) { about in
+        "a file, or who must agree to such, awaits your answer: cairn approve \(about)"
+    }
+    /// A file that one asked for was approved, refused or given, or is too late: its id.
+    package static let releaseDecided = Notice.Kind(
+        "release-decided", headline: "It was decided about a file that you asked for"
+    ) { about in
+        "the file that you asked for: cairn release list, \(about)"
+    }
+}
+
+extension ReleasesFeature: NoticeKindProvider {
+    package static let noticeKinds: [Notice.Kind] = [.releaseAwaits, .releaseDecided]
+}

@@ -1,0 +1,164 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import Contracts
+import FHIR
+import Identity
+import LedgerCore
+
+/// `cairn share`
+struct ShareCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "share",
+        abstract: "Share a patient's records with another member.",
+        discussion: """
+            That member's people read them through their own node, as copies that say whose they \
+            are and cannot be changed there. It takes the role practitioner or privacy-officer. \
+            docs/guides/sharing.md says what the other members see of it.
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn share 41 --with Clinic
+                          cairn share 41 --with Clinic --records Observation/7f3a --until 2027-06-30
+                          cairn share list
+                          cairn share end 07be…
+                        """),
+        subcommands: [ShareOpenCommand.self, ShareListCommand.self, ShareEndCommand.self],
+        defaultSubcommand: ShareOpenCommand.self)
+}
+
+/// `cairn share SUBJECT --with MEMBER`
+struct ShareOpenCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "open",
+        abstract: "Share records: all that is said of a patient, later records too, or some.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn share open 41 --with Clinic
+                  cairn share 41 --with Clinic --records Observation/7f3a,Condition/9c01
+                """))
+
+    @Argument(help: "The patient's id.")
+    var subject: String
+
+    @Option(name: .customLong("with"), help: "The other member: its name or id.")
+    var member: String
+
+    @Option(help: "These records alone, with the files that they name: Type/ID, by commas.")
+    var records: String?
+
+    @Option(help: "The last day, as 2027-06-30 (UTC). (default: until it is ended)")
+    var until: String?
+
+    @Option(help: "What for: \(SharePurpose.allCases.map(\.rawValue).joined(separator: ", ")).")
+    var purpose = SharePurpose.treat.rawValue
+
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard SharePurpose(rawValue: purpose) != nil else {
+            throw ValidationError("\(purpose) is no purpose; `cairn share open --help` lists them")
+        }
+        _ = try (untilMs(), OptionList.parts(records))
+    }
+
+    private func untilMs() throws -> UInt64? {
+        try until.map {
+            guard let end = FHIRTime.range($0)?.highMs, end > 0 else {
+                throw ValidationError("\($0) is no day; write it as 2027-06-30")
+            }
+            return UInt64(end)
+        }
+    }
+
+    func run() async throws {
+        let (subject, member, channel, output) = (subject, member, channel.channel, output)
+        let names = try OptionList.parts(records)
+        let (untilMs, purpose) = (try untilMs(), purpose)
+        try await server.withClient { client, wallet in
+            let grantee = try await MemberLookup.find(member, client, channel)
+            let prepared = try await client.prepareShare(subject: subject, records: names)
+            Output.error(
+                TerminalText.escaped(
+                    "sharing \(Counted.text(prepared.count, "record")) of \(prepared.subject) "
+                        + "with \(grantee.name)") + "\n")
+            let id = try await SharingAct.share(
+                prepared, with: grantee.id, purpose: purpose, untilMs: untilMs
+            ).submit(client, wallet, channel)
+            output.tell("share \(id)", [("share", "\(id)")])
+        }
+    }
+}
+
+/// `cairn share list`
+struct ShareListCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list",
+        abstract: "List what this member shares with others, and they with it.",
+        discussion: CommandStatus.discussion(examples: "  cairn share list"))
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        try await server.show("/api/v1/shares", output)
+    }
+}
+
+/// `cairn share end`
+struct ShareEndCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "end",
+        abstract: "End a share: nobody reads under it any more, and the copies are destroyed.",
+        discussion: """
+            Either member can end it. What somebody read, printed or took over into a record of \
+            their own stays with them.
+
+            """ + CommandStatus.discussion(examples: "  cairn share end 07be… --reason moved-away"))
+
+    @Argument(help: "Its id, as `cairn share list` shows it.")
+    var id: String
+
+    @Option(help: "A code that stands on the ledger: lower-case letters, digits, hyphens.")
+    var reason = "withdrawn"
+
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        guard Digest(hex: id) != nil else {
+            throw ValidationError("an id has 64 hexadecimal digits, in lower case")
+        }
+        guard Name.isValid(reason) else {
+            throw ValidationError("a reason has lower-case letters, digits and hyphens")
+        }
+    }
+
+    func run() async throws {
+        let (reason, channel, output) = (reason, channel.channel, output)
+        guard let share = Digest(hex: id) else { return }
+        try await server.withClient { client, wallet in
+            _ = try await SharingAct.end(share, reason: reason).submit(client, wallet, channel)
+            output.tell("ended \(share)", [("share", "\(share)")])
+        }
+    }
+}
+
+extension SharingAct {
+    /// Stamps it and hands it in; gives the transaction's id.
+    fileprivate func submit(
+        _ client: CairnHTTPClient, _ wallet: Wallet, _ channel: String
+    ) async throws -> Digest {
+        try await client.submit(bytes, to: "sharing", wallet, channel: channel)
+    }
+}

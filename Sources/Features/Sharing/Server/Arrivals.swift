@@ -1,0 +1,304 @@
+import AccessPolicy
+import ChainStore
+import Erasure
+import FHIR
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Synchronization
+import Vault
+import VaultSharing
+
+/// A copy that was opened and checked, and is to be kept.
+struct ArrivedCopy: Sendable {
+    let held: HeldCopy
+    let sidecar: Sidecar
+    let content: [UInt8]
+    let secret: Digest
+    let commitment: Commitment
+    /// Of the transaction that wrote it.
+    let height: UInt64
+    /// Whether it lies in the vault already.
+    var isSealed = false
+
+    func indexed(with contributors: [any IndexContributor.Type]) throws -> IndexedCopy {
+        IndexedCopy(
+            version: try IndexedVersion(
+                sidecar: sidecar, content: content, locator: held.locator,
+                contributors: contributors),
+            transaction: held.transaction, height: height)
+    }
+}
+
+/// The versions of one batch.
+struct Arrivals {
+    private(set) var copies: [ArrivedCopy] = []
+    /// Files that they name.
+    private(set) var files: [WireWantedFile] = []
+    /// Whether nothing more of any of them is to come.
+    private(set) var isWhole = true
+    /// The place of a version of which more could come, and need not.
+    private(set) var passed: (height: UInt64, locator: Data)?
+    private let share: Digest
+    private let custodian: Identifier
+    private let ring: Ring
+    private let taker: ShareReceiver
+    /// Of a file that was asked for, the record that names it.
+    private let namedBy: Identifier?
+    /// The custodian's Patient whom the records are about.
+    private let patient: Identifier?
+    /// What accepted transactions wrote, and in which block.
+    private let intents: [Digest: (height: UInt64, writes: [RecordsCommand.Write])]
+
+    /// A version's place on the ledger.
+    private struct Place {
+        let record: Identifier
+        let version: UInt32
+        let locator: Identifier
+        let transaction: Digest
+        let height: UInt64
+        let commitment: Commitment
+    }
+
+    /// Opens and checks all of them; refuses a batch of which any does not hold.
+    init(
+        _ batch: WireShareBatch, _ share: Digest, _ custodian: Identifier, _ ring: Ring,
+        _ taker: ShareReceiver, namedBy: Identifier?, patient: Identifier?
+    ) async throws {
+        self.share = share
+        self.custodian = custodian
+        self.ring = ring
+        self.taker = taker
+        self.namedBy = namedBy
+        self.patient = patient
+        var intents: [Digest: (height: UInt64, writes: [RecordsCommand.Write])] = [:]
+        for bytes in batch.intents {
+            let intent = try ReceivedIntent(bytes: [UInt8](bytes))
+            guard let place = try taker.state.store.transaction(intent.id) else { continue }
+            intents[intent.id] = (place.height, try RecordsCommand.writes(intent.intent.command))
+        }
+        self.intents = intents
+        var seen: Set<Data> = []
+        for version in batch.versions where seen.insert(version.locator).inserted {
+            try await take(version)
+        }
+    }
+
+    private mutating func take(_ wire: WireSharedVersion) async throws {
+        let place = try place(wire)
+        // It was erased while it was on its way.
+        guard let entry = try taker.state.record(place.record), entry.erasure.isEmpty else {
+            return pass(wire, place)
+        }
+        guard Identifier(entry.custodian) == custodian, let segment = wire.segments.first else {
+            throw refusal(place, "its custodian is another")
+        }
+        let keys = try ArrivingVersion(
+            slot: [UInt8](wire.slot), locator: place.locator, ring: ring)
+        // It came under another share. Files that it names may have gone with one that is over.
+        guard try taker.index.version(record: place.record, place.version) == nil else {
+            if segment.number == 0 {
+                let beside = try beside(wire, keys, place)
+                want(try sidecar(place).files(beside.references), namedBy: place.record)
+            }
+            return pass(wire, place)
+        }
+        let content: [UInt8]
+        do { content = try keys.open(segment) } catch {
+            throw refusal(place, "its content does not open")
+        }
+        if segment.number == 0, segment.final {
+            try add(place, keys, try beside(wire, keys, place), content)
+        } else {
+            try await take(content, segment, wire, keys, place)
+        }
+    }
+
+    private mutating func pass(_ wire: WireSharedVersion, _ place: Place) {
+        if wire.segments.first?.final == false { passed = (place.height, wire.locator) }
+    }
+
+    private mutating func want(_ records: [Identifier], namedBy record: Identifier) {
+        for file in records {
+            var wanted = WireWantedFile()
+            wanted.record = file.bytes.field
+            wanted.namedBy = record.bytes.field
+            files.append(wanted)
+        }
+    }
+
+    private func sidecar(_ place: Place) -> CopySidecar {
+        CopySidecar(
+            origin: Sidecar.Origin(
+                custodian: custodian, share: share, transaction: place.transaction),
+            record: place.record, version: place.version, about: patient, taker)
+    }
+
+    /// Finds what the ledger says of a version.
+    private func place(_ wire: WireSharedVersion) throws -> Place {
+        let record = try Identifier(field: wire.record, of: "shared version")
+        let transaction = try Digest(field: wire.transaction, of: "shared version")
+        guard let found = intents[transaction],
+            let write = found.writes.first(where: {
+                $0.record == record && $0.previous < wire.version
+                    && $0.previous + 1 == wire.version
+            })
+        else {
+            throw NodeError(.unprocessable, "the ledger does not know a version that is shared")
+        }
+        return Place(
+            record: record, version: wire.version,
+            locator: try Identifier(field: wire.locator, of: "shared version"),
+            transaction: transaction, height: found.height, commitment: write.commitment)
+    }
+
+    private func beside(
+        _ wire: WireSharedVersion, _ keys: ArrivingVersion, _ place: Place
+    ) throws -> WireSharedSidecar {
+        guard let bytes = try? keys.openBeside([UInt8](wire.beside)) else {
+            throw refusal(place, "what stands beside its content does not open")
+        }
+        return try Wire.decode(
+            WireSharedSidecar.self, from: bytes, what: "shared version",
+            limitBytes: Sidecar.bytesMax)
+    }
+
+    /// Takes a whole content that is what the ledger commits to.
+    private mutating func add(
+        _ place: Place, _ keys: ArrivingVersion, _ beside: WireSharedSidecar, _ content: [UInt8],
+        held: HeldCopy? = nil
+    ) throws {
+        let isOpened = place.commitment.opens(content, secret: keys.secret) {
+            ElementLines.visit(content, $0)
+        }
+        guard isOpened, beside.contentBytes == UInt64(content.count) else {
+            throw refusal(place, "its content is not what was committed to")
+        }
+        try append(place, keys, beside, content, held: held, isSealed: false)
+    }
+
+    private mutating func append(
+        _ place: Place, _ keys: ArrivingVersion, _ beside: WireSharedSidecar, _ content: [UInt8],
+        held: HeldCopy?, isSealed: Bool
+    ) throws {
+        let made = try sidecar(place).make(beside, content)
+        let type = made.sidecar.type
+        // The index would refuse it, once its bytes are in the vault.
+        guard copies.allSatisfy({ $0.held.record != place.record || $0.sidecar.type == type })
+        else { throw refusal(place, "its type is another than before") }
+        copies.append(
+            ArrivedCopy(
+                held: held ?? newCopy(place), sidecar: made.sidecar, content: content,
+                secret: keys.secret,
+                commitment: place.commitment, height: place.height, isSealed: isSealed))
+        want(made.files, namedBy: place.record)
+    }
+
+    private func newCopy(_ place: Place) -> HeldCopy {
+        var random = SystemRandomNumberGenerator()
+        return HeldCopy(
+            share: share, locator: Identifier(using: &random), record: place.record,
+            version: place.version, transaction: place.transaction, namedBy: namedBy)
+    }
+
+    // MARK: In several segments
+
+    private mutating func take(
+        _ content: [UInt8], _ segment: WireSealedSegment, _ wire: WireSharedVersion,
+        _ keys: ArrivingVersion, _ place: Place
+    ) async throws {
+        // It came before, and the next one is awaited by now.
+        if let arrival = taker.arriving[share], arrival.locator == place.locator,
+            segment.number < arrival.segments
+        {
+            isWhole = false
+            return
+        }
+        if segment.number == 0 {
+            await taker.abandon(share)
+            // A member has one under way, however many shares it opens: each takes memory.
+            await taker.abandon(allOf: custodian)
+            let beside = try beside(wire, keys, place)
+            let isFile = Sidecar.Form(rawValue: Int(beside.form))?.isFile ?? false
+            let held = newCopy(place)
+            let upload =
+                isFile
+                ? try taker.vault.beginUpload(
+                    locator: held.locator, compartment: try taker.compartment(of: share),
+                    secret: keys.secret) : nil
+            taker.arriving[share] = LargeArrival(
+                locator: place.locator, beside: beside, held: held, upload: upload)
+        }
+        // After a restart it begins anew.
+        guard var arrival = taker.arriving[share], arrival.locator == place.locator,
+            arrival.segments == segment.number
+        else {
+            await taker.abandon(share)
+            isWhole = false
+            return
+        }
+        arrival.sizeBytes += content.count
+        arrival.segments += 1
+        if let upload = arrival.upload {
+            try await upload.append(content)
+        } else {
+            arrival.content += content
+            guard arrival.content.count <= Arrivals.contentBytesMax else {
+                await taker.abandon(share)
+                throw refusal(place, "it is larger than any resource")
+            }
+        }
+        taker.arriving[share] = arrival
+        isWhole = segment.final
+        if segment.final { try await finish(arrival, keys, place) }
+    }
+
+    /// As large as a resource may be that an author sends.
+    private static let contentBytesMax = 64 << 20
+
+    private mutating func finish(
+        _ arrival: LargeArrival, _ keys: ArrivingVersion, _ place: Place
+    ) async throws {
+        taker.arriving[share] = nil
+        guard let upload = arrival.upload else {
+            return try add(place, keys, arrival.beside, arrival.content, held: arrival.held)
+        }
+        do {
+            guard arrival.beside.contentBytes == UInt64(arrival.sizeBytes) else {
+                throw refusal(place, "its content has another size")
+            }
+            try append(place, keys, arrival.beside, [], held: arrival.held, isSealed: true)
+            guard let copy = copies.last else { return }
+            let sealed = try await upload.seal(sidecar: copy.sidecar.bytes)
+            guard sealed.commitment == place.commitment else {
+                throw refusal(place, "its content is not what was committed to")
+            }
+            try taker.vault.keystore.note([copy.held])
+            try await upload.finish()
+        } catch {
+            await upload.abandon()
+            throw VaultProblem.error(error)
+        }
+    }
+
+    private func refusal(_ place: Place, _ why: String) -> NodeError {
+        NodeError(
+            .unprocessable,
+            "record \(place.record), version \(place.version), that is shared is refused: \(why)",
+            hint: "its custodian can look with cairn verify")
+    }
+}
+
+extension ShareReceiver {
+    /// Gives up a version of which more was to come.
+    func abandon(_ share: Digest) async { await arriving.abandon { $0.share == share } }
+
+    /// The same for all that a member shares.
+    func abandon(allOf custodian: Identifier) async {
+        await arriving.abandon { held in
+            table.share(held.share).flatMap { Identifier($0.custodian) } == custodian
+        }
+    }
+}

@@ -1,0 +1,242 @@
+import AccessAudit
+import AccessPolicy
+import BreakGlass
+import Contracts
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Synchronization
+
+/// Carries reads of copies back to the member that keeps the records, so that its patients see them
+/// beside its own.
+///
+/// Contract:
+/// - Each read comes once and in its order, however often either node is stopped. Nothing is kept
+///   for that: both journals say how far it has come.
+/// - What the reading member's policy shows of those who read, and no more, leaves its node.
+/// - Nothing that goes wrong here keeps shares or emergencies waiting. It is told again.
+final class AuditEventForwarder: Sendable {
+    let access: AccessControl
+    /// Up to where others have this node's reads, as they say it.
+    private let heard = Mutex<[Identifier: WireToldPlace]>([:])
+    /// Up to where the reads of others' nodes are here, as far as that was looked up.
+    private let known = Mutex<[Identifier: WireToldPlace]>([:])
+    private let allowance = Mutex(RateLimiter())
+    /// A node's reads come by whichever of the two reaches the other.
+    private let turns = KeyedMutex()
+
+    /// Of one message.
+    private static let readsMax = 256
+    /// Of one person.
+    private static let rolesMax = 16
+
+    init(_ access: AccessControl) { self.access = access }
+
+    private var log: AccessLog { access.log }
+
+    // MARK: Where copies are read
+
+    /// Takes note of what a member's node has already.
+    func note(_ batch: WireShareBatch, from custodian: Identifier) {
+        guard batch.hasTold else { return }
+        heard.withLock { $0[custodian] = batch.told }
+    }
+
+    /// Adds what it does not have to what it is told anyway.
+    func add(to list: inout WireShareProgressList, for custodian: Identifier) {
+        guard let place = heard.withLock({ $0[custodian] }),
+            let reads = try? next(for: custodian, after: place), !reads.isEmpty
+        else { return }
+        list.told = place
+        list.reads = reads
+    }
+
+    private func next(
+        for custodian: Identifier, after place: WireToldPlace
+    ) throws -> [WireSignedToldRead] {
+        let count = try log.receipts(of: custodian, newest: 0).total
+        guard count != place.ordinal else { return [] }
+        var last = place.ordinal
+        let isKnown =
+            try last == 0
+            || last < count
+                && receipt(last, of: custodian).map(AuditEventForwarder.digest)?.field
+                    == place.digest
+        // This journal was restored, and had other receipts then: what came since is new.
+        if !isKnown { last = try newest(of: custodian, upTo: count, atMs: place.atMs) }
+        let end = min(count, last + UInt64(AuditEventForwarder.readsMax))
+        let page = try log.receipts(of: custodian, newest: Int(end - last), before: end + 1)
+        let readers = try access.state.accessPolicy(of: access.member).readers
+        let identity = access.identity
+        return try page.receipts.reversed().enumerated().map { index, receipt in
+            var read = try told(receipt, readers: readers)
+            read.place.ordinal = last + UInt64(index) + 1
+            return try WireSignedToldRead(
+                read, node: identity.node,
+                signingWith: access.records.committer.engine.stampKey)
+        }
+    }
+
+    /// The last receipt up to a time.
+    private func newest(
+        of custodian: Identifier, upTo count: UInt64, atMs: UInt64
+    ) throws -> UInt64 {
+        var (low, high) = (UInt64(0), count)
+        while low < high {
+            let middle = high - (high - low) / 2
+            let isLater = try receipt(middle, of: custodian)?.atMs ?? 0 > atMs
+            if isLater { high = middle - 1 } else { low = middle }
+        }
+        return low
+    }
+
+    private func receipt(
+        _ ordinal: UInt64, of custodian: Identifier
+    ) throws -> WireAccessReceipt? {
+        try log.receipts(of: custodian, newest: 1, before: ordinal + 1).receipts.first
+    }
+
+    private static func digest(_ receipt: WireAccessReceipt) -> [UInt8] {
+        AccessChain.digest(of: receipt).bytes
+    }
+
+    /// A receipt as another member sees it.
+    private func told(_ receipt: WireAccessReceipt, readers: String) throws -> WireToldRead {
+        var read = WireToldRead()
+        read.place.atMs = receipt.atMs
+        read.place.digest = AuditEventForwarder.digest(receipt).field
+        if ["", "name"].contains(readers) { read.person = receipt.person }
+        let unit = readers == "department" ? try access.state.unit(of: receipt) : nil
+        if let unit {
+            read.unit = unit
+        } else {
+            read.roles = Array(receipt.roles.prefix(AuditEventForwarder.rolesMax))
+        }
+        read.purpose = receipt.purpose
+        read.kind = receipt.kind
+        read.rule = receipt.rule
+        read.basis = receipt.basis
+        read.records = receipt.records
+        return read
+    }
+
+    // MARK: Where the records are kept
+
+    /// Says to a node up to where its reads are here.
+    func mark(_ batch: inout WireShareBatch, for node: Identifier) {
+        if let newest = try? place(of: node) { batch.told = newest }
+    }
+
+    private func place(of node: Identifier) throws -> WireToldPlace {
+        if let place = known.withLock({ $0[node] }) { return place }
+        let newest = try log.receipts(of: node, newest: 1).receipts.first
+        let place = newest?.there?.place ?? WireToldPlace()
+        return known.withLock { known in
+            // Some may have come while the log was asked.
+            if let newer = known[node] { return newer }
+            known[node] = place
+            return place
+        }
+    }
+
+    /// Keeps reads that follow on those that are here.
+    ///
+    /// - Throws: `NodeError` for what the node did not sign, or where no receipt can be kept.
+    func take(_ list: WireShareProgressList, from peer: PeerDirectory.Node) async throws {
+        // Who never got anything from here has nothing to tell.
+        guard !list.reads.isEmpty, access.shares.isPartner(peer.member) else { return }
+        let turn = await turns.take(["\(peer.id)"])
+        defer { turn.end() }
+        guard try list.told == place(of: peer.id) else { return }
+        let count = allowance.withLock {
+            $0.take(min(list.reads.count, AuditEventForwarder.readsMax), of: peer.member, at: .now)
+        }
+        guard count > 0 else { return }
+        let keys = try peer.stampKeys.map { try ParsedKey($0) }
+        var last = list.told
+        var receipts = [WireAccessReceipt]()
+        for signed in list.reads.prefix(count) {
+            guard Identifier(signed.node) == peer.id, let read = try signed.verified(by: keys),
+                read.isSound
+            else {
+                throw NodeError(
+                    .forbidden, "node \(peer.id) tells of a read that is none of its own")
+            }
+            receipts.append(try receipt(signed, read, of: peer.member))
+            last = read.place
+        }
+        try await log.keep(told: receipts)
+        known.withLock { [last] in $0[peer.id] = last }
+        for receipt in receipts { try noteEmergency(receipt) }
+    }
+
+    /// Has a patient told whose emergency set was read, where this node handed nothing over: it may
+    /// have been away until the emergency was over.
+    private func noteEmergency(_ receipt: WireAccessReceipt) throws {
+        guard receipt.rule == AccessStep.emergency.rawValue,
+            let subject = Identifier(receipt.subject)
+        else { return }
+        let share = try Digest(receipt.basis).flatMap { try access.state.share($0) }
+        guard try share.flatMap({ try access.subject(of: $0) }) == nil else { return }
+        for row in try access.records.index.records(ofSubject: subject, type: "Patient") {
+            access.emergencies.note(opened: row.record)
+        }
+    }
+
+    private func receipt(
+        _ signed: WireSignedToldRead, _ read: WireToldRead, of member: Identifier
+    ) throws -> WireAccessReceipt {
+        var receipt = WireAccessReceipt()
+        receipt.atMs = access.clock()
+        receipt.member = member.bytes.field
+        // A node speaks of its own member's people, and not of those who work here.
+        let person = try Identifier(read.person).flatMap { try access.state.person($0) }
+        if person?.member == receipt.member { receipt.person = read.person }
+        receipt.roles = read.roles
+        receipt.purpose = read.purpose
+        receipt.kind = read.kind
+        receipt.rule = read.rule
+        receipt.basis = read.basis
+        receipt.salt = WireAccessReceipt.freshSalt()
+        receipt.told = signed
+        let records = read.records.compactMap { Identifier($0) }
+        let subjects = try records.map { try subject(of: $0) }
+        var patient = subjects.compactMap { $0 }.first
+        if patient == nil,
+            let share = try Digest(read.basis).flatMap({ try access.state.share($0) })
+        {
+            patient = try access.subject(of: share)
+        }
+        receipt.subject = (patient?.bytes ?? []).field
+        // The patient sees what these are: none of another one's is among them.
+        for (record, subject) in zip(records, subjects) where subject != nil && subject == patient {
+            receipt.records.append(record.bytes.field)
+        }
+        return receipt
+    }
+
+    /// Whom a record is about, as this node names them; `nil` where it is not here any more.
+    private func subject(of record: Identifier) throws -> Identifier? {
+        let index = access.records.index
+        guard let found = try index.found(record: record) else { return nil }
+        // A file is about whom the records are that name it.
+        let naming = found.row.type == "Binary" ? try index.found(naming: found.row) : []
+        return ([found] + naming).lazy.compactMap(\.data.subject).first
+    }
+}
+
+extension WireToldRead {
+    /// Whether it has the form of a receipt: it is shown as one.
+    fileprivate var isSound: Bool {
+        AccessNote.Kind(rawValue: kind) != nil && PurposeOfUse(rawValue: purpose) != nil
+            && (rule.isEmpty || AccessStep(rawValue: rule) != nil)
+            && (person.isEmpty || Identifier(person) != nil)
+            && (basis.isEmpty || Digest(basis) != nil)
+            && roles.allSatisfy(LedgerCore.Name.isValid)
+            && (unit.isEmpty || LedgerCore.Name.isValid(unit))
+            && records.count <= AccessNote.recordsMax
+            && records.allSatisfy { Identifier($0) != nil }
+    }
+}

@@ -1,0 +1,330 @@
+import AccessPolicy
+import Contracts
+import Erasure
+import FHIR
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Synchronization
+import Vault
+
+/// Lets an order reach the member that is to carry it out, for as long as it stands, and what
+/// follows from it whoever ordered it: nobody else there, and without a consent on file.
+final class Orders: Sendable {
+    private struct State {
+        /// What was looked at, of the time that is looked at again.
+        var seen: Set<OrderMark.Row> = []
+        /// Reports that came before their results, with the ids of these.
+        var early: [OrderMark.Row: [String]] = [:]
+        var fromMs: UInt64
+    }
+    private let access: AccessControl
+    private let records: Records
+    private let eraser: Eraser
+    private let bases: RecordBases
+    private let clock: @Sendable () -> UInt64
+    private let state: Mutex<State>
+
+    /// After a start, what was written so long before the last block is looked at; and so long
+    /// results may come after their report.
+    static let lookBackMs: UInt64 = 24 * 3_600_000
+    /// Writes may become visible so much later than their time says.
+    private static let overlapMs: UInt64 = 60_000
+    /// Results may come so long after an order is due: some cultures grow for months.
+    private static let resultsMs: UInt64 = 180 * 24 * 3_600_000
+    /// Of orders that nobody is to carry out.
+    private static let void: Set<String> = [
+        "cancelled", "draft", "entered-in-error", "revoked", "stopped",
+    ]
+    /// What an order, or a prescription, attaches.
+    private static let attaching = ["reasonReference", "supportingInfo", "supportingInformation"]
+    /// Records that are attached to one.
+    private static let attachedMax = 256
+
+    init(
+        _ access: AccessControl, _ eraser: Eraser, _ bases: RecordBases,
+        clock: @escaping @Sendable () -> UInt64
+    ) {
+        self.access = access
+        records = access.records
+        self.eraser = eraser
+        self.bases = bases
+        self.clock = clock
+        let lastMs = eraser.engine.head.tip.timeMs
+        // What an index that was built anew has is no news.
+        _ = records.committer.indexer.changes.takeOldestMs()
+        state = Mutex(State(fromMs: lastMs - min(lastMs, Orders.lookBackMs)))
+    }
+
+    private var member: Identifier { records.committer.member }
+    private var ledger: LedgerState { records.state }
+
+    /// Opens and ends what is to be since the last time. What fails keeps nothing else back, and is
+    /// tried again.
+    ///
+    /// - Parameter hasCopies: whether there may be orders of others.
+    func carry(hasCopies: Bool) async throws {
+        let now = clock()
+        // What waited for its block, or for space, says when it was written.
+        let oldestMs = UInt64(clamping: records.committer.indexer.changes.takeOldestMs())
+        var (fromMs, seen, early) = state.withLock { state in
+            state.fromMs = min(state.fromMs, oldestMs)
+            return (state.fromMs, state.seen, state.early)
+        }
+        let marks: [OrderMark] = hasCopies ? [.performer, .basedOn] : [.performer]
+        let found = try marks.flatMap { mark in
+            try records.index.ask { try mark.written(fromMs: Int64(clamping: fromMs), $0) }
+        }
+        let oldest = TimeText.text(Int64(clamping: now - min(now, Orders.lookBackMs)))
+        early = early.filter { $0.key.time >= oldest }
+        let completed = try early.filter { try $0.value.contains(where: isHere) }.map(\.key)
+        guard !found.isEmpty || !completed.isEmpty,
+            try ContractVersions.isActive(
+                Contracts.Name.basis.rawValue, Contracts.version, ledger.overlay)
+        else { return }
+        var problem: (any Error)?
+        for row in found.filter({ !seen.contains($0) }) + completed {
+            do {
+                switch row.mark {
+                case .performer: try await carryOut(row)
+                case .basedOn:
+                    let missing = try await bringBack(row)
+                    early[row] = missing.isEmpty ? nil : missing
+                }
+                seen.insert(row)
+            } catch { problem = problem ?? error }
+        }
+        if problem == nil {
+            fromMs = now - min(now, Orders.overlapMs)
+            seen = Set(found)
+        }
+        state.withLock { [fromMs, seen, early] in
+            ($0.fromMs, $0.seen, $0.early) = (fromMs, seen, early)
+        }
+        if let problem { throw problem }
+    }
+
+    // MARK: Orders
+
+    /// Opens an order to the members that are to carry it out, and ends what others have of it.
+    private func carryOut(_ row: OrderMark.Row) async throws {
+        let performers = try row.references.compactMap { try performer(String($0)) }
+        let earlier = try bases.ofOrder(row.record)
+        guard !performers.isEmpty || !earlier.isEmpty,
+            let found = try records.index.found(record: row.record)
+        else { return }
+        let order = found.row.deleted ? nil : try await resource(found.row)
+        let status = order?["status"]?.string ?? ""
+        let isVoid = order == nil || Orders.void.contains(status)
+        var wanted = [terms(of: row.record)]
+        if let subject = found.data.subject, let patient = try patient(subject) {
+            // Who carries an order out has to know for whom.
+            wanted[0].patient = patient.bytes.field
+            wanted[0].records = [row.record, patient].sorted().map { $0.bytes.field }
+            if let order, !isVoid, !performers.isEmpty {
+                let attached = try await attached(to: order, found)
+                if !attached.isEmpty { wanted.append(terms(of: attached, with: found, patient)) }
+            }
+        }
+        for id in earlier {
+            guard let basis = try ledger.basis(id), !basis.isOver(atMs: clock()) else { continue }
+            let known = try records.vault.keystore.shareTerms(basis.opened.terms)
+            // It may have been about somebody else, by mistake, or have had something else with it.
+            let isMeant =
+                performers.contains { $0.bytes.field == basis.opened.grantee }
+                && wanted.contains { $0.isAbout(known) }
+            if isVoid || !isMeant { try await eraser.end(id, because: "order-revoked") }
+        }
+        guard let order, status == "active", order["doNotPerform"]?.bool != true,
+            // The others are proposals and plans.
+            order["intent"]?.string?.hasSuffix("order") ?? false, found.data.subject != nil
+        else { return }
+        let dueMs = Orders.dueMs(order)
+        for performer in performers {
+            for (place, terms) in wanted.enumerated() {
+                try await bases.open(
+                    terms, as: .order, to: performer,
+                    untilMs: max(clock(), dueMs) + Orders.resultsMs,
+                    since: "\(row.record)/\(performer)" + (place == 0 ? "" : "/attached"),
+                    after: { mayFollow($0, dueMs: dueMs) })
+            }
+        }
+    }
+
+    /// When an order is to be carried out at the latest, in ms since 1970; 0 where it says nothing.
+    private static func dueMs(_ order: JSONView) -> UInt64 {
+        let due =
+            order["occurrenceDateTime"] ?? order["occurrencePeriod"]?["end"]
+            ?? order["dispenseRequest"]?["validityPeriod"]?["end"]
+        return UInt64(clamping: due?.string.flatMap { FHIRTime.range($0)?.highMs } ?? 0)
+    }
+
+    /// Whether an order is opened once more: it went to somebody else meanwhile, or has more time.
+    /// What a person ended stays so.
+    private func mayFollow(_ basis: WireBasisState, dueMs: UInt64) -> Bool {
+        guard basis.endedBy.isEmpty else { return basis.endedBy == basis.opener }
+        return basis.opened.untilMs < dueMs + Orders.resultsMs
+    }
+
+    /// Another member that an organisation is; `nil` for any other.
+    private func performer(_ reference: String) throws -> Identifier? {
+        guard case .relative(let type, let id, _) = ReferenceTarget(reference),
+            let row = try records.index.current(type: type, fhirID: id), !row.deleted,
+            let named = try records.index.member(behind: row), named != member,
+            try ledger.member(named) != nil
+        else { return nil }
+        return named
+    }
+
+    /// What an order attaches, with the results and documents that this names: of the same patient,
+    /// no more sensitive than the order itself, and nothing that its author may not read.
+    private func attached(
+        to order: JSONView, _ found: FoundRecord
+    ) async throws -> [Identifier] {
+        let texts = Orders.attaching.flatMap { element in
+            order[element]?.elementsOrSelf.compactMap { $0["reference"]?.string } ?? []
+        }
+        guard !texts.isEmpty,
+            let author = try access.listener(try await sidecar(found.row).author, .treat)
+        else { return [] }
+        func find(_ type: String, _ id: String) throws -> FoundRecord? {
+            guard let one = try records.index.found(type: type, fhirID: id), !one.row.deleted,
+                one.data.share == nil, one.data.subject == found.data.subject,
+                one.data.sensitivity.isPermitted(by: found.data.sensitivity),
+                try author.judge(one, .read).decision.isPermitted
+            else { return nil }
+            return one
+        }
+        var all: Set<Identifier> = []
+        for text in texts.prefix(Orders.attachedMax) {
+            guard case .relative(let type, let id, _) = ReferenceTarget(text),
+                // Another order goes to who carries that out.
+                !OrderMark.isOrder(type), let one = try find(type, id),
+                all.insert(one.row.record).inserted,
+                // What cannot be read at the moment goes by itself.
+                let resource = try? await resource(one.row)
+            else { continue }
+            for (named, id) in PatientCompartment.related(to: resource)
+            where named == "DocumentReference"
+                || type == "DiagnosticReport" && named == "Observation"
+            {
+                if let more = try find(named, id) { all.insert(more.row.record) }
+            }
+        }
+        return all.sorted()
+    }
+
+    private func patient(_ subject: Identifier) throws -> Identifier? {
+        let query = IndexQuery(
+            type: "Patient", clauses: [.subject(anyOf: [subject])], limit: 1)
+        return try records.index.rows(query, in: .whole).first?.row.record
+    }
+
+    // MARK: Results
+
+    /// Opens a result to who ordered it, and of a report also what it is made of.
+    ///
+    /// - Returns: ids of Observations that are yet to come.
+    private func bringBack(_ row: OrderMark.Row) async throws -> [String] {
+        // A newer version has a row of its own, or follows from no order any more.
+        guard let found = try records.index.found(record: row.record), !found.row.deleted,
+            found.data.subject != nil, TimeText.text(found.row.lastUpdatedMs) == row.time
+        else { return [] }
+        var missing = [String]()
+        for reference in row.references.map(String.init) {
+            guard let (member, person) = try await orderer(reference) else { continue }
+            let results = try await results(of: found)
+            missing = results.missing
+            for record in [row.record] + results.here {
+                var terms = terms(of: record)
+                terms.provision.person = person.bytes.field
+                try await bases.open(
+                    terms, as: .order, to: member, since: "\(record)/\(reference)")
+            }
+        }
+        return missing
+    }
+
+    /// Who ordered something at another member; `nil` for this one's own orders.
+    private func orderer(
+        _ reference: String
+    ) async throws -> (member: Identifier, person: Identifier)? {
+        guard case .relative(let type, let id, _) = ReferenceTarget(reference),
+            let found = try records.index.found(type: type, fhirID: id), !found.row.deleted,
+            found.data.share != nil
+        else { return nil }
+        guard let origin = try await sidecar(found.row).origin else { return nil }
+        if let requester = origin.requester { return (origin.custodian, requester) }
+        // Others may have changed it since.
+        let first = try records.index.version(record: found.row.record, 1) ?? found.row
+        return (origin.custodian, try await sidecar(first).author)
+    }
+
+    /// Observations of the same patient that a report names, and ids of those that are not there.
+    private func results(
+        of report: FoundRecord
+    ) async throws -> (here: [Identifier], missing: [String]) {
+        var (here, missing) = ([Identifier](), [String]())
+        guard report.row.type == "DiagnosticReport" else { return (here, missing) }
+        let named = try await resource(report.row)["result"]?.elements.compactMap {
+            $0["reference"]?.string
+        }
+        for text in named ?? [] {
+            guard case .relative("Observation", let id, _) = ReferenceTarget(text) else { continue }
+            guard let found = try records.index.found(type: "Observation", fhirID: id) else {
+                missing.append(id)
+                continue
+            }
+            guard !found.row.deleted, found.data.share == nil,
+                found.data.subject == report.data.subject
+            else { continue }
+            here.append(found.row.record)
+        }
+        return (here, missing)
+    }
+
+    private func isHere(_ observation: String) throws -> Bool {
+        try records.index.current(type: "Observation", fhirID: observation) != nil
+    }
+
+    private func resource(_ row: VersionRow) async throws -> JSONView {
+        try JSONDocument(parsing: try await records.open(row).served()).root
+    }
+
+    private func sidecar(_ row: VersionRow) async throws -> Sidecar {
+        try Sidecar(bytes: try await records.vault.openSidecar(row.locator))
+    }
+
+    /// Terms of what is attached to an order, each while it is no more sensitive than that.
+    /// The order itself is among them, so that they end with it.
+    private func terms(
+        of attached: [Identifier], with order: FoundRecord, _ patient: Identifier
+    ) -> WireShareTerms {
+        var terms = WireShareTerms()
+        terms.patient = patient.bytes.field
+        terms.provision.sensitivity = order.data.sensitivity.codes
+        terms.records = Set(attached + [order.row.record]).sorted().map { $0.bytes.field }
+        return terms
+    }
+
+    /// Terms that reach one record and nothing else, however sensitive it is.
+    private func terms(of record: Identifier) -> WireShareTerms {
+        var terms = WireShareTerms()
+        // Each record of a patient says whose it is.
+        terms.patient = record.bytes.field
+        terms.provision.sensitivity = Choice<Sensitivity>.all.codes
+        terms.records = [record.bytes.field]
+        return terms
+    }
+}
+
+extension WireShareTerms {
+    /// Whether others are about the same records, to the same end.
+    fileprivate func isAbout(_ other: WireShareTerms?) -> Bool {
+        patient == other?.patient && records == other?.records
+            && provision.sensitivity == other?.provision.sensitivity
+    }
+}

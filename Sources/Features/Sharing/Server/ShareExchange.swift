@@ -1,0 +1,218 @@
+package import AccessPolicy
+import BreakGlass
+import Consent
+package import Contracts
+import Directory
+import Erasure
+import FeatureKit
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Ordering
+import RecordStore
+import Synchronization
+import Vault
+
+/// Carries what members share between this node and others, and ends what is over.
+///
+/// Whichever node reaches the other speaks for both directions, so that a member whose node nobody
+/// can reach shares and is shared with all the same.
+package final class ShareExchange: Sendable {
+    package let giver: ShareSender
+    package let taker: ShareReceiver
+    package let access: AccessControl
+    let eraser: Eraser
+    let table: ShareTable
+    private let orders: Orders
+    let relationships: Relationships
+    private let receipts: OthersReceipts
+    /// What does not go on, by the number of the work.
+    private let problems = Mutex<[Int: String]>([:])
+
+    /// How often the others are asked at most, and at least: that bounds how soon a change arrives
+    /// that no block told of here.
+    private static let pauseMs = 50
+    private static let idleMs = 1_000
+    /// So long one of two members gives in a row: then the other one may have to say what a patient
+    /// forbids.
+    private static let turn = Duration.seconds(10)
+    /// After a failure.
+    private static let retryMs = 1_000
+
+    init(_ context: NodeContext) throws {
+        let (records, identity, clock) = (context.records, context.identity, context.clock)
+        let byX25519 = context.configuration.sealsByX25519
+        eraser = context.services[Eraser.self]
+        table = eraser.table
+        access = context.access
+        let bases = RecordBases(records, eraser, clock: clock)
+        orders = Orders(access, eraser, bases, clock: clock)
+        relationships = Relationships(access, eraser, bases, clock: clock)
+        receipts = try OthersReceipts(
+            state: records.state, member: identity.member, folder: eraser.receipts)
+        let reads = AuditEventForwarder(access)
+        giver = ShareSender(
+            records: records, identity: identity, takesX25519: byX25519, receipts: receipts,
+            table: table, rules: access.rules, emergencies: access.emergencies, reads: reads,
+            clock: clock)
+        taker = ShareReceiver(
+            eraser, table: table, emergencies: access.emergencies, reads: reads,
+            byX25519: byX25519, channel: records.committer.engine.channel,
+            space: records.committer.space, clock: clock)
+    }
+
+    /// Takes note of published blocks.
+    package func note(_ blocks: [ExecutedBlock]) throws {
+        if access.consents.takeObjectionChange() { giver.lookAgain() }
+        try receipts.note(blocks)
+        try taker.note(blocks)
+    }
+
+    /// Why something that is shared does not arrive, or does not end; `nil` while all is well.
+    package var problem: String? {
+        problems.withLock { $0.min { $0.key < $1.key }?.value } ?? giver.problem
+    }
+
+    /// Works in the background until it is cancelled. A node that answers slowly, or never, keeps
+    /// neither the others waiting nor what is over.
+    ///
+    /// - Parameter mayGive: whether this node knows what may go out; after a restore it has to
+    ///   catch up first.
+    func run(_ peers: [SharingTransport], mayGive: @escaping @Sendable () -> Bool) async {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { [self] in await repeating(0) { try await settle() } }
+            group.addTask { [self] in
+                await repeating(peers.count + 1) {
+                    try await orders.carry(hasCopies: table.mayHaveCopies)
+                }
+            }
+            group.addTask { [self] in
+                await repeating(2 * peers.count + 2) { try await access.followLabels() }
+            }
+            group.addTask { [self] in
+                await repeating(2 * peers.count + 3) {
+                    // A restored node knows neither all visits nor who objects.
+                    if mayGive() { try await relationships.carry() }
+                }
+            }
+            for (index, peer) in peers.enumerated() {
+                // Nor does what takes its time for another member.
+                group.addTask(executorPreference: SerialThread("cairn.partner")) { [self] in
+                    await repeating(index + 1, isCalled: true) {
+                        try await exchange(with: peer, mayGive: mayGive)
+                    }
+                }
+                group.addTask { [self] in
+                    await repeating(peers.count + 2 + index, restMs: ShareExchange.idleMs) {
+                        // Where it fails, nothing that is shared waits.
+                        try? await access.listings.exchange(with: peer)
+                    }
+                }
+            }
+        }
+    }
+
+    /// - Parameters:
+    ///   - restMs: between two turns, at least.
+    ///   - isCalled: whether emergencies do not wait for the next turn.
+    private func repeating(
+        _ number: Int, restMs: Int = ShareExchange.pauseMs, isCalled: Bool = false,
+        _ work: () async throws -> Void
+    ) async {
+        while !Task.isCancelled {
+            let start = ContinuousClock.now
+            // Read first: what comes meanwhile is not slept through.
+            let before = table.news.withLock { $0 }
+            var problem: String?
+            do { try await work() } catch { problem = ShareExchange.words(error) }
+            problems.withLock { [problem] in $0[number] = problem }
+            let isUrgent = isCalled && access.emergencies.isUrgent
+            // Where there is much to look through, most of the time is left to others.
+            var pause = max(.milliseconds(restMs), (ContinuousClock.now - start) * 4)
+            // What takes long between nodes is the way, and nothing that comes next waits for that.
+            if isCalled { pause = min(pause, .milliseconds(ShareExchange.idleMs)) }
+            await table.news.wait(
+                atMost: isUrgent ? .milliseconds(ShareExchange.pauseMs) : pause
+            ) { !isCalled || $0.calls == before.calls }
+            if isUrgent { continue }
+            let idleMs = problem == nil ? ShareExchange.idleMs : ShareExchange.retryMs
+            await table.news.wait(atMost: .milliseconds(idleMs)) {
+                $0.height == before.height && (!isCalled || $0.calls == before.calls)
+            }
+        }
+    }
+
+    private static func words(_ error: any Error) -> String {
+        switch error {
+        case let error as NodeError: error.message
+        case let error as PeerRefusal: "\(error.code.rawValue): \(error.message)"
+        default: "\(error)"
+        }
+    }
+
+    /// Gives new keys to what is not shared any more, has copies purged whose share is over, asks
+    /// for files that were replaced, and ends what former guardians said.
+    private func settle() async throws {
+        try giver.settle()
+        var over: [Data] = []
+        let now = giver.engine.certainMs(giver.clock())
+        for (id, share) in table.had(where: { $0.isOver(atMs: now) }) {
+            await taker.abandon(id)
+            guard !share.receipt.isEmpty else {
+                eraser.carryOutSoon(id)
+                continue
+            }
+            over.append(share.terms)
+            table.drop(id)
+        }
+        // Who could read the copies says nothing any more.
+        try table.forget(over, eraser.vault.keystore)
+        try await taker.renewFiles()
+        try await endGuardianships()
+    }
+
+    private func exchange(with transport: SharingTransport, mayGive: () -> Bool) async throws {
+        // Nobody is bothered who shares nothing with this member.
+        guard table.hasPartners else { return }
+        let peer = try await transport.peer()
+        guard table.isPartner(peer.member) else { return }
+        // What cannot be taken keeps nothing back that this member gives, or its patients forbid.
+        var problem: (any Error)?
+        do { try await fetch(from: peer, transport) } catch { problem = error }
+        if mayGive() { try await hand(to: peer, transport) }
+        if let problem { throw problem }
+    }
+
+    /// What the other member shares with this one.
+    private func fetch(
+        from peer: PeerDirectory.Node, _ transport: SharingTransport
+    ) async throws {
+        var progress = try taker.progress(for: peer.member)
+        var hasBrought = false
+        let end = ContinuousClock.now + ShareExchange.turn
+        while !Task.isCancelled, ContinuousClock.now < end {
+            let batch = try Wire.decode(
+                WireShareBatch.self, from: try await transport.fetch(Wire.encode(progress)),
+                what: "batch", limitBytes: ShareSender.messageBytesMax)
+            progress = try await taker.take(batch, from: peer.member)
+            // Receipts that are refused are not brought for ever.
+            let hasNews = !progress.receipts.isEmpty || !progress.reads.isEmpty
+            let brings = hasNews && !hasBrought
+            guard !batch.share.isEmpty || brings else { return }
+            hasBrought = hasBrought || brings
+        }
+    }
+
+    /// What this member shares with the other.
+    private func hand(to peer: PeerDirectory.Node, _ transport: SharingTransport) async throws {
+        var batch = giver.nothing(for: peer.member)
+        giver.reads.mark(&batch, for: peer.id)
+        let end = ContinuousClock.now + ShareExchange.turn
+        while !Task.isCancelled, ContinuousClock.now < end {
+            let progress = try await transport.hand(Wire.encode(batch))
+            batch = try await giver.answer(progress, to: peer)
+            guard !batch.share.isEmpty else { return }
+        }
+    }
+}

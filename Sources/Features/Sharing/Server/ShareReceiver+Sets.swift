@@ -1,0 +1,64 @@
+import AccessPolicy
+package import BreakGlass
+import Contracts
+import Erasure
+import FHIR
+import FoundationEssentials
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Vault
+import VaultSharing
+
+/// Copies that do not come from their custodian's node, for that is away.
+extension ShareReceiver {
+    /// Takes copies out of an emergency set, under the share that the emergency opened. They are
+    /// checked against the ledger as any others.
+    ///
+    /// - Throws: `NodeError.notFound` where they are not about who is wanted.
+    package func take(_ set: WireEmergencySet, for glass: BrokenGlass, of custodian: Identifier)
+        async throws
+    {
+        let turn = await turns.take(Eraser.copies)
+        defer { turn.end() }
+        guard let share = try state.share(glass.id), !share.isOver(atMs: clock()) else {
+            throw NodeError(
+                .unavailable, "the emergency is over, or has not begun for this node",
+                hint: "try again in a moment")
+        }
+        let handle = try Identifier(field: set.handle, of: "emergency set")
+        let key = try Digest(field: set.key, of: "emergency set")
+        let arrivals = try await Arrivals(
+            set.batch, glass.id, custodian, Ring(handle: handle, key: key.bytes), self,
+            namedBy: nil, patient: set.batch.versions.first.flatMap { Identifier($0.record) })
+        if let patient = arrivals.copies.first(where: { $0.sidecar.type == "Patient" }) {
+            guard try glass.terms.wanted.isMet(by: JSONDocument(parsing: patient.content).root)
+            else {
+                throw NodeError(
+                    .notFound, "the custodian's patient with this identifier is somebody else",
+                    hint: "look at the kind of identifier, and at the date of birth")
+            }
+        }
+        var kept = try vault.keystore.kept(glass.id) ?? WireKeptShare()
+        // The custodian's node has answered meanwhile, and gives all there is.
+        guard kept.epoch == 0 else { return }
+        // First: what says where copies come from must be there when they are.
+        kept.note = set.note
+        try vault.keystore.keep(kept, of: glass.id)
+        try await keep(arrivals.copies, of: glass.id)
+        emergencies.arrivals.step()
+    }
+}
+
+extension WireWantedPatient {
+    /// Whether a Patient is who is wanted.
+    fileprivate func isMet(by patient: JSONView) -> Bool {
+        let isNamed = patient["identifier"]?.elements.contains { identifier in
+            values.contains { $0 == identifier["value"]?.string }
+                && (system.isEmpty || identifier["system"]?.string == system)
+        }
+        let isBorn = birthDate.isEmpty || patient["birthDate"]?.string == birthDate
+        return isNamed == true && isBorn
+    }
+}

@@ -1,0 +1,375 @@
+import ChainStore
+import Contracts
+import FHIR
+import FoundationEssentials
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Vault
+import VaultSharing
+
+/// Versions on their way to a grantee's node.
+extension ShareSender {
+    typealias Found = (row: VersionRow, place: Records.Place)
+
+    /// What there is to give of a share.
+    enum Next {
+        case nothing
+        /// The grantee's ledger does not have it yet.
+        case later
+        case batch(WireShareBatch)
+    }
+
+    /// What comes next of one share.
+    func next(
+        _ given: Given, _ progress: WireShareProgress, through height: UInt64
+    ) async throws -> WireShareBatch? {
+        // In an emergency no allergy waits for a scan, and never for one that cannot be read.
+        var unread: (any Error)?
+        if let wanted = progress.files.first, given.rule.kind != .emergency {
+            do { return try await file(wanted, given, progress, through: height) } catch {
+                unread = error
+            }
+        }
+        let sequence = changes.sequence
+        let next = try await versions(given, after: progress, through: height)
+        if case .batch(let batch) = next { return batch }
+        if let unread { throw unread }
+        if let wanted = progress.files.first {
+            return try await file(wanted, given, progress, through: height)
+        }
+        if case .nothing = next { try note(given, progress, sequence) }
+        return nil
+    }
+
+    /// The versions that come after what is there.
+    ///
+    /// - Parameter height: up to where the grantee has the ledger.
+    func versions(
+        _ given: Given, after progress: WireShareProgress, through height: UInt64
+    ) async throws -> Next {
+        guard let subject = try subject(of: given) else { return .nothing }
+        let place = VersionPlace(height: progress.height, locator: Identifier(progress.locator))
+        let found = try records.index.versions(
+            ofSubject: subject, records: given.records, after: place,
+            limit: ShareSender.versionsMax)
+        guard let first = found.first else { return .nothing }
+        guard first.place.height <= height else { return .later }
+        var batch = WireShareBatch()
+        batch.height = progress.height
+        batch.locator = progress.locator
+        // Of one block, as far as they are not in the batch.
+        var intents: (height: UInt64, left: [Digest: Data]) = (0, [:])
+        for one in found where one.place.height <= height {
+            var next: Part? = Part()
+            do {
+                if try isOwn(one.row.record) {
+                    next = try await self.part(
+                        of: one, given, subject, progress, isFirst: batch.versions.isEmpty)
+                }
+            } catch {
+                // Who may be dying does not wait for what is damaged, or out of reach, and nobody
+                // for what is lost. Else what came before it goes, and it is tried again.
+                var isPassed = given.rule.kind == .emergency
+                if !isPassed { isPassed = try await vault.isLost(one.row.locator) }
+                guard isPassed || batch.locator != progress.locator else { throw error }
+                if !isPassed { break }
+            }
+            // What spans packs goes alone.
+            guard let part = next else { break }
+            if let version = part.version {
+                batch.versions.append(version)
+                let block = one.place.height
+                if intents.height != block {
+                    intents = try (block, self.intents(of: found, at: block))
+                }
+                let intent = intents.left.removeValue(forKey: one.place.transaction)
+                if let intent { batch.intents.append(intent) }
+            }
+            if part.isWithdrawn { batch.withdrawn.append(one.row.record.bytes.field) }
+            guard part.isWhole else { break }
+            batch.height = one.place.height
+            batch.locator = one.row.locator.bytes.field
+            if batch.sizeBytes > ShareSender.bytesMax { break }
+        }
+        return .batch(batch)
+    }
+
+    /// What of one version goes at once.
+    private struct Part {
+        var version: WireSharedVersion?
+        /// Whether nothing more of it is to come.
+        var isWhole = true
+        var isWithdrawn = false
+    }
+
+    /// - Parameter isFirst: whether nothing else goes with it.
+    /// - Returns: `nil` for what has to go alone, a segment at a time, since it spans packs.
+    private func part(
+        of one: Found, _ given: Given, _ subject: Identifier, _ progress: WireShareProgress,
+        isFirst: Bool
+    ) async throws -> Part? {
+        let count = try vault.segmentCount(one.row.locator)
+        if count > 1, !isFirst { return nil }
+        let segment = count > 1 ? min(Int(progress.segments), count - 1) : 0
+        func isMeant(_ stored: StoredVersion) throws -> Bool {
+            try stored.sidecar.patient == subject && mayReach(given, one.row, stored)
+        }
+        // That they got the first one they only say: each is decided about.
+        var isHeldBack = false
+        if segment > 0 { isHeldBack = try await !isMeant(records.open(one.row)) }
+        if !isHeldBack,
+            let version = try await version(
+                one, under: given.ring, segment: segment, where: isMeant,
+                naming: { classes in
+                    given.mayReach(
+                        one.row.record, in: given.rule.contexts, classes, dataMs: nil)
+                })
+        {
+            return Part(version: version, isWhole: segment == count - 1)
+        }
+        return Part(isWithdrawn: try await isWithdrawn(one, given, of: subject))
+    }
+
+    /// A file that a record names which is shared: its newest version, or that it was deleted;
+    /// nothing of one that is lost. `nil` where the grantee's ledger does not have it yet.
+    func file(
+        _ wanted: WireWantedFile, _ given: Given, _ progress: WireShareProgress,
+        through height: UInt64
+    ) async throws -> WireShareBatch? {
+        var batch = WireShareBatch()
+        batch.file = true
+        // Which one it is about: the same may come twice.
+        batch.locator = wanted.record
+        guard let record = Identifier(wanted.record), let namedBy = Identifier(wanted.namedBy),
+            try isOwn(record), try isOwn(namedBy), try covers(given, namedBy),
+            let row = try records.index.current(record: record), try await names(namedBy, row),
+            let place = try records.index.places(of: record).first(where: { $0.row == row })
+        else { return batch }
+        guard place.place.height <= height else { return nil }
+        do {
+            let count = try vault.segmentCount(row.locator)
+            let segment = min(Int(progress.segments), count - 1)
+            if let version = try await version(place, under: given.ring, segment: segment) {
+                batch.intents = try intents(of: [place])
+                batch.versions = [version]
+            }
+        } catch {
+            // Other files do not wait for one that is lost.
+            guard try await vault.isLost(row.locator) else { throw error }
+        }
+        return batch
+    }
+
+    /// Whether this member keeps a record, and it is not erased.
+    package func isOwn(_ record: Identifier) throws -> Bool {
+        guard let entry = try state.record(record) else { return false }
+        return Identifier(entry.custodian) == identity.member && entry.erasure.isEmpty
+    }
+
+    /// Whether a version made a record more sensitive than the share reaches, after the grantee
+    /// may have had what was before. Of a record that it never had, it learns nothing.
+    private func isWithdrawn(
+        _ found: Found, _ given: Given, of patient: Identifier
+    ) async throws -> Bool {
+        let (row, place) = found
+        guard row.version > 1, let newest = try records.index.found(record: row.record),
+            try newest.data.subject != patient || !reaches(given, newest),
+            let sinceHeight = try state.store.transaction(given.id)?.height,
+            sinceHeight < place.height,
+            let before = try records.index.version(record: row.record, row.version - 1),
+            !before.deleted
+        else { return false }
+        let stored = try await records.open(before)
+        return try stored.sidecar.patient == patient
+            && mayReach(given, before, stored, as: stored.sidecar.sensitivity, wasThere: true)
+    }
+
+    /// Whether anybody there could read a version. The newest label of its record counts, and what
+    /// it was itself; and so it is with the visit that it belongs to, and with who wrote it.
+    private func mayReach(
+        _ given: Given, _ row: VersionRow, _ stored: StoredVersion
+    ) throws -> Bool {
+        // What was filed wrongly goes to nobody once that is mended.
+        guard let newest = try records.index.found(record: row.record),
+            newest.data.subject == stored.sidecar.patient, try reaches(given, newest)
+        else { return false }
+        return try mayReach(given, row, stored, as: newest.data.sensitivity(of: stored.sidecar))
+    }
+
+    /// Whether anybody there could read the newest version of a record. Where not, also as it was
+    /// deleted, nothing of it goes there, and what is there is withdrawn; else nothing is. Or two
+    /// shares of a patient would bring a record and take it away in turns, for ever.
+    private func reaches(_ given: Given, _ newest: FoundRecord) throws -> Bool {
+        let data = newest.data
+        // Who the patient is has no time, and neither has a deletion.
+        let hasTime = data.type != "Patient" && !newest.row.deleted
+        let contexts = given.rule.namesContexts ? try records.contexts(of: data) : []
+        return given.mayReach(
+            data.record, in: contexts, data.sensitivity, dataMs: hasTime ? data.dataMs : nil)
+    }
+
+    /// The same under a label: sensitive data, and data of another time, stay here. Who the patient
+    /// is has no time.
+    ///
+    /// - Parameter wasThere: whether a visit that is gone counts as one that was there: what went
+    ///   out with it is taken back, too.
+    private func mayReach(
+        _ given: Given, _ row: VersionRow, _ stored: StoredVersion, as label: Choice<Sensitivity>,
+        wasThere: Bool = false
+    ) throws -> Bool {
+        let hasTime = given.hasPeriod && !row.deleted && row.type != "Patient"
+        var contexts: [Identifier] = []
+        if given.rule.namesContexts { contexts = try records.contexts(of: stored) }
+        if wasThere { contexts.removeAll { RecordContext.allAbsent.contains($0) } }
+        return given.mayReach(
+            row.record, in: contexts, label,
+            dataMs: hasTime
+                ? try IndexedVersion.dataMs(of: stored) : nil)
+    }
+
+    private func covers(_ given: Given, _ record: Identifier) throws -> Bool {
+        guard let data = try records.index.found(record: record)?.data,
+            given.mayReach(
+                record, in: given.rule.namesContexts ? try records.contexts(of: data) : [],
+                data.sensitivity, dataMs: data.type == "Patient" ? nil : data.dataMs)
+        else { return false }
+        guard given.records.isEmpty else { return given.records.contains(record) }
+        guard let subject = try subject(of: given) else { return false }
+        return try records.index.subject(of: record) == subject
+    }
+
+    /// Whether the newest version of a record names a file.
+    private func names(_ record: Identifier, _ file: VersionRow) async throws -> Bool {
+        guard let row = try records.index.current(record: record), !row.deleted else {
+            return false
+        }
+        let stored = try await records.open(row)
+        return try references(of: stored).contains { $0.target == "Binary/\(file.record)" }
+    }
+
+    /// One version with one segment of its content; what stands beside the content comes with the
+    /// first.
+    ///
+    /// - Parameters:
+    ///   - isMeant: whether it goes there at all, which is asked with the first segment. Somebody
+    ///     there must be able to read it, and it must be about the patient: a record may once have
+    ///     been filed wrongly.
+    ///   - maySay: whether a medicine of these classes is named that it names by a Medication.
+    func version(
+        _ found: Found, under ring: Ring, segment: Int,
+        where isMeant: (StoredVersion) throws -> Bool = { _ in true },
+        naming maySay: (Choice<Sensitivity>) -> Bool = { _ in true }
+    ) async throws -> WireSharedVersion? {
+        let (row, place) = found
+        var wire = WireSharedVersion()
+        wire.record = row.record.bytes.field
+        wire.version = row.version
+        wire.transaction = place.transaction.bytes.field
+        wire.locator = row.locator.bytes.field
+        do {
+            wire.slot = try vault.slot(of: row.locator, under: ring).field
+            if segment == 0 {
+                let stored = try await records.open(row)
+                guard try isMeant(stored) else { return nil }
+                let beside = Wire.encode(try await beside(stored, naming: maySay))
+                wire.beside = try vault.sealBeside(beside, row.locator).field
+            }
+            wire.segments = [try await vault.segment(segment, of: row.locator)]
+        } catch {
+            throw VaultProblem.error(error)
+        }
+        return wire
+    }
+
+    private func beside(
+        _ stored: StoredVersion, naming maySay: (Choice<Sensitivity>) -> Bool
+    ) async throws -> WireSharedSidecar {
+        var wire = WireSharedSidecar()
+        wire.type = stored.sidecar.type
+        wire.lastUpdatedMs = UInt64(clamping: stored.sidecar.lastUpdatedMs)
+        wire.form = UInt32(stored.sidecar.form.rawValue)
+        wire.mediaType = stored.sidecar.mediaType
+        wire.author = stored.sidecar.author.bytes.field
+        wire.contentBytes = stored.sidecar.contentBytes
+        wire.references = try references(of: stored)
+        let data = try records.index.found(record: stored.row.record)?.data
+        var classes = data?.sensitivity(of: stored.sidecar) ?? stored.sidecar.sensitivity
+        // A Medication is about nobody and stays here. What it is called goes along.
+        if let medicine = try await records.medicine(of: stored), maySay(medicine.classes) {
+            var reference = WireSharedReference()
+            (reference.text, reference.target) = (Medicine.mark, medicine.name)
+            wire.references.append(reference)
+            classes.bits |= medicine.classes.bits
+        }
+        wire.sensitivity = classes.codes
+        wire.requester = (try requester(of: stored)?.bytes ?? []).field
+        // By what is there alone, nobody there could tell.
+        wire.contexts = try records.contexts(of: stored).map(\.bytes.field)
+        return wire
+    }
+
+    /// The person behind an order's `requester`: its results are for them.
+    private func requester(of stored: StoredVersion) throws -> Identifier? {
+        guard OrderMark.isOrder(stored.sidecar.type), stored.sidecar.form == .fhirJSON else {
+            return nil
+        }
+        let order = try JSONDocument(parsing: try stored.served()).root
+        return try order["requester"]?["reference"]?.string.flatMap {
+            try records.index.people(behind: $0).first
+        }
+    }
+
+    /// What the references of a resource mean to others, who know records by their ids on the
+    /// ledger: each text once.
+    private func references(of stored: StoredVersion) throws -> [WireSharedReference] {
+        guard stored.sidecar.form == .fhirJSON else { return [] }
+        let root = try JSONDocument(parsing: stored.content).root
+        let edits = Dictionary(
+            stored.sidecar.edits.map { ($0.offset, $0) }, uniquingKeysWith: { first, _ in first })
+        var known: Set<String> = []
+        var references: [WireSharedReference] = []
+        for occurrence in ReferenceFinder.references(in: root) where occurrence.kind != .narrative {
+            guard known.insert(occurrence.text).inserted else { continue }
+            // As it was resolved when it was written.
+            let edit = edits[occurrence.range.lowerBound - root.range.lowerBound]
+            let resolved = edit.flatMap { try? JSONDocument(parsing: $0.inserted).root.string }
+            guard let target = try target(resolved ?? occurrence.text) else { continue }
+            var reference = WireSharedReference()
+            reference.text = occurrence.text
+            reference.target = target
+            references.append(reference)
+        }
+        return references
+    }
+
+    private func target(_ text: String) throws -> String? {
+        // Of a file the newest version goes there, however an attachment names it.
+        if let file = Attachments.file(at: text) {
+            return try records.index.current(type: "Binary", fhirID: file.id).map {
+                "Binary/\($0.record)"
+            }
+        }
+        guard case .relative(let type, let id, let version) = ReferenceTarget(text),
+            let row = try records.index.current(type: type, fhirID: id)
+        else { return nil }
+        return "\(type)/\(row.record)" + (version.map { "/_history/\($0)" } ?? "")
+    }
+
+    /// The intents that wrote versions, each once: they say what the contents are committed to.
+    func intents(of versions: [Found]) throws -> [Data] {
+        try Set(versions.map(\.place.height)).sorted().flatMap { height in
+            try intents(of: versions, at: height).sorted { $0.key < $1.key }.map { $0.value }
+        }
+    }
+
+    /// Those of them that are in one block, by transaction.
+    private func intents(of versions: [Found], at height: UInt64) throws -> [Digest: Data] {
+        let wanted = Set(versions.map(\.place.transaction))
+        return try records.reader.transactions(wanted, at: height).mapValues {
+            $0.intentBytes.field
+        }
+    }
+}

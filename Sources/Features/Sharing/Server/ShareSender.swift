@@ -1,0 +1,400 @@
+import AccessPolicy
+import BreakGlass
+import Contracts
+import FoundationEssentials
+import LedgerCore
+package import LedgerRuntime
+import NodeSupport
+package import RecordStore
+import Synchronization
+package import Vault
+import VaultSharing
+
+/// What this member gives to others: keyrings, and sealed versions as they lie here.
+///
+/// Contract:
+/// - It gives only what a share that is in force covers, and only to nodes of its grantee.
+/// - Each recipient costs one seal for each epoch, however many records there are.
+/// - It keeps no account of who has what: whoever asks says how far they have come.
+package final class ShareSender: Sendable {
+    package let records: Records
+    let engine: LedgerEngine
+    let identity: NodeIdentity
+    /// Whether keyrings may be sealed to X25519 alone, where a recipient asks for it.
+    let takesX25519: Bool
+    let receipts: OthersReceipts
+    let table: ShareTable
+    let emergencies: BreakGlassService
+    let reads: AuditEventForwarder
+    /// Receipts of what goes out, one for each share.
+    let handOvers = KeyedMutex()
+    let rules: RuleTable
+    let changes: PatientChanges
+    let clock: @Sendable () -> UInt64
+
+    private struct Recipient: Hashable {
+        let share: Digest
+        let node: Identifier
+        /// An emergency that is asked about from both sides at once may get two keys.
+        let handle: Identifier
+        let epoch: UInt32
+        let key: [UInt8]
+        /// This node's key: nobody takes what one signed that was ended since.
+        let signer: Digest
+    }
+    private let sealed = Mutex<[Recipient: WireSignedKeyring]>([:])
+
+    /// Up to where there was nothing new of a share, and when that was.
+    private struct Quiet {
+        let patient: Identifier
+        let height: UInt64
+        let locator: Data
+        /// Of `PatientChanges`.
+        let sequence: UInt64
+        /// When the patient may object to the grantee, or no more, as far as that is known.
+        let untilMs: UInt64
+        /// What the grantee's node held back.
+        let forbidden: [WireShareTerms]
+    }
+    private let quiet = Mutex<[Digest: Quiet]>([:])
+    /// Shares to which nobody objects, as of the last objection.
+    private let unopposed = Mutex<Set<Digest>>([])
+    /// Shares of which something could not be given when it was last asked for.
+    private let troubled = Mutex<[Digest: String]>([:])
+
+    /// Keyrings that are remembered, some 2 KiB each.
+    private static let sealedMax = 4_096
+    /// Versions of one batch, and after how many bytes of them it ends.
+    static let versionsMax = 128
+    static let bytesMax = 4 << 20
+    /// Largest message between nodes about shares: a batch, a segment of 8 MiB, and an intent.
+    package static let messageBytesMax = 16 << 20
+
+    init(
+        records: Records, identity: NodeIdentity, takesX25519: Bool, receipts: OthersReceipts,
+        table: ShareTable, rules: RuleTable, emergencies: BreakGlassService,
+        reads: AuditEventForwarder,
+        clock: @escaping @Sendable () -> UInt64
+    ) {
+        self.records = records
+        self.emergencies = emergencies
+        self.reads = reads
+        self.table = table
+        self.rules = rules
+        changes = records.committer.indexer.changes
+        self.identity = identity
+        self.takesX25519 = takesX25519
+        self.receipts = receipts
+        self.clock = clock
+        engine = records.committer.engine
+    }
+
+    package var vault: Vault { records.vault }
+    var state: LedgerState { records.state }
+
+    /// Answers a node of another member that says how far it has come with what is shared with it.
+    package func give(_ progress: [UInt8], to peer: PeerDirectory.Node) async throws -> [UInt8] {
+        Wire.encode(try await answer(progress, to: peer))
+    }
+
+    func answer(
+        _ progress: [UInt8], to peer: PeerDirectory.Node
+    ) async throws -> WireShareBatch {
+        var progress = try Wire.decode(
+            WireShareProgressList.self, from: progress, what: "progress",
+            limitBytes: ShareSender.messageBytesMax)
+        progress.nameOnce()
+        // One that does not hold keeps back neither a share nor an emergency.
+        for receipt in progress.receipts { try? receipts.keep(receipt, of: peer.member) }
+        do {
+            try emergencies.take(progress.emergencies, from: peer)
+        } catch let error as NodeError where error.code == .forbidden {
+            // It gets nothing by that, and its shares go on.
+        }
+        // What is not kept now is told again.
+        try? await reads.take(progress, from: peer)
+        var batch = try await next(progress, to: peer)
+        reads.mark(&batch, for: peer.id)
+        return batch
+    }
+
+    /// What comes next of all that is shared with a node's member.
+    private func next(
+        _ progress: WireShareProgressList, to peer: PeerDirectory.Node
+    ) async throws -> WireShareBatch {
+        let key: SealingRecipient? =
+            takesX25519 && !progress.sealingKey.isEmpty
+            ? .x25519([UInt8](progress.sealingKey)) : nil
+        if let batch = try objection(among: progress.shares, of: peer.member) { return batch }
+        // Where somebody here needs what that member keeps, it is its turn to give.
+        let isAwaited = emergencies.awaitedMembers.contains(peer.member)
+        for one in progress.shares {
+            guard let id = Digest(one.share), let share = try state.share(id),
+                !isAwaited || share.isByEmergency,
+                Identifier(share.custodian) == identity.member,
+                Identifier(share.grantee) == peer.member, !share.isOver(atMs: clock()),
+                !isQuiet(id, one),
+                var given = try Given(id, share, state.basis(id)?.opened, vault.keystore),
+                given.rule.fromMs <= clock()
+            else { continue }
+            do {
+                let forbidden = try forbidden(given)
+                // What was lost may be the objection by which this rests there.
+                if !table.lost.isEmpty, forbidden.isLess(than: one) { continue }
+                guard forbidden.isAll == one.withheld, forbidden.parts == one.forbidden else {
+                    return word(of: forbidden, about: one, to: peer.member)
+                }
+                given.objections = forbidden.rules
+                guard !forbidden.isAll,
+                    var batch = try await next(given, one, through: progress.ledgerHeight)
+                else { continue }
+                if !given.isHanded { try await noteHandOver(given, share, to: peer.member) }
+                batch.share = id.bytes.field
+                batch.keyring = try keyring(given, to: peer, key)
+                batch.lacking = lacking(from: peer.member)
+                troubled.withLock { $0[id] = nil }
+                return batch
+            } catch {
+                // One that cannot be read at the moment does not keep others back.
+                troubled.withLock { $0[id] = "\((error as? NodeError)?.message ?? "\(error)")" }
+            }
+        }
+        return nothing(for: peer.member)
+    }
+
+    /// What a patient forbids, of what a member goes on reading. It is told before anything else:
+    /// where much is shared, that is on its way for hours.
+    private func objection(
+        among shares: [WireShareProgress], of member: Identifier
+    ) throws -> WireShareBatch? {
+        let known = unopposed.withLock { $0 }
+        for one in shares where !one.withheld {
+            let moment = rules.changes
+            guard let id = Digest(one.share), !known.contains(id), let share = try state.share(id),
+                Identifier(share.custodian) == identity.member,
+                Identifier(share.grantee) == member, !share.isOver(atMs: clock()),
+                let given = try Given(id, share, state.basis(id)?.opened, vault.keystore)
+            else { continue }
+            // What cannot be read at the moment is told of below.
+            guard let all = try? objections(given) else { continue }
+            let forbidden = try forbidden(all, of: given)
+            guard forbidden.isMore(than: one) else {
+                // One that begins later is looked at again, and so is what has changed meanwhile.
+                if all.isEmpty { unopposed.withLock { _ = $0.insert(id) } }
+                if rules.changes != moment { unopposed.withLock { _ = $0.remove(id) } }
+                continue
+            }
+            return word(of: forbidden, about: one, to: member)
+        }
+        return nil
+    }
+
+    /// To what the patient objects: the grantee does not get it, and nobody there reads what it has
+    /// of that, whoever opened it; but for what the decision lets pass before an objection.
+    private func forbidden(_ given: Given) throws -> ForbiddenParts {
+        try forbidden(objections(given), of: given)
+    }
+
+    private func forbidden(_ all: [AccessRule], of given: Given) throws -> ForbiddenParts {
+        ForbiddenParts(
+            all.filter(isNow), of: given, tellsParts: try all.isEmpty || state.takesNewFields())
+    }
+
+    private func isNow(_ rule: AccessRule) -> Bool { rule.isInForce(atMs: clock()) }
+
+    /// Whom a share is about. Where the Patient alone was erased, what becomes of the other records
+    /// is told all the same.
+    func subject(of given: Given) throws -> Identifier? {
+        guard let patient = given.patient else { return nil }
+        return try given.terms.isOfOne
+            ? records.index.subject(of: patient) : records.subject(ofPatient: patient)
+    }
+
+    private func objections(_ given: Given) throws -> [AccessRule] {
+        guard ![.emergency, .duty, .order].contains(given.rule.kind), let patient = given.patient,
+            let subject = try records.subject(ofPatient: patient), let member = given.grantee
+        else { return [] }
+        return try rules.objections(
+            of: subject, to: member, for: given.rule.provision.purposes)
+    }
+
+    /// Looks at all shares anew: a patient may object to what was quiet.
+    func lookAgain() {
+        unopposed.withLock { $0.removeAll() }
+        quiet.withLock { $0.removeAll() }
+    }
+
+    /// Why something that is shared cannot be given; `nil` where all can.
+    var problem: String? {
+        if let known = troubled.withLock({ $0.min { $0.key < $1.key }?.value }) { return known }
+        let lost = table.lost
+        return lost.first.map { first in
+            "consents and objections that were stamped after the backup from which this node came "
+                + "do not hold: \(lost.count). Have them said anew, then end these; the first is "
+                + "\(first)"
+        }
+    }
+
+    /// Whether it is known without a look that nothing is new.
+    private func isQuiet(_ id: Digest, _ progress: WireShareProgress) -> Bool {
+        guard progress.files.isEmpty, let known = quiet.withLock({ $0[id] }) else { return false }
+        return clock() < known.untilMs && known.height == progress.height
+            && known.locator == progress.locator
+            // It may have lost the last word with its power.
+            && !progress.withheld && known.forbidden == progress.forbidden
+            && changes.newest(of: known.patient) <= known.sequence
+    }
+
+    /// Takes note that nothing is new of a share.
+    func note(
+        _ given: Given, _ progress: WireShareProgress, _ sequence: UInt64
+    ) throws {
+        guard let patient = try subject(of: given) else { return }
+        let moment = rules.changes
+        // An objection may have come since this was asked, or ended.
+        let forbidden = try forbidden(given)
+        guard !forbidden.isAll, forbidden.parts == progress.forbidden else { return }
+        let now = clock()
+        let later = try objections(given).flatMap { [$0.fromMs, $0.untilMs] }
+            .filter { $0 > now }.min()
+        let known = Quiet(
+            patient: patient, height: progress.height, locator: progress.locator,
+            sequence: sequence, untilMs: later ?? .max, forbidden: progress.forbidden)
+        quiet.withLock { $0[given.id] = known }
+        // What came meanwhile may be an objection.
+        if rules.changes != moment { quiet.withLock { $0[given.id] = nil } }
+    }
+
+    /// A batch without versions: it says which receipts are missing.
+    func nothing(for member: Identifier) -> WireShareBatch {
+        var batch = WireShareBatch()
+        batch.lacking = lacking(from: member)
+        return batch
+    }
+
+    private func lacking(from member: Identifier) -> [Data] {
+        receipts.lacking(from: member).map { $0.bytes.field }
+    }
+
+    /// A share with its terms and its key.
+    struct Given {
+        let id: Digest
+        let grantee: Identifier?
+        let termsBytes: [UInt8]
+        let terms: WireShareTerms
+        /// Their record.
+        let patient: Identifier?
+        let ring: Ring
+        /// Whether there is a receipt that records went out.
+        let isHanded: Bool
+        /// What anybody there may be let read.
+        let rule: AccessRule
+        /// To which parts of it the patient objects.
+        var objections: [AccessRule] = []
+
+        /// `nil` where this node has no terms or no key of it.
+        ///
+        /// - Parameter basis: where it is more than a share.
+        init?(
+            _ id: Digest, _ share: WireShareState, _ basis: WireOpenBasis?, _ keystore: Keystore
+        ) throws {
+            guard let (kept, _) = try keystore.terms(of: share),
+                let handle = Identifier(kept.handle),
+                let ring = try keystore.ring(handle)
+            else { return nil }
+            self.id = id
+            grantee = Identifier(share.grantee)
+            self.ring = ring
+            isHanded = kept.handed
+            termsBytes = [UInt8](kept.terms)
+            terms = try Wire.decode(
+                WireShareTerms.self, from: termsBytes, what: "terms",
+                limitBytes: WireLimit.intentBytes)
+            patient = Identifier(kept.patient) ?? Identifier(terms.patient)
+            guard let basis else {
+                var provision = AccessRule.Provision(.anyone)
+                provision.purposes = share.purposes
+                rule =
+                    if share.isByEmergency, let person = Identifier(share.opener) {
+                        AccessRule(emergency: id, by: person, untilMs: share.untilMs)
+                    } else {
+                        AccessRule(.share, source: id, provision)
+                    }
+                return
+            }
+            guard let rule = AccessRule(id, basis, terms) else { return nil }
+            self.rule = rule
+        }
+
+        /// These alone go there; none: whatever the rule reaches of the patient's.
+        var records: [Identifier] {
+            terms.contexts.isEmpty ? terms.records.compactMap { Identifier($0) } : []
+        }
+    }
+
+    /// The key of a share, sealed to a node once for each epoch.
+    private func keyring(
+        _ given: Given, to peer: PeerDirectory.Node, _ key: SealingRecipient?
+    ) throws -> WireSignedKeyring {
+        guard let node = try state.node(peer.id) else {
+            throw NodeError(.notFound, "the ledger does not know node \(peer.id)")
+        }
+        let own = [UInt8](node.description_p.sealingKey)
+        let recipient = key ?? .xWing(own)
+        let bytes = if case .x25519(let bytes) = recipient { bytes } else { own }
+        let stamp = engine.stampKey
+        let name = Recipient(
+            share: given.id, node: peer.id, handle: given.ring.handle, epoch: given.ring.epoch,
+            key: bytes, signer: try stamp.publicKey().id)
+        if let known = sealed.withLock({ $0[name] }) { return known }
+        let place = KeyringPlace(
+            network: engine.network, channel: engine.channel, handle: given.ring.handle,
+            epoch: given.ring.epoch, recipient: peer.id, basis: given.id)
+        let signed = try WireSignedKeyring(
+            given.ring.sealed(to: recipient, place: place, terms: given.termsBytes),
+            node: identity.node, signingWith: stamp)
+        sealed.withLock { sealed in
+            if sealed.count >= ShareSender.sealedMax { sealed.removeAll() }
+            sealed[name] = signed
+        }
+        return signed
+    }
+
+    /// Ends what is over: compartments and grants get a new epoch, so that a key that was given
+    /// opens nothing of what comes, nor of what is kept. Others who share them get the new key with
+    /// what comes next.
+    func settle() throws {
+        var over: [Digest] = []
+        var handles: Set<Identifier> = []
+        let now = engine.certainMs(clock())
+        var inForce: Set<Data>?
+        for (id, share) in table.given(where: { $0.isOver(atMs: now) }) {
+            guard let digest = Digest(share.terms) else { continue }
+            guard let (kept, grant) = try vault.keystore.terms(of: share) else {
+                if !share.receipt.isEmpty {
+                    // Those that still open are not this share's.
+                    if try vault.keystore.terms(digest) == nil {
+                        try vault.keystore.forgetTerms(digest)
+                    }
+                    table.drop(id)
+                }
+                continue
+            }
+            // It was stamped twice, and only one of both is over.
+            let others = inForce ?? Set(table.given { !$0.isOver(atMs: now) }.map(\.share.terms))
+            inForce = others
+            guard !others.contains(share.terms) else {
+                if !share.receipt.isEmpty { table.drop(id) }
+                continue
+            }
+            over.append(digest)
+            handles.insert(grant)
+            Identifier(kept.handle).map { _ = handles.insert($0) }
+            quiet.withLock { $0[id] = nil }
+            troubled.withLock { $0[id] = nil }
+        }
+        guard !over.isEmpty else { return }
+        try vault.keystore.rotate(handles.sorted())
+        for terms in over { try vault.keystore.forgetTerms(terms) }
+    }
+}

@@ -1,0 +1,86 @@
+package import AccessPolicy
+import Contracts
+package import FHIR
+package import FeatureKit
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Ordering
+package import RecordStore
+import Vault
+
+/// Carries records between members, under shares, orders and treatment relationships.
+package enum SharingFeature: NodeFeature {
+    package static func open(_ context: NodeContext) async throws {
+        let exchange = try ShareExchange(context)
+        try await exchange.taker.reindex()
+        try exchange.taker.noteFiles()
+        context.services.add(exchange)
+        context.services.add(ShareWakeUp(table: context.access.shares))
+    }
+}
+
+extension SharingFeature: IndexContributor {
+    package static func indexEntries(of resource: JSONView?, _ row: VersionRow, isCopy: Bool)
+        -> [FHIR.SearchEntry]
+    {
+        isCopy ? [] : OrderMark.entries(of: resource, row)
+    }
+}
+
+extension ShareExchange: BlockObserver {
+    package var stage: BlockStage { .copies }
+}
+
+/// Wakes the exchange once all features have seen a block.
+private struct ShareWakeUp: BlockObserver {
+    let table: ShareTable
+    let stage = BlockStage.workers
+
+    func note(_ blocks: [ExecutedBlock]) {
+        guard let tip = blocks.last?.tip else { return }
+        table.news.change { news in
+            news.height = tip.height
+            news.timeMs = tip.timeMs
+        }
+    }
+}
+
+extension ShareExchange: BackgroundWorker {
+    package func run(_ environment: WorkerEnvironment) async {
+        await withTaskExecutorPreference(SerialThread("cairn.share")) {
+            await run(environment.partners, mayGive: environment.servesRecords)
+        }
+    }
+}
+
+extension ShareExchange: IntentValidator {
+    package func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) throws {
+        try reader?.requireMayShare(intent)
+    }
+}
+
+extension ShareExchange: RecordHolderSource {
+    package func holders(of rows: [VersionRow]) throws -> [(has: String, member: Identifier)] {
+        try sharedWith(rows).map { ("copies", $0) }
+    }
+
+    /// Members with whom any of the records is shared now. What a share that is over was about is
+    /// not known any more.
+    private func sharedWith(_ rows: [VersionRow]) throws -> [Identifier] {
+        let names = Set(rows.map(\.record))
+        let subjects = Set(try rows.compactMap { try access.records.index.subject(of: $0.record) })
+        var members: Set<Identifier> = []
+        for (id, share) in giver.table.given() where !share.isOver(atMs: giver.clock()) {
+            let basis = try access.state.basis(id)?.opened
+            guard let given = try ShareSender.Given(id, share, basis, giver.vault.keystore),
+                let patient = given.patient, let grantee = Identifier(share.grantee),
+                let subject = try access.records.index.subject(of: patient),
+                subjects.contains(subject),
+                given.records.isEmpty || !names.isDisjoint(with: given.records)
+            else { continue }
+            members.insert(grantee)
+        }
+        return members.sorted()
+    }
+}

@@ -1,0 +1,49 @@
+import Contracts
+import FoundationEssentials
+import LedgerCore
+package import LedgerRuntime
+package import NodeSupport
+import RecordStore
+
+/// What a node says on the ledger of its receipts: their root, under its own stamp.
+package struct AccessCommits: Sendable {
+    package let engine: LedgerEngine
+    package let state: LedgerState
+    package let identity: NodeIdentity
+    package let clock: @Sendable () -> UInt64
+
+    package init(
+        engine: LedgerEngine, state: LedgerState, identity: NodeIdentity,
+        clock: @escaping @Sendable () -> UInt64
+    ) {
+        self.engine = engine
+        self.state = state
+        self.identity = identity
+        self.clock = clock
+    }
+
+    /// What the ledger has of this node.
+    func known() throws -> WireAccessRootState? { try state.accessRoot(of: identity.node) }
+
+    /// Puts a root onto the ledger; one that covers more may be there already.
+    ///
+    /// - Parameter isRestarted: whether the journal does not go on from the root that is there.
+    func submit(_ head: AccessMap.Head, isRestarted: Bool) async throws {
+        guard
+            try ContractVersions.isActive(
+                Contracts.Name.access.rawValue, Contracts.version, state.overlay)
+        else {
+            throw NodeError(
+                .unavailable, "the ledger does not run the contract access yet",
+                hint: "the members begin it with `cairn network activate`")
+        }
+        var command = WireAccessCommand()
+        command.commit.receipts = head.receipts
+        command.commit.root = head.root.bytes.field
+        command.commit.restarted = isRestarted
+        let committed = try await engine.act(.access, Wire.encode(command), nowMs: clock())
+        guard let refusal = committed.refusal else { return }
+        if refusal == .receiptsBehind, try known()?.receipts ?? 0 >= head.receipts { return }
+        throw LedgerProblem.error(refusal.rawValue)
+    }
+}

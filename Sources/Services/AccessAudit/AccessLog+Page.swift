@@ -1,0 +1,41 @@
+package import FHIR
+package import LedgerCore
+package import NodeSupport
+import RecordStore
+
+/// A page of it, and why there is none.
+extension AccessLog {
+    /// A page of a patient's receipts.
+    package struct Page: Sendable {
+        /// The newest first.
+        package var receipts: [WireAccessReceipt] = []
+        /// How many the patient has in all.
+        package var total: UInt64 = 0
+        /// What the next page is before; `nil` where there is none.
+        package var nextBefore: UInt64?
+    }
+
+    static let lost = NodeError(
+        .unavailable, "the journal of reads does not open, and nothing is read but in emergencies",
+        hint: "`cairn verify --data` says what is wrong with it: bring access/log back from a "
+            + "backup, or keep it under another name, then start the node again")
+
+    static let late = NodeError(
+        .unavailable, "the list of all reads is made anew, as after a restore",
+        hint: "try again later; reads go on and are noted")
+
+    /// Says in a restored folder that its journal may be older than what the ledger has of it.
+    package static func noteRestore(_ directory: DataDirectory) throws {
+        try FileSystem.makeDirectory(directory.access, mode: 0o700)
+        try FileSystem.write([], to: directory.accessRestored, mode: 0o600)
+    }
+}
+
+extension SearchQuery {
+    /// Whether a time, in ms since 1970, is one that a search by `date` alone asks for.
+    package func finds(dateMs ms: UInt64) -> Bool {
+        let time = Int64(clamping: ms)
+        let entry = SearchEntry(parameter: "date", value: .date(lowMs: time, highMs: time))
+        return criteria.allSatisfy { $0.matches([entry]) }
+    }
+}

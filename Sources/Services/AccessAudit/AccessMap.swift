@@ -1,0 +1,203 @@
+package import ChainStore
+package import LedgerCore
+import NodeSupport
+
+/// What a node commits to of its receipts: how many each subject has and their chain, in a map with
+/// one root; and where each receipt lies in the journal, from which all of it follows.
+///
+/// It is a store as the ledger's state has one, in which a block is a *fold*: some batches that
+/// were taken over together.
+package struct AccessMap: Sendable {
+    private let store: any LedgerStore
+
+    /// How far it has come.
+    package struct Head: Hashable, Sendable {
+        /// The last batch in it; 0 before the first.
+        package var batch: UInt64 = 0
+        /// The number of the newest receipt.
+        package var receipts: UInt64 = 0
+        /// Over all subjects.
+        package var root = Digest.zero
+
+        fileprivate static let size = 16 + Digest.size
+
+        fileprivate var bytes: [UInt8] {
+            LedgerEntry.blockKey(batch) + LedgerEntry.blockKey(receipts) + root.bytes
+        }
+
+        fileprivate init(bytes: [UInt8]) throws {
+            guard bytes.count == Head.size, let root = Digest(bytes[16...]) else {
+                throw AccessMap.damaged
+            }
+            batch = AccessMap.number(bytes[..<8])
+            receipts = AccessMap.number(bytes[8..<16])
+            self.root = root
+        }
+
+        fileprivate init() {}
+    }
+
+    /// For how many folds back it can be shown what a subject had: they come once a second at most.
+    private static let historyFolds: UInt64 = 1_024
+    /// Pages that are not needed any more go, and a start takes over again what was not written
+    /// out, after so many.
+    private static let careFolds: UInt64 = 64
+
+    package init(_ store: any LedgerStore) { self.store = store }
+
+    /// Lets go of its folder.
+    package func close() { store.close() }
+
+    package var head: Head {
+        get throws { try store.head().map { try Head(bytes: $0.bytes) } ?? Head() }
+    }
+
+    /// Takes over batches that follow on the last one.
+    package func fold(_ batches: [AccessJournal.Batch]) throws {
+        guard let first = batches.first, let firstReceipt = first.receipts.first else { return }
+        var head = try head
+        let fold = (try store.head()?.height ?? 0) + 1
+        var commit = LedgerCommit(
+            height: fold, head: [],
+            block: BlockPlace(position: first.position, firstLeaf: firstReceipt.receipt.number))
+        var subjects = [[UInt8]: WireSubjectAccess]()
+        for batch in batches {
+            guard batch.number == head.batch + 1, let start = batch.receipts.first else {
+                throw AccessMap.damaged
+            }
+            head.batch = batch.number
+            commit.tiles.append(
+                (0, batch.number, AccessMap.bytes(batch.position, start.receipt.number)))
+            for (index, (_, receipt)) in batch.receipts.enumerated() {
+                for key in AccessChain.keys(of: receipt) {
+                    var subject = try subjects[key] ?? access(of: key)
+                    AccessChain.add(AccessChain.digest(of: receipt), to: &subject)
+                    subjects[key] = subject
+                    commit.transactions.append(
+                        (
+                            AccessMap.name(key, subject.count),
+                            TransactionPlace(
+                                height: batch.number, index: UInt32(index), leaf: receipt.number)
+                        ))
+                }
+                head.receipts = receipt.number
+            }
+        }
+        head.root = try write(subjects, into: &commit)
+        commit.head = head.bytes
+        // By its root a fold is found again.
+        commit.hash = head.root
+        try store.commit(commit)
+        guard fold % AccessMap.careFolds == 0 else { return }
+        try store.prune(below: fold - min(fold, AccessMap.historyFolds))
+        try store.beginFlush()
+    }
+
+    /// Puts subjects' new entries into the tree; gives its root.
+    private func write(
+        _ subjects: [[UInt8]: WireSubjectAccess], into commit: inout LedgerCommit
+    ) throws -> Digest {
+        var changes = [StateTree.Change]()
+        for (key, subject) in subjects.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            let value = Wire.encode(subject)
+            let change = StateTree.Change(key: key, value: value)
+            if let before = try store.value(for: key) {
+                commit.former.append(
+                    (LedgerEntry.formerKey(change.path, replacedAt: commit.height), before))
+            }
+            commit.stateWrites.append((key, value))
+            changes.append(change)
+        }
+        var update = StateTreeUpdate(version: commit.height, read: store.stateNode)
+        let root = try update.apply(changes)
+        commit.nodes = (update.pages + update.rootRows).map { ($0.name, $0.bytes) }
+        return root
+    }
+
+    // MARK: Looking up
+
+    /// How many receipts a subject has, and their chain.
+    package func access(of key: [UInt8]) throws -> WireSubjectAccess {
+        guard let value = try store.value(for: key) else { return WireSubjectAccess() }
+        return try AccessMap.access(value)
+    }
+
+    private static func access(_ value: [UInt8]) throws -> WireSubjectAccess {
+        try Wire.decode(
+            WireSubjectAccess.self, from: value, what: "subject's reads", limitBytes: 64)
+    }
+
+    /// Where a subject's receipt lies: its batch, and its place in that.
+    ///
+    /// - Parameter ordinal: among the subject's, from 1 on.
+    package func place(
+        of key: [UInt8], _ ordinal: UInt64
+    ) throws -> (batch: ChainPosition, index: Int) {
+        guard let place = try store.transaction(AccessMap.name(key, ordinal)),
+            let batch = try batch(place.height)
+        else { throw AccessMap.damaged }
+        return (batch.position, Int(place.index))
+    }
+
+    /// The batch with a receipt of that number; `nil` where there is none yet.
+    package func batch(holding number: UInt64) throws -> ChainPosition? {
+        let head = try head
+        guard number <= head.receipts else { return nil }
+        var (low, high) = (UInt64(1), head.batch)
+        while low < high {
+            let middle = high - (high - low) / 2
+            guard let batch = try batch(middle) else { throw AccessMap.damaged }
+            if batch.first <= number { low = middle } else { high = middle - 1 }
+        }
+        return try batch(low)?.position
+    }
+
+    private func batch(_ number: UInt64) throws -> (position: ChainPosition, first: UInt64)? {
+        guard let bytes = try store.tile(level: 0, index: number) else { return nil }
+        guard bytes.count == 32 else { throw AccessMap.damaged }
+        let position = ChainPosition(
+            segment: AccessMap.number(bytes[..<8]), offset: AccessMap.number(bytes[8..<16]),
+            length: UInt32(truncatingIfNeeded: AccessMap.number(bytes[16..<24])))
+        return (position, AccessMap.number(bytes[24...]))
+    }
+
+    /// Where a batch lies that is in it.
+    package func position(ofBatch number: UInt64) throws -> ChainPosition? {
+        try batch(number)?.position
+    }
+
+    /// Whether a root was that of this map at some time.
+    package func had(_ root: Digest) throws -> Bool { try store.height(ofBlock: root) != nil }
+
+    /// What a subject had when the map had that root, with the way to it; `nil` where that is not
+    /// kept any more, or never was.
+    package func proof(
+        of key: [UInt8], under root: Digest
+    ) throws -> (proof: StateProof, count: UInt64)? {
+        guard let fold = try store.height(ofBlock: root),
+            let proof = try store.stateProof(of: key, version: fold)
+        else { return nil }
+        guard proof.holds(key: key, root: root) else { throw AccessMap.damaged }
+        guard case .present(let value) = proof.place else { return (proof, 0) }
+        return (proof, try AccessMap.access(value).count)
+    }
+
+    // MARK: Forms
+
+    private static func name(_ key: [UInt8], _ ordinal: UInt64) -> Digest {
+        Domain.accessChain.digest(key + LedgerEntry.blockKey(ordinal))
+    }
+
+    private static func bytes(_ position: ChainPosition, _ first: UInt64) -> [UInt8] {
+        [position.segment, position.offset, UInt64(position.length), first]
+            .flatMap(LedgerEntry.blockKey)
+    }
+
+    private static func number(_ bytes: ArraySlice<UInt8>) -> UInt64 {
+        bytes.reduce(0) { $0 << 8 | UInt64($1) }
+    }
+
+    private static let damaged = NodeError(
+        .damaged, "the map over the receipts of reads does not read back",
+        hint: "stop the node and remove access/map in its folder; it is made anew from the journal")
+}

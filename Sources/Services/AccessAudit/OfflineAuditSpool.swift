@@ -1,0 +1,123 @@
+import ChainStore
+import Contracts
+import Glibc
+import LedgerCore
+import NodeSupport
+import Synchronization
+import Vault
+
+/// Receipts of what somebody reads with the node's keys and without the node (``PatientFinder``).
+/// They wait in files beside its journal, and it takes them over while it runs.
+///
+/// A crash just then leaves some of them there twice, and loses none.
+final class OfflineAuditSpool: Sendable {
+    private let directory: DataDirectory
+    private let seal: AccessSeal
+    /// Whether some wait though the node runs.
+    private let isLeft = Atomic(false)
+
+    /// Who has the keys is no person on the ledger.
+    private static let role = "operator"
+    /// Of one file.
+    private static let receiptsMax = 1_024
+    /// Batches of the journal begin with 1.
+    private static let number: UInt64 = 0
+
+    init(_ directory: DataDirectory, _ seal: AccessSeal) {
+        self.directory = directory
+        self.seal = seal
+    }
+
+    /// Why not all of them are in the journal; `nil` while all is well. Strangers read it, too.
+    var problem: String? {
+        isLeft.load(ordering: .acquiring) ? "some in access/beside are not taken over" : nil
+    }
+
+    /// Returns once the receipts are durable.
+    ///
+    /// - Parameters:
+    ///   - member: the node's.
+    ///   - atMs: milliseconds since 1970.
+    func keep(_ notes: [AccessNote], at member: Identifier, atMs: UInt64) throws {
+        let account = OfflineAuditSpool.account
+        let receipts = notes.flatMap(\.parts).map { note -> WireAccessReceipt in
+            var receipt = WireAccessReceipt()
+            receipt.atMs = atMs
+            receipt.member = member.bytes.field
+            receipt.roles = [OfflineAuditSpool.role]
+            receipt.workstation = account
+            receipt.purpose = PurposeOfUse.treat.rawValue
+            receipt.kind = note.kind.rawValue
+            receipt.subject = (note.subject?.bytes ?? []).field
+            receipt.records = note.records.map { $0.bytes.field }
+            receipt.custodian = (note.custodian?.bytes ?? []).field
+            receipt.salt = WireAccessReceipt.freshSalt()
+            return receipt
+        }
+        let folder = directory.accessBeside
+        try FileSystem.makeDirectory(folder, mode: 0o700)
+        directory.giveToNode(folder)
+        for first in stride(from: 0, to: receipts.count, by: OfflineAuditSpool.receiptsMax) {
+            var batch = WireAccessBatch()
+            batch.receipts = receipts[first...].prefix(OfflineAuditSpool.receiptsMax)
+                .map { Wire.encode($0).field }
+            try write(
+                try seal.seal(Wire.encode(batch), number: OfflineAuditSpool.number),
+                to: "\(folder)/\(atMs)-\(Identifier.random())")
+        }
+        try FileSystem.syncParent(of: folder)
+    }
+
+    /// The account of this machine with which somebody signed in, also where they became root.
+    private static var account: String {
+        let name: UnsafeMutablePointer<CChar>? =
+            getlogin() ?? getpwuid(getuid())?.pointee.pw_name
+        return name.map { String(cString: $0) } ?? "\(getuid())"
+    }
+
+    /// Takes what other receipts have kept for a full disk, too.
+    private func write(_ sealed: [UInt8], to path: String) throws {
+        let reserve = AccessReserve(in: directory.access)
+        while true {
+            do {
+                try FileSystem.write(sealed, to: path, mode: 0o600)
+                return directory.giveToNode(path)
+            } catch {
+                unlink(path + FileSystem.draftSuffix)
+                let isFull = (error as? NodeError)?.code == .storageFull
+                guard isFull, reserve.giveBack() else { throw error }
+            }
+        }
+    }
+
+    /// Hands over what waits; what is not taken stays. Blocking.
+    func move(to take: ([WireAccessReceipt]) throws -> Void) {
+        let folder = directory.accessBeside
+        guard !FileSystem.isAbsent(folder) else { return }
+        let names = try? FileSystem.names(in: folder)
+        var isLeft = names == nil
+        for name in names ?? [] where !name.hasSuffix(FileSystem.draftSuffix) {
+            // One that does not open keeps no other waiting.
+            do { try move("\(folder)/\(name)", to: take) } catch { isLeft = true }
+        }
+        self.isLeft.store(isLeft, ordering: .releasing)
+    }
+
+    private func move(
+        _ path: String, to take: ([WireAccessReceipt]) throws -> Void
+    ) throws {
+        let (what, limit) = ("receipts of reads", ChainLimits.payloadBytesMax)
+        let sealed = try FileSystem.read(path, limitBytes: limit)
+        let batch = try Wire.decode(
+            WireAccessBatch.self, from: seal.open(sealed, number: OfflineAuditSpool.number),
+            what: what,
+            limitBytes: limit)
+        let receipts = try batch.receipts.map {
+            try Wire.decode(
+                WireAccessReceipt.self, from: [UInt8]($0), what: what,
+                limitBytes: AccessListFile.receiptBytesMax)
+        }
+        try take(receipts)
+        try FileSystem.remove(path)
+    }
+}

@@ -1,0 +1,116 @@
+package import Contracts
+package import Identity
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+/// A record whose label changed.
+package struct Relabelled: Hashable, Sendable {
+    /// `Type/id`.
+    package let reference: String
+    /// Whom it is about, as `Sidecar.patient` has them; `nil` where nobody is known.
+    package let subject: Identifier?
+    package let from: Choice<Sensitivity>
+    package let to: Choice<Sensitivity>
+}
+
+/// A version that changed its record's label, or began it.
+package struct LabelChange: Hashable, Sendable {
+    package let version: UInt32
+    package let atMs: Int64
+    /// Who wrote it, as the ledger has it.
+    package let person: Identifier
+    package let transaction: Digest
+    /// `nil` for the first version.
+    package let from: Choice<Sensitivity>?
+    package let to: Choice<Sensitivity>
+}
+
+/// How sensitive records are that are there already.
+extension AccessControl {
+    /// Says of a record how sensitive it is, whatever the rules say; what is derived from it
+    /// follows. Gives what changed.
+    ///
+    /// - Throws: `NodeError`: `notFound`, or `unprocessable` for what has no label.
+    package func relabel(
+        type: String, id: String, as classes: Choice<Sensitivity>, by caller: Caller
+    ) async throws -> [Relabelled] {
+        let found = try labelled(type, id)
+        guard !found.row.deleted, type != "Binary" else {
+            throw NodeError(
+                .unprocessable, "no file has a label, nor what was deleted",
+                hint: "a file is as sensitive as the records that name it")
+        }
+        return try await Relabelling(
+            access: self, patient: found.data.subject, caller: caller,
+            said: (found.row.record, classes)
+        ).run()
+    }
+
+    /// Judges the records of some patients anew: by the rules of this version, and by what the
+    /// member says now of data that no rule can judge.
+    ///
+    /// - Parameter last: the last patient of the part before.
+    /// - Returns: what changed, and the last patient; `nil` where there are no more.
+    package func relabel(
+        after last: Identifier?, by caller: Caller
+    ) async throws -> (changed: [Relabelled], last: Identifier?) {
+        let end = ContinuousClock.now + AccessControl.partLasts
+        var changed: [Relabelled] = []
+        var last = last
+        while true {
+            let patients = try records.index.ask {
+                try $0.subjects(after: last, limit: AccessControl.patientsAtOnce)
+            }
+            guard !patients.isEmpty else { return (changed, nil) }
+            changed += try await withThrowingTaskGroup(of: [Relabelled].self) { group in
+                for patient in patients {
+                    group.addTask {
+                        try await Relabelling(access: self, patient: patient, caller: caller).run()
+                    }
+                }
+                return try await group.reduce(into: []) { $0 += $1 }
+            }
+            last = patients.last
+            if ContinuousClock.now > end { return (changed, last) }
+        }
+    }
+
+    /// Side by side, so that the ledger does not show whose records follow each other.
+    private static let patientsAtOnce = 16
+
+    /// As long as a caller may wait for a part.
+    private static let partLasts = Duration.seconds(2)
+
+    /// Who said when how sensitive a record is, the newest first, and whom it is about.
+    package func labels(
+        type: String, id: String
+    ) async throws -> (subject: Identifier?, changes: [LabelChange]) {
+        let found = try labelled(type, id)
+        var changes: [LabelChange] = []
+        var former: Choice<Sensitivity>?
+        for (row, place) in try records.index.places(of: found.row.record).reversed() {
+            let sidecar = try await records.open(row, isDecided: true).sidecar
+            guard sidecar.sensitivity != former else { continue }
+            guard let written = try records.reader.accepted(place.transaction) else {
+                throw NodeError(.damaged, "the chain lacks an accepted transaction")
+            }
+            changes.append(
+                LabelChange(
+                    version: row.version, atMs: row.lastUpdatedMs,
+                    person: written.transaction.intent.author, transaction: place.transaction,
+                    from: former, to: sidecar.sensitivity))
+            former = sidecar.sensitivity
+        }
+        return (found.data.subject, changes.reversed())
+    }
+
+    /// A record of this member.
+    private func labelled(_ type: String, _ id: String) throws -> FoundRecord {
+        guard let found = try records.index.found(type: type, fhirID: id), found.data.share == nil
+        else { throw try records.state.missing(type, id) }
+        return found
+    }
+}

@@ -1,0 +1,86 @@
+package import AccessAudit
+package import Contracts
+package import Identity
+package import LedgerCore
+import LedgerRuntime
+package import RecordStore
+
+extension AccessControl {
+    /// Gathers what one request comes to know; it leaves receipts.
+    package func trail() -> AccessTrail {
+        AccessTrail { [log] request, notes in try await log.keep(request, notes) }
+    }
+
+    /// Records as somebody sees them, decided by what holds at this moment.
+    ///
+    /// - Parameter request: patients whom the caller is or acts for, and the one of a SMART launch,
+    ///   are looked up.
+    package func reader(
+        _ request: AccessRequest, _ trail: AccessTrail, _ records: Records
+    ) throws -> RecordReader {
+        let moment = rules.changes
+        var request = request
+        let own = try own(request.caller)
+        request.own = Set(own.keys)
+        request.unseen = own.filter { !$0.value.isEmpty }
+        request.only = try request.caller.scope?.patient.flatMap {
+            try records.index.found(type: "Patient", fhirID: $0)?.data.subject
+        }
+        let caller = try self.caller(request.caller)
+        let house = try house()
+        let hasCopies = shares.mayHaveCopies
+        let isHeld = hold(on: caller.person) != nil
+        let mayHide =
+            house.needsRelationship || !house.restricted.isEmpty || rules.mayForbid
+            || !request.unseen.isEmpty
+        let seesAll =
+            caller.member == member && caller.isStaff && request.caller.scope == nil && !mayHide
+            && !hasCopies && !isHeld
+        return RecordReader(
+            request: request, records: records, access: self, trail: trail, caller: caller,
+            house: house, moment: moment, seesAll: seesAll, mayHide: mayHide,
+            silence: hasCopies ? try silence() : nil,
+            sensitiveSilence: hasCopies ? try silence(isSensitive: true) : nil,
+            steps: isHeld ? [.scope, .emergency] : AccessStep.allCases)
+    }
+
+    /// The patients that a person is, or acts for, at this member, with the classes of their
+    /// sensitive data that a guardian does not see.
+    package func own(_ caller: Caller) throws -> [Identifier: Choice<Sensitivity>] {
+        guard caller.member == member else { return [:] }
+        var own =
+            try caller.holds(.guardian)
+            ? records.index.wards(of: caller.person, atMs: Int64(clamping: clock())) : [:]
+        if caller.holds(.patient) {
+            for row in try records.patients(ofPerson: caller.person) {
+                if let subject = try records.index.subject(of: row.record) {
+                    own[subject] = Choice.none
+                }
+            }
+        }
+        return own
+    }
+}
+
+extension AccessControl {
+    /// Somebody as they are now, for who is told something long after they asked for it.
+    ///
+    /// It does not matter whether a key of theirs is good: who has lost theirs hears of a new one.
+    ///
+    /// - Returns: `nil` where they have left.
+    package func listener(
+        _ person: Identifier, _ purpose: PurposeOfUse
+    ) throws -> RecordReader? {
+        guard let known = try PeopleDirectory(state: state).person(person),
+            known.member == member, !known.knownRoles.isEmpty
+        else { return nil }
+        // They may have lost the role that went with it.
+        let purposes = PurposeOfUse.own(of: known.knownRoles)
+        let purpose = purposes.contains(purpose) ? purpose : purposes.first ?? purpose
+        let caller = Caller(
+            person: person, member: member, roles: known.knownRoles, tier: .bearer, key: nil,
+            evidence: .zero)
+        return try reader(
+            AccessRequest(caller, purpose: purpose, workstation: "notices"), trail(), records)
+    }
+}

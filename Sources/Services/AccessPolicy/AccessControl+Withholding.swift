@@ -1,0 +1,84 @@
+import AccessAudit
+package import Contracts
+import FoundationEssentials
+package import LedgerCore
+import LedgerRuntime
+import RecordStore
+import Vault
+import VaultSharing
+
+extension AccessControl {
+    /// What stands in the place of a read that the patient does not see, or not yet, as a code;
+    /// `nil` for all others. A law demanded it, and so the policy of this member has it, or of the
+    /// one where it was read.
+    ///
+    /// - Parameter classes: of data that a guardian who asks does not see, nor who read them. Which
+    ///   of both it is would tell.
+    package func withheld(
+        _ receipt: WireAccessReceipt, hiding classes: Choice<Sensitivity> = .none
+    ) throws -> String? {
+        let seenMs = try seenMs(receipt)
+        let isLater = seenMs > receipt.atMs && seenMs > clock()
+        guard !classes.isEmpty else { return isLater ? receipt.rule : nil }
+        let isHidden = try receipt.records.contains { record in
+            try Identifier(record).map { try records.mayHave(classes, $0) } ?? true
+        }
+        return isLater || isHidden ? Role.guardian.rawValue : nil
+    }
+
+    /// When the patient sees a read, in ms since 1970. Of two members the one that waits longer
+    /// counts: neither tells what the other one must not.
+    package func seenMs(_ receipt: WireAccessReceipt) throws -> UInt64 {
+        guard receipt.rule == AccessStep.duty.rawValue else { return receipt.atMs }
+        let place = receipt.hasTold ? Identifier(receipt.member) : nil
+        let statute = try Digest(receipt.basis).flatMap(state.basis)?.opened.statute
+        var days: UInt32 = 0
+        for one in [member, place ?? member] {
+            let policy = try state.accessPolicy(of: one)
+            let own = policy.dutyDelays.first { $0.statute == statute }
+            // Of a duty that nobody has stamped yet, the ledger does not say by which law it is.
+            let others = statute == nil ? policy.dutyDelays.map(\.days) : []
+            days = others.reduce(max(days, own?.days ?? policy.dutyDelayDays), max)
+        }
+        return receipt.atMs + WireDutyDelay.ms(days)
+    }
+
+    /// The longest time after which patients see what a law demanded, at whatever member.
+    package func longestDelayMs() throws -> UInt64 {
+        let days = try PeerDirectory(state: state).members().flatMap { member in
+            let policy = try state.accessPolicy(of: member.id)
+            return [policy.dutyDelayDays] + policy.dutyDelays.map(\.days)
+        }
+        return WireDutyDelay.ms(days.filter { $0 != WireDutyDelay.never }.max() ?? 0)
+    }
+}
+
+extension WireDutyDelay {
+    /// As a time, `never` is far enough away.
+    fileprivate static func ms(_ days: UInt32) -> UInt64 { UInt64(days) * 86_400_000 }
+}
+
+extension AccessControl {
+    /// The share under which another member got records, where a receipt says that; `nil` for
+    /// reads.
+    package func handedOver(_ receipt: WireAccessReceipt) throws -> WireShareState? {
+        guard receipt.kind == AccessNote.Kind.export.rawValue, !receipt.hasTold,
+            Identifier(receipt.member) != member
+        else { return nil }
+        return try Digest(receipt.basis).flatMap { try state.share($0) }
+    }
+}
+
+extension AccessControl {
+    /// The patient whose records are shared.
+    package func subject(of share: WireShareState) throws -> Identifier? {
+        let keystore = records.vault.keystore
+        guard let digest = Digest(share.terms), let kept = try keystore.terms(digest)?.terms else {
+            return nil
+        }
+        let patient =
+            try Identifier(kept.patient)
+            ?? keystore.shareTerms(share.terms).flatMap { Identifier($0.patient) }
+        return try patient.flatMap { try records.index.subject(of: $0) }
+    }
+}

@@ -1,0 +1,206 @@
+package import AccessAudit
+package import Contracts
+package import Identity
+package import LedgerCore
+package import LedgerRuntime
+package import NodeSupport
+package import RecordStore
+import Replication
+package import Synchronization
+
+/// Decides about records at this node, by what the ledger and the terms say at that moment.
+package final class AccessControl: Sendable {
+    package let rules: RuleTable
+    /// What was read here.
+    package let log: AccessLog
+    /// The services of features; the node owns them.
+    package unowned let services: FeatureServices
+    /// Set once, when all features are open.
+    package let ruleSources = Mutex<[any AccessRuleSource]>([])
+    package let records: Records
+    package let identity: NodeIdentity
+    package let directory: DataDirectory
+    package let shares: ShareTable
+    private let treatments: Treatments
+    /// What people said lately of keys and members.
+    let governing = Mutex(RateLimiter())
+    package let clock: @Sendable () -> UInt64
+    /// What the ledger says of this member, and as of which block.
+    private let known = Mutex<Known?>(nil)
+    private let questions = Mutex(RateLimiter())
+    /// Of receipts, as which one question or act counts: 256 at once, then one a minute.
+    private static let questionReceipts = 64
+
+    private struct Known {
+        let height: UInt64
+        var house: PolicyEnvironment
+        let silenceMs: UInt64
+        /// How long a treatment counts after its end.
+        let afterMs: UInt64
+    }
+    private static let dayMs: UInt64 = 24 * 3_600_000
+
+    package init(
+        _ records: Records, _ identity: NodeIdentity, _ directory: DataDirectory,
+        shares: ShareTable, log: AccessLog, services: FeatureServices,
+        clock: @escaping @Sendable () -> UInt64
+    ) throws {
+        rules = try RuleTable(records.index, at: identity.member)
+        self.log = log
+        self.records = records
+        self.identity = identity
+        self.directory = directory
+        self.shares = shares
+        self.clock = clock
+        self.services = services
+        treatments = Treatments(records.index, records.committer.indexer.changes)
+    }
+
+    package var state: LedgerState { records.state }
+    package var member: Identifier { identity.member }
+
+    /// What holds for all questions of one request.
+    package func house() throws -> PolicyEnvironment {
+        var house = try read().house
+        house.isCurrent = try silence() == nil
+        return house
+    }
+
+    /// Why copies of other members' records are not read at the moment, or of their sensitive ones;
+    /// `nil` where they are.
+    func silence(isSensitive: Bool = false) throws -> NodeError? {
+        records.hearing.silence(atMostMs: try read().silenceMs, isSensitive: isSensitive)
+    }
+
+    /// How long a treatment counts after its end, in ms.
+    package var treatmentMs: UInt64 { get throws { try read().afterMs } }
+
+    /// Reads the ledger once for each block, for every request asks.
+    private func read() throws -> Known {
+        // The state may be ahead of this height, never behind it.
+        let height = records.committer.engine.heads.height
+        if let known = known.withLock({ $0 }), known.height == height { return known }
+        let policy = try state.accessPolicy(of: member)
+        var found = Known(
+            height: height, house: PolicyEnvironment(member: member), silenceMs: policy.staleMs,
+            afterMs: UInt64(policy.relationshipDays == 0 ? 30 : policy.relationshipDays)
+                * AccessControl.dayMs)
+        found.house.model =
+            PolicyEnvironment.Model(rawValue: try state.parameters().sharing) ?? .relationship
+        found.house.needsRelationship = policy.needsRelationship
+        found.house.restricted = Choice(bits: policy.restricted)
+        known.withLock { [found] in $0 = found }
+        return found
+    }
+
+    /// Who asks, with the attributes that the ledger has, and the roles that the network defines.
+    package func caller(_ caller: Caller) throws -> AccessCaller {
+        let person = try PeopleDirectory(state: state).person(caller.person)
+        return AccessCaller(
+            person: caller.person, member: caller.member, roles: caller.roles,
+            attributes: (person?.attributes ?? []) + (person?.ownRoles.map(\.text) ?? []))
+    }
+
+    /// Refuses whoever asks for too many files, or stamps too many acts. What a question leaves
+    /// here stays for a day, and who prepares a consent waits until all of it was looked through.
+    /// So does who opens an inbox, for all that the ledger has of releases.
+    ///
+    /// - Throws: `NodeError.busy`.
+    package func requireRoom(forQuestionOf caller: Caller) throws {
+        try questions.withLock {
+            try $0.take(AccessControl.questionReceipts, of: caller, at: member)
+        }
+    }
+
+    /// Decides about one record.
+    ///
+    /// - Parameters:
+    ///   - moment: as `RuleTable.rules` has it.
+    ///   - granted: what holds for this request alone, beside what holds anyway.
+    ///   - steps: those of the decision that count for who asks.
+    package func decide(
+        _ data: AccessedData, _ operation: AccessOperation, for request: AccessRequest,
+        _ caller: AccessCaller, at house: PolicyEnvironment, since moment: Int? = nil,
+        granted: [AccessRule] = [], steps: [AccessStep] = AccessStep.allCases
+    ) throws -> AccessDecision {
+        var question = AccessQuestion(
+            caller, request.purpose, operation, record: data.record, custodian: member,
+            timeMs: clock())
+        question.isInScope =
+            try request.caller.scope?.allows(
+                data.type, request.interactions,
+                isPatients: request.isOfLaunch(
+                    data.type, about: data.subject, for: request.interactions),
+                matches: { try records.index.matches($0, data) }) ?? true
+        question.isOwn = request.isOwn(data)
+        question.sensitivity = data.sensitivity
+        question.dataMs = data.dataMs
+        var rules =
+            try data.subject.map { try self.rules.rules(of: $0, for: caller, since: moment) } ?? []
+        rules += granted
+        let sources = ruleSources.withLock { $0 }
+        if let subject = data.subject {
+            for source in sources { rules += source.rules(of: subject, for: caller) }
+        }
+        if let id = data.share {
+            guard let share = shares.share(id), let custodian = Identifier(share.custodian) else {
+                return .shareOver
+            }
+            question.custodian = custodian
+            // Who writes a visit has to find whom it is about.
+            question.isTreating = data.type == "Patient"
+            // What was opened here says nothing of what another member lets this one read.
+            rules.removeAll { ![.emergency, .objection, .duty].contains($0.kind) }
+            for source in sources { rules += try source.rules(of: data, under: id, share) }
+        }
+        // Who has lost the role by which they broke the glass sees nothing by it any more, and a
+        // clock that was ahead then opens nothing for longer.
+        let latestMs = caller.mayBreakGlass ? question.timeMs + 2 * Emergencies.lastsMs : 0
+        rules.removeAll { $0.kind == .emergency && $0.untilMs > latestMs }
+        // Who somebody is has no time, and a file that of the record that names it.
+        question.isTimeless = ["Patient", "Binary"].contains(data.type)
+        if rules.contains(where: \.namesTeams) {
+            question.caller.teams = try Set(rules.flatMap(\.teams)).sorted().filter {
+                try treatments.isMember(caller.person, of: $0, nowMs: clock())
+            }
+        }
+        if rules.contains(where: \.namesContexts) {
+            question.contexts = try data.contexts ?? records.contexts(of: data)
+        }
+        // A file is about whom the records are that name it.
+        question.isAboutNobody = data.subject == nil && data.type != "Binary"
+        let decision = Access.decide(question, at: house, under: rules, steps: steps)
+        guard decision.missing.contains(.relationship), let subject = data.subject,
+            let rule = try treatment(of: subject, by: caller)
+        else { return decision }
+        question.isTreating = true
+        return Access.decide(
+            question, at: house, under: data.share == nil ? rules + [rule] : rules, steps: steps)
+    }
+
+    /// Whether a copy may still be here.
+    func isShared(_ share: Digest) -> Bool {
+        shares.share(share).map { !$0.isOver(atMs: clock()) } ?? false
+    }
+
+    /// What this member's records say of who treats whom: nobody has to open it.
+    func treatment(
+        of subject: Identifier, by caller: AccessCaller
+    ) throws -> AccessRule? {
+        guard caller.member == member, caller.isStaff,
+            let source = try treatments.source(
+                of: subject, by: caller, nowMs: clock(), afterMs: try read().afterMs)
+        else { return nil }
+        var provision = AccessRule.Provision(.people([caller.person]))
+        // What the member restricts was refused before.
+        provision.sensitivity = .all
+        return AccessRule(.relationship, source: source, provision)
+    }
+}
+
+extension AccessCaller {
+    /// Whether they treat people: clerks write records, and do not.
+    fileprivate var mayBreakGlass: Bool {
+        roles.contains { $0 != .registrationClerk && Role.recordAuthors.contains($0) }
+    }
+}

@@ -1,0 +1,184 @@
+import AccessAudit
+import Contracts
+package import LedgerCore
+import NodeSupport
+package import RecordStore
+import Vault
+
+/// Records that somebody names for another end than reading them: to share them, to have them
+/// erased, to see where they lie, to prove them. Administrators and privacy officers do so by their
+/// office, and others with what they may know of.
+extension RecordReader {
+    /// The record that a text names.
+    ///
+    /// - Parameters:
+    ///   - text: `Type/id`, an id of that type, or a record's id.
+    ///   - type: `nil` takes any.
+    /// - Throws: `NodeError`: `notFound`; `gone` where it was erased.
+    @discardableResult
+    package func named(_ text: String, type: String? = nil) throws -> VersionRow {
+        let row: VersionRow
+        do { row = try records.row(named: text, type: type) } catch {
+            trail.add(AccessNote(.refusal, of: nil, nil))
+            throw error
+        }
+        guard try known(row) else {
+            let id = text.split(separator: "/").last.map(String.init) ?? text
+            throw try records.state.missing(type ?? "record", id)
+        }
+        return row
+    }
+
+    /// The same for an officer who looks for a law's sake: the patient sees that as late as what is
+    /// read by that law.
+    ///
+    /// - Parameter duty: `nil` before it is stamped.
+    package func demanded(by duty: Digest? = nil) -> RecordReader {
+        var reader = self
+        (reader.byOffice.step, reader.byOffice.source) = (.duty, duty)
+        return reader
+    }
+
+    /// Refuses a share that the caller may not open any more, though it was prepared when they
+    /// might: a visit was entered in error, or the patient objects.
+    package func requireMayShare(_ intent: Intent) throws {
+        guard intent.contract == Contracts.Name.sharing.rawValue,
+            case .share(let share)? = try Wire.decode(
+                WireSharingCommand.self, from: intent.command, what: "command",
+                limitBytes: WireLimit.intentBytes
+            ).command
+        else { return }
+        // Those that name who stamps them are of a consent or the like.
+        guard let terms = try records.vault.keystore.shareTerms(share.terms),
+            terms.speaker.isEmpty, let patient = Identifier(terms.patient)
+        else {
+            throw NodeError(
+                .unprocessable, "this node has no terms of this share",
+                hint: "have it prepared here, and stamp it within a day")
+        }
+        for record in [patient] + terms.records.compactMap({ Identifier($0) }) {
+            guard let row = try records.index.current(record: record), try isThere(row) else {
+                throw try records.state.missing("record", "\(record)")
+            }
+            if record == patient { try access.requireMayShare(row, by: request.caller) }
+        }
+    }
+
+    /// The records that an erasure would take, by id, as far as the caller may know of them.
+    ///
+    /// - Parameter all: also files that other records name, too.
+    package func erasureScope(
+        _ target: Records.ErasureTarget, all: Bool = false
+    ) async throws -> [VersionRow] {
+        switch target {
+        case .record(let text): try named(text)
+        case .subject(let text): try named(text, type: "Patient")
+        }
+        // Each note makes a receipt, and receipts can be counted: what is hidden leaves none.
+        let known = { (row: VersionRow) in try isThere(row) && self.known(row) }
+        let rows = try await records.erasureScope(target, all: all)
+        return try rows.filter(known)
+    }
+
+    /// Has a receipt kept, for the patients, that the caller has records erased for good.
+    /// Afterwards nobody could say whose they were: without one nothing is erased.
+    package func noteErasure(of rows: [VersionRow]) async throws {
+        for row in rows {
+            let subject = try records.index.subject(of: row.record)
+            trail.add(AccessNote(.erasure, of: subject, nil), record: row.record)
+        }
+        try await trail.settle(request)
+    }
+
+    /// Whether a record is there for the caller; nobody takes note of the question.
+    private func isThere(_ row: VersionRow) throws -> Bool {
+        guard !isOfficer, !seesAll, let found = try records.index.found(record: row.record)
+        else { return true }
+        return try judge(found, .read).decision.isPermitted
+    }
+
+    /// How many records there are about a patient.
+    package func count(ofPatient patient: VersionRow) throws -> Int {
+        guard let subject = try records.index.subject(of: patient.record) else { return 0 }
+        guard !isOfficer, !seesAll else { return try records.index.count(ofSubject: subject) }
+        return try records.index.found(ofSubject: subject).count {
+            try judge($0, .read).decision.isPermitted
+        }
+    }
+
+    /// Whether the caller may know of a record by its type and id.
+    package func knows(_ reference: String) throws -> Bool {
+        let parts = reference.split(separator: "/").map(String.init)
+        guard parts.count == 2,
+            let found = try records.index.found(type: parts[0], fhirID: parts[1])
+        else { return isOfficer || seesAll }
+        return try known(found)
+    }
+
+    /// Whether the caller may say who sees records by naming a care team: one that treats a single
+    /// patient is a part of that one's records.
+    package func mayName(team: FoundRecord) throws -> Bool {
+        try isOfficer || team.data.subject == nil || knows(team)
+    }
+
+    /// The record behind a type and an id, where it may be proved.
+    package func record(type: String, id: String) throws -> Identifier {
+        guard let found = try records.index.found(type: type, fhirID: id) else {
+            noteAbsence()
+            throw try records.state.missing(type, id)
+        }
+        guard try isAuditor || judge(found, .read).decision.isPermitted else {
+            _ = try note(.listing, found)
+            throw try records.state.missing(type, id)
+        }
+        return found.row.record
+    }
+
+    /// Refuses a proof of a record that the caller may not know of, as if there were none. Auditors
+    /// have any without its content, for it shows what the ledger has.
+    ///
+    /// - Parameter version: whose content goes along, if not the newest's.
+    package func requireProvable(
+        _ record: Identifier, isOpened: Bool, version: UInt32?
+    ) async throws {
+        guard isOpened || !isAuditor else { return }
+        // What is not here has no proof, which the proof's maker says.
+        guard let found = try records.index.found(record: record) else { return noteAbsence() }
+        guard try note(isOpened ? .export : .listing, found, isOpened ? .export : .read) else {
+            throw try records.state.missing("record", "\(record)")
+        }
+        guard isOpened else { return }
+        var row = found.row
+        if let version, version != row.version {
+            row = try await read(
+                type: row.type, id: row.fhirID, version: String(version), to: .export
+            ).row
+        }
+        // It is made in memory. What has no content here, or too much, the proof's maker refuses.
+        let size = (try? records.vault.contentSize(row.locator)) ?? 0
+        if size <= records.files.provenBytesMax { try await room?.make?(size) }
+    }
+
+    private func known(_ row: VersionRow) throws -> Bool {
+        try records.index.found(record: row.record).map(known) ?? true
+    }
+
+    private func known(_ found: FoundRecord) throws -> Bool {
+        // Whom a law is about is their matter alone.
+        guard isOfficer else { return try byOffice.step == nil && note(.listing, found) }
+        var note = byOffice
+        note.subject = found.data.subject
+        note.custodian = custodian(of: found)
+        trail.add(note, record: found.row.record)
+        return true
+    }
+
+    private var isOfficer: Bool {
+        caller.member == house.member
+            && (caller.roles.contains(.administrator) || caller.roles.contains(.privacyOfficer))
+    }
+
+    private var isAuditor: Bool {
+        caller.member == house.member && caller.roles.contains(.auditor)
+    }
+}

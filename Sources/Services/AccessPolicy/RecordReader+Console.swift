@@ -1,0 +1,76 @@
+import AccessAudit
+package import LedgerCore
+import NodeSupport
+package import RecordStore
+import SearchIndex
+
+/// What the console asks for: everything about one patient, whatever its type.
+extension RecordReader {
+    /// The newest, not deleted versions of one type in a patient's compartment, oldest record
+    /// first, to be opened. Where there are more than the limit, those that changed last.
+    ///
+    /// - Parameters:
+    ///   - patient: the record of the Patient.
+    ///   - onlyActive: whether prescriptions that are over may be left out.
+    package func versions(
+        ofPatient patient: Identifier, type: String, atMost limit: Int, onlyActive: Bool = false
+    ) throws -> [VersionRow] {
+        var query = IndexQuery(type: type, clauses: try clauses(patient), limit: limit + 1)
+        // An index that an earlier program made does not know them.
+        if onlyActive, try records.index.isCurrent { query.clauses.append(EssentialMark.present) }
+        let found = try records.index.rows(query, in: scope)
+        guard found.count > limit else { return try noted(found) }
+        return try newest(ofPatient: patient, type: type, atMost: limit).reversed()
+    }
+
+    /// The same, of those that changed last.
+    package func newest(
+        ofPatient patient: Identifier, type: String, atMost limit: Int
+    ) throws -> [VersionRow] {
+        try rows(
+            IndexQuery(
+                type: type, clauses: try clauses(patient), sort: .lastUpdatedDescending,
+                limit: limit))
+    }
+
+    private func clauses(_ patient: Identifier) throws -> [IndexClause] {
+        [.subject(anyOf: try records.index.subject(of: patient).map { [$0] } ?? [])]
+    }
+
+    private func rows(_ query: IndexQuery) throws -> [VersionRow] {
+        try noted(try records.index.rows(query, in: scope))
+    }
+
+    private func noted(_ found: [FoundRecord]) throws -> [VersionRow] {
+        try found.filter { try note(.opening, $0) }.map(\.row)
+    }
+
+    /// The newest version of a resource in a patient's compartment.
+    ///
+    /// - Throws: `notFound` also where it is another patient's, or hidden: whether it exists is not
+    ///   said.
+    package func row(ofPatient patient: Identifier, type: String, id: String) throws -> VersionRow {
+        let missing = NodeError(.notFound, "this patient has no \(type) with this id")
+        guard let found = try records.index.found(type: type, fhirID: id),
+            let subject = found.data.subject,
+            try subject == records.index.subject(of: patient)
+        else {
+            trail.add(AccessNote(.refusal, of: nil, nil))
+            throw missing
+        }
+        guard try note(.opening, found) else { throw missing }
+        guard !found.row.deleted else {
+            throw NodeError(.gone, "this \(type) was deleted", hint: "its versions are kept")
+        }
+        return found.row
+    }
+
+    /// The versions of a record that this reader gave, with the transactions that wrote them,
+    /// newest first.
+    package func ledgerHistory(
+        of record: Identifier
+    ) throws -> [(row: VersionRow, place: Records.Place)] { try records.ledgerHistory(of: record) }
+
+    /// Fetches side by side what is not on this machine of versions that will be opened.
+    package func bring(_ rows: [VersionRow]) async { await records.bring(rows) }
+}

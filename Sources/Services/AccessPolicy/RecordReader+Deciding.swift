@@ -1,0 +1,200 @@
+package import AccessAudit
+package import Contracts
+import FHIR
+import Identity
+package import LedgerCore
+package import RecordStore
+package import SearchIndex
+
+extension RecordReader {
+    /// What of the index the caller may know of.
+    package var scope: IndexScope {
+        guard !seesAll else { return .whole }
+        return IndexScope { row in
+            try judge(try records.index.found(row), .read).decision.isPermitted
+        }
+    }
+
+    /// Decides about a record and leaves a note; gives whether it is permitted.
+    package func note(
+        _ kind: AccessNote.Kind, _ found: FoundRecord, _ operation: AccessOperation = .read
+    ) throws -> Bool {
+        let (decision, subject) = try judge(found, operation)
+        // A guardian counts the patient's receipts, and would learn that there is such a record.
+        guard decision.isPermitted || subject.flatMap({ request.unseen[$0] }) == nil else {
+            trail.add(AccessNote(.refusal, of: nil, nil))
+            return false
+        }
+        var note = AccessNote(decision.isPermitted ? kind : .refusal, of: subject, decision)
+        note.custodian = custodian(of: found)
+        trail.add(note, record: found.row.record)
+        return decision.isPermitted
+    }
+
+    /// Takes note of patients of whom a page tells without their records: that there are so many,
+    /// or more, says as much of each whom the search names. Gives whether there are any.
+    func noteCounted(_ query: SearchQuery, beside shown: [FoundRecord]) throws -> Bool {
+        var plan = try SearchPlan.query(query)
+        let isCount = plan.countOnly
+        plan.countOnly = false
+        plan.wantsTotal = false
+        plan.cursor = nil
+        plan.limit = AccessNote.recordsMax
+        plan.clauses += try owners(query)
+        var plans = isCount ? [plan] : []
+        for (place, clause) in plan.clauses.enumerated() {
+            let names = clause.names
+            // A single one is on the page, where there is anything.
+            guard names.count > 1 || shown.isEmpty else { continue }
+            for name in names {
+                var one = plan
+                one.clauses[place] = name
+                plans.append(one)
+            }
+        }
+        var known = Set(shown.map(\.data.subject))
+        var hasNoted = false
+        for plan in plans {
+            let found = try records.index.rows(plan, in: scope, isBrief: true)
+            let subjects = Set(found.map(\.data.subject))
+            guard subjects.count == 1, !subjects.isSubset(of: known) else { continue }
+            known.formUnion(subjects)
+            for one in found { _ = try note(query.type == "Patient" ? .listing : .opening, one) }
+            hasNoted = true
+        }
+        return hasNoted
+    }
+
+    /// The same of a patient of whom a page tells that documents were sealed.
+    func noteSealed(_ query: SearchQuery, beside shown: [FoundRecord]) throws -> Bool {
+        guard var plan = SealedMark.query(beside: try SearchPlan.query(query)) else {
+            return false
+        }
+        plan.limit = AccessNote.recordsMax
+        let found = try records.index.rows(plan, in: scope, isBrief: true)
+        let subjects = Set(found.map(\.data.subject))
+        guard subjects.count == 1, !subjects.isSubset(of: shown.map(\.data.subject)) else {
+            return false
+        }
+        for one in found { _ = try note(.listing, one) }
+        return true
+    }
+
+    /// Whom a search is about that names nobody, of patients and guardians: themselves, and for
+    /// whom they act. Else it would be decided about every record that there is, and all readers
+    /// of the index would be busy with that.
+    func owners(_ query: SearchQuery) throws -> [IndexClause] {
+        guard caller.roles.allSatisfy({ $0 == .patient || $0 == .guardian }),
+            try !SearchPlan.query(query).clauses.contains(where: \.isOfFew)
+        else { return [] }
+        return [.subject(anyOf: request.own.sorted())]
+    }
+
+    /// Of a copy, the member that keeps the record: it is told of the read.
+    func custodian(of found: FoundRecord) -> Identifier? {
+        found.data.share.flatMap(access.shares.share).flatMap { Identifier($0.custodian) }
+    }
+
+    /// Takes note that something was not there, where that could also mean hidden: both leave a
+    /// receipt, which takes longer than all the rest.
+    package func noteAbsence() {
+        if !seesAll { trail.add(AccessNote(.refusal, of: nil, nil)) }
+    }
+
+    /// What is decided about a record, and whom it is about.
+    package func judge(
+        _ found: FoundRecord, _ operation: AccessOperation
+    ) throws -> (decision: AccessDecision, subject: Identifier?) {
+        guard found.row.type == "Binary" else {
+            return (try decide(found.data, operation), found.data.subject)
+        }
+        let own = try decide(found.data, operation)
+        // A credential that reaches no files reaches none through a record.
+        if own.step == .scope { return (own, nil) }
+        var naming = try records.index.found(naming: found.row)
+        if let share = found.data.share {
+            // What came under one consent may be reached by another one, as the record is.
+            guard own.isPermitted || access.isShared(share) else { return (own, nil) }
+            naming.removeAll { $0.data.share == nil }
+        }
+        var refused: (AccessDecision, Identifier?)?
+        // Of the records that name a file, its scope says nothing: they must be within reach.
+        let around = doing(request.interactions.union(.reading))
+        for record in naming {
+            let decision = try around.decide(record.data, operation)
+            if decision.isPermitted { return (decision, record.data.subject) }
+            refused = refused ?? (decision, record.data.subject)
+        }
+        if let refused { return refused }
+        // No record names it, any more or yet. Nobody can say whom it is about, so that where
+        // something may be hidden it is its author's alone, whomever they treat. So it is for an
+        // application that was opened for one patient.
+        let isCopy = found.data.share != nil
+        guard mayHide || request.only != nil || isCopy else { return (own, nil) }
+        let isAuthors = try records.index.isAuthor(caller.person, of: found.row)
+        // What another member keeps was shared with the record that named it.
+        if isCopy { return (isAuthors ? own : AccessDecision.shareOver, nil) }
+        // Nor do those know it who agreed that it is handed out.
+        var reader = self
+        reader.granted = []
+        return (try reader.decide(found.data, operation, needsRelationship: !isAuthors), nil)
+    }
+
+    private func decide(
+        _ data: AccessedData, _ operation: AccessOperation, needsRelationship: Bool? = nil
+    ) throws -> AccessDecision {
+        var house = house
+        if let needsRelationship { house.needsRelationship = needsRelationship }
+        // Consents to sensitive data are the ones that must not be read by after their end.
+        if sensitiveSilence != nil, data.share != nil, !data.sensitivity.isEmpty {
+            house.isCurrent = false
+        }
+        // A guardian who works here sees no more of what is kept from them by that.
+        if let classes = data.subject.flatMap({ request.unseen[$0] }) {
+            house.restricted.bits |= classes.bits
+        }
+        return try access.decide(
+            data, operation, for: request, caller, at: house, since: moment, granted: granted,
+            steps: steps)
+    }
+}
+
+extension IndexClause {
+    /// Whether it names records, or patients whom they are about.
+    fileprivate var isOfFew: Bool {
+        switch self {
+        case .fhirId, .record, .subject: true
+        case .reference(_, let targets): targets.allSatisfy { ($0.type ?? "Patient") == "Patient" }
+        case .token(let parameter, let codes, let negated):
+            parameter == "identifier" && !negated
+                && codes.allSatisfy { if case .system = $0 { false } else { true } }
+        default: false
+        }
+    }
+
+    /// The same for each alone whom it may name.
+    fileprivate var names: [IndexClause] {
+        switch self {
+        case .fhirId(let ids):
+            return ids.map { IndexClause.fhirId(anyOf: [$0]) }
+        case .reference(let parameter, let targets):
+            return targets.map { IndexClause.reference(parameter: parameter, anyOf: [$0]) }
+        case .token(let parameter, let codes, let negated):
+            guard parameter == "identifier", !negated else { return [] }
+            return codes.map { IndexClause.token(parameter: parameter, anyOf: [$0]) }
+        default:
+            return []
+        }
+    }
+}
+
+extension RecordReader {
+    /// Waits for the next full step since a question was there. Who sees all does not wait: there
+    /// is nothing to be told from the time.
+    package func waitForStep(since start: ContinuousClock.Instant) async {
+        guard !seesAll else { return }
+        // It ends early where the client is gone or the node stops: then nobody measures.
+        try? await Task.sleep(
+            until: ResponseTimeQuantizer.next(after: .now, since: start), clock: .continuous)
+    }
+}

@@ -1,0 +1,33 @@
+import AccessAudit
+import Contracts
+import RecordStore
+import Synchronization
+
+extension RecordReader {
+    /// What the medicine is called to which a prescription refers, on a page for people; `nil`
+    /// where it says so itself, or the caller may not know.
+    func medicine(of stored: StoredVersion) async throws -> String? {
+        guard let medicines, let id = try Medicine.id(in: stored),
+            let medicine = try await lookUp(id, medicines)
+        else { return nil }
+        guard !seesAll, !medicine.classes.isEmpty,
+            let found = try records.index.found(record: stored.row.record)
+        else { return medicine.name }
+        // It can tell of an illness, as if the prescription said the name itself.
+        var data = found.data
+        data.sensitivity.bits |= medicine.classes.bits
+        let named = FoundRecord(row: found.row, data: data)
+        return try judge(named, .read).decision.isPermitted ? medicine.name : nil
+    }
+
+    private func lookUp(
+        _ id: String, _ medicines: KnownMedicines
+    ) async throws -> Medicine.Found? {
+        if let known = medicines[id] { return known }
+        let found = try await records.medicine(id)
+        if medicines.keep(found, id), let found {
+            trail.add(AccessNote(.opening, of: nil, nil), record: found.record)
+        }
+        return found
+    }
+}

@@ -1,0 +1,150 @@
+import AccessAudit
+import Contracts
+package import FHIR
+package import Identity
+package import LedgerCore
+import NodeSupport
+package import RecordStore
+
+/// What a write may come to know of records that are there already.
+extension RecordReader: WriteAuthorizer {
+    /// Whoever is suspended writes nothing, by FHIR or otherwise, except in another emergency.
+    package func requireNotSuspended(_ author: Identifier) throws {
+        if let hold = access.hold(on: author), !access.opens(to: author) {
+            throw hold
+        }
+    }
+
+    package func requireRoom(forQuestionOf caller: Caller) throws {
+        try access.requireRoom(forQuestionOf: caller)
+    }
+
+    package func requireRoom(for intent: Intent, _ stamps: [EStamp], by caller: Caller) throws {
+        try access.requireRoom(for: intent, stamps, by: caller)
+    }
+
+    /// The version of which a write's answer tells: its own, or the one that was there and made it
+    /// needless, which the author may know of or not.
+    package func stored(by outcome: WriteOutcome, _ row: VersionRow) async throws -> StoredVersion {
+        if outcome.effect == .unchanged { try require(.read, row) }
+        return try await opened(row)
+    }
+
+    /// Whether a record that a write names is hidden from its author.
+    ///
+    /// - Parameter interaction: `update` or `delete`.
+    /// - Throws: `forbidden` where they may read it, and not change it.
+    package func hides(_ row: VersionRow, for interaction: TokenScope.Interactions) throws -> Bool {
+        guard !seesAll, let found = try records.index.found(record: row.record),
+            try !doing(interaction).judge(found, .write).decision.isPermitted
+        else { return false }
+        guard try note(.listing, found) else { return true }
+        throw NodeError(
+            .forbidden, "you may read this \(row.type), and not change it",
+            hint: "write a record of your own that refers to it")
+    }
+
+    /// Whether the author of a write may know of a record that it refers to. An application writes
+    /// for its person: what that one may read counts, though the token may only write, but for
+    /// records of others than the patient for whom it was opened.
+    package func knows(_ found: FoundRecord) throws -> Bool {
+        var person = self
+        if request.caller.scope?.patient == nil || found.data.subject == request.only {
+            person.steps.removeAll { $0 == .scope }
+        }
+        return try seesAll || person.judge(found, .read).decision.isPermitted
+    }
+
+    /// Refuses to write what the caller's token does not reach.
+    ///
+    /// - Parameters:
+    ///   - interaction: `create` or `update`.
+    ///   - patient: as `Sidecar.patient` names whom it is about; `nil`: nobody.
+    package func requireScope(
+        to interaction: TokenScope.Interactions, _ type: String, about patient: Identifier?
+    ) throws {
+        guard let scope = request.caller.scope,
+            try !scope.allows(
+                type, interaction,
+                isPatients: request.isOfLaunch(type, about: patient, for: interaction))
+        else { return }
+        throw NodeError(
+            .forbidden, "the application may not write this \(type)",
+            hint: "let the person authorize it anew, with a scope that reaches it")
+    }
+
+    /// Refuses to answer a condition with a record that its author may not know of. That there is
+    /// one cannot be kept from them: another one may not be made.
+    package func requireKnown(_ row: VersionRow) throws {
+        guard let found = try records.index.found(record: row.record),
+            !seesAll || found.data.subject != nil, try !note(.listing, found)
+        else { return }
+        throw NodeError(
+            .conflict, "there is such a \(row.type) already, and it is not for you to see",
+            hint: "ask a privacy officer of this member, who can find it")
+    }
+
+    /// Takes note of what a reference by a search found: its author learns from the answer what
+    /// there is, also where nothing is written in the end.
+    package func noteNamed(_ rows: [VersionRow]) throws {
+        if rows.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
+        for row in rows {
+            // Imports name the same wards and colleagues in every line.
+            guard let found = try records.index.found(record: row.record),
+                found.data.subject != nil
+            else { continue }
+            _ = try note(.listing, found)
+        }
+    }
+
+    /// Refuses a resource by which its author would be a patient, or act for one: what these see,
+    /// no objection keeps from them. Others write it; then the patient's record may be changed. An
+    /// application that somebody let in for some hours makes nobody one: that would stay.
+    package func requireOthersWord(on write: PlannedWrite, _ resource: JSONView) throws {
+        let author = write.sidecar.author
+        let isLetIn = request.caller.scope?.grants.contains { $0.context != "system" } ?? false
+        let named = resource["identifier"]?.elements.compactMap { identifier in
+            identifier["system"]?.string == Records.personSystem
+                ? identifier["value"]?.string.flatMap { Identifier(hex: $0) } : nil
+        }
+        for person in named ?? [] where isLetIn || person == author {
+            if write.sidecar.type == "Patient" {
+                let known = try records.patients(ofPerson: person)
+                if known.contains(where: { $0.record == write.record }) { continue }
+            } else if Guardianship(resource) == nil {
+                continue
+            }
+            throw NodeError(
+                .forbidden,
+                isLetIn
+                    ? "an application says of nobody that they are a patient, or act for one"
+                    : "nobody writes of themselves that they are a patient, or act for one",
+                hint: "have a colleague write it")
+        }
+    }
+
+    /// Refuses to change or delete what makes its author a guardian: that may also say what is kept
+    /// from them, as staff, too.
+    package func requireOthersWord(toChange write: PlannedWrite) throws {
+        guard write.previous > 0, write.sidecar.type == GuardianMark.type,
+            try records.index.isGuardian(write.sidecar.author, by: write.record)
+        else { return }
+        throw NodeError(
+            .forbidden, "nobody changes what says of themselves that they act for a patient",
+            hint: "have a colleague write it")
+    }
+
+    /// Refuses a resource that names a file which its author may not read: whoever reads the
+    /// resource would read the file.
+    package func requireFiles(namedIn resource: JSONView) throws {
+        guard !seesAll else { return }
+        for id in Attachments.ids(in: resource) {
+            guard let file = try records.index.found(type: "Binary", fhirID: id),
+                try !note(.listing, file)
+            else { continue }
+            throw NodeError(
+                .forbidden, "the resource names Binary/\(id), which is not for you to read",
+                hint: "send the file anew, and name that")
+        }
+    }
+}

@@ -1,0 +1,240 @@
+package import AccessAudit
+package import Contracts
+package import FHIR
+import Identity
+import NodeSupport
+package import RecordStore
+package import Vault
+
+/// Records as one caller sees them: what the gateway reads through.
+///
+/// What the decision refuses is not there: it gets the answer of what never was, leaves as many
+/// notes, and nothing of it is opened. Every read leaves a note in the trail.
+package struct RecordReader: Sendable {
+    package private(set) var request: AccessRequest
+    package let records: Records
+    package let access: AccessControl
+    package let trail: AccessTrail
+    package let caller: AccessCaller
+    var house: PolicyEnvironment
+    /// `RuleTable.changes` from before anything was read.
+    let moment: Int
+    /// Whether nothing that is here can be hidden from the caller.
+    let seesAll: Bool
+    /// Whether something of this member's own may be hidden from some of its staff.
+    let mayHide: Bool
+    /// Why copies of other members' records rest; `nil` where they do not, or there are none.
+    let silence: NodeError?
+    /// The same of their sensitive records, which rest earlier.
+    var sensitiveSilence: NodeError?
+    /// What holds for this request alone, beside what holds anyway.
+    package var granted: [AccessRule] = []
+    /// Those of the decision that count for the caller.
+    var steps = AccessStep.allCases
+    /// What officers leave who look by their office, whatever the decision says.
+    var byOffice = AccessNote(.listing, of: nil, nil)
+    /// Room for what is read; `nil` sets no bound.
+    package var room: AnswerMemoryBudget?
+    /// Where prescriptions say what a medicine is called that is a record of its own: those that
+    /// were looked up.
+    private(set) var medicines: KnownMedicines?
+
+    /// The same for several answers that are in memory together.
+    package func together() -> RecordReader {
+        var reader = self
+        reader.room = AnswerMemoryBudget(isShared: true, room?.make)
+        return reader
+    }
+
+    /// The same for who looks at a page, and does not look up what records refer to.
+    package func forPeople() -> RecordReader {
+        var reader = self
+        reader.medicines = KnownMedicines()
+        return reader
+    }
+
+    /// The same for something that an application's scopes name by itself.
+    func doing(_ interactions: TokenScope.Interactions) -> RecordReader {
+        var reader = self
+        reader.request.interactions = interactions
+        return reader
+    }
+
+    /// The newest version of a resource, or another one.
+    ///
+    /// - Parameter operation: what it is opened for.
+    /// - Throws: `NodeError`: `notFound`, `gone` where it was deleted or erased, `unavailable` for
+    ///   a copy that rests.
+    package func read(
+        type: String, id: String, version: String? = nil, to operation: AccessOperation = .read
+    ) async throws -> StoredVersion {
+        let found = try doing(.read).require(operation, type: type, id: id)
+        guard let version else {
+            guard !found.row.deleted else { throw NodeError(deleted: found.row) }
+            return try await opened(found.row)
+        }
+        let row = try records.row(found.row, version: version)
+        guard !row.deleted else { throw NodeError(.gone, "this version is the deletion") }
+        let stored = try await opened(row)
+        guard try isShown(stored, of: found, to: operation) else {
+            throw NodeError.noVersion(of: type)
+        }
+        return stored
+    }
+
+    /// The versions of a resource, newest first, from below `before` on.
+    package func history(
+        type: String, id: String, count: Int, before: UInt32?
+    ) async throws -> HistoryPage {
+        let found: FoundRecord
+        do {
+            found = try doing(.read).require(.read, type: type, id: id)
+        } catch let error as NodeError where error.code == .gone {
+            return HistoryPage(erased: try records.state.erased(type, id))
+        }
+        let page = try await records.history(
+            of: found.row, count: count, before: before, isDecided: true, room: room)
+        let versions = try page.versions.filter { version in
+            try version.stored.map { try isShown($0, of: found) } ?? true
+        }
+        return HistoryPage(versions: versions, total: page.total, nextBefore: page.nextBefore)
+    }
+
+    /// A page of what matches. What is hidden is not counted, and moves no page.
+    package func search(_ query: SearchQuery) async throws -> SearchPage {
+        let finding = doing(.search)
+        let owners = try owners(query)
+        var page = try records.index.search(query, in: finding.scope, and: owners)
+        let fitting = try await records.fitting(page.found.map(\.row), room)
+        if fitting < page.found.count {
+            page = try records.index.search(
+                query, in: finding.scope, and: owners, atMost: fitting)
+        }
+        // Resources come whole; patients are looked for before one of them is opened.
+        let shown = try page.found.filter {
+            try finding.note($0.row.type == "Patient" ? .listing : .opening, $0)
+        }
+        let isWhole =
+            query.cursor == nil && page.nextCursor == nil && !query.summaryCount && query.count > 0
+        let hasCounted = try !isWhole && finding.noteCounted(query, beside: shown)
+        let hasSealed = try page.sealedDocuments > 0 && finding.noteSealed(query, beside: shown)
+        if shown.isEmpty && !hasCounted && !hasSealed {
+            trail.add(AccessNote(.listing, of: nil, nil))
+        }
+        let (versions, unread) = try await open(shown.map(\.row))
+        return SearchPage(
+            versions: versions, total: page.total, nextCursor: page.nextCursor,
+            withheld: silence ?? sensitiveSilence, sealedDocuments: page.sealedDocuments,
+            unread: unread)
+    }
+
+    /// Opens what a search found. What cannot be read keeps no other record from anybody.
+    private func open(
+        _ rows: [VersionRow]
+    ) async throws -> (versions: [StoredVersion], unread: [VersionRow]) {
+        await records.bring(rows)
+        let start = ContinuousClock.now
+        var (versions, unread) = ([StoredVersion](), [VersionRow]())
+        var problem: NodeError?
+        for row in rows {
+            do {
+                versions += try await records.open([row], isDecided: true, room: room)
+            } catch let error as NodeError where error.isOfOne(since: start) {
+                unread.append(row)
+                problem = problem ?? error
+            }
+        }
+        // An empty page would say that there is nothing.
+        if versions.isEmpty, let problem { throw problem }
+        return (versions, unread)
+    }
+
+    /// Version and media type of a Binary, without its content; the newest where no version is
+    /// named.
+    package func file(id: String, version: String? = nil) async throws -> StoredFile {
+        let found = try doing(.read).require(.read, type: "Binary", id: id)
+        return try await records.file(found.row, version: version, isDecided: true)
+    }
+
+    /// A range of a file's bytes, in pieces.
+    package func stream(_ file: StoredFile, range: Range<Int>) throws -> VersionStream {
+        try records.stream(file, range: range)
+    }
+
+    /// The first bytes of a file's content.
+    package func head(of file: StoredFile, bytes: Int) async throws -> [UInt8] {
+        try await records.head(of: file, bytes: bytes)
+    }
+
+    /// Refuses what the caller may not do with a record, as if there were no such record.
+    package func require(_ operation: AccessOperation, _ row: VersionRow) throws {
+        _ = try require(operation, type: row.type, id: row.fhirID)
+    }
+
+    /// The record behind a type and an id.
+    func require(_ operation: AccessOperation, type: String, id: String) throws -> FoundRecord {
+        guard let found = try records.index.found(type: type, fhirID: id) else {
+            trail.add(AccessNote(.refusal, of: nil, nil))
+            throw try records.state.missing(type, id)
+        }
+        guard try note(operation == .export ? .export : .opening, found, operation) else {
+            let missing = try records.state.missing(type, id)
+            throw try rests(found, operation) ? silence ?? sensitiveSilence ?? missing : missing
+        }
+        return found
+    }
+
+    /// Whether a copy is refused for nothing but the silence of the other members.
+    private func rests(_ found: FoundRecord, _ operation: AccessOperation) throws -> Bool {
+        guard sensitiveSilence != nil, found.data.share != nil else { return false }
+        return try heard.judge(found, operation).decision.isPermitted
+    }
+
+    /// The same as if the other members had been heard: while they are silent copies rest, and are
+    /// there again afterwards.
+    package var heard: RecordReader {
+        var reader = self
+        reader.house.isCurrent = true
+        reader.sensitiveSilence = nil
+        return reader
+    }
+
+    /// Opens a version that this reader gave.
+    package func opened(_ row: VersionRow) async throws -> StoredVersion {
+        _ = try await records.fitting([row], room)
+        let stored = try await records.open(row, isDecided: true, room: room)
+        guard let name = try await medicine(of: stored) else { return stored }
+        var sidecar = stored.sidecar
+        sidecar.edits = Medicine.naming(
+            name, in: try JSONDocument(parsing: stored.content).root, sidecar.edits)
+        return StoredVersion(row: stored.row, sidecar: sidecar, content: stored.content)
+    }
+
+    /// Whether the caller may know of a version that was opened: an earlier one may say something
+    /// of another patient, or be more sensitive.
+    private func isShown(
+        _ stored: StoredVersion, of found: FoundRecord, to operation: AccessOperation = .read
+    ) throws -> Bool {
+        var data = found.data
+        data.subject = stored.sidecar.patient ?? data.subject
+        data.share = stored.sidecar.origin?.share ?? data.share
+        data.sensitivity = data.sensitivity(of: stored.sidecar)
+        if !seesAll, stored.row.version < found.row.version, let subject = data.subject {
+            let rules = try access.rules.rules(of: subject, for: caller, since: moment)
+            // It may have belonged to another visit, or been somebody else's. What another member's
+            // patients say of that does not stand in this one's rules.
+            if data.share != nil || rules.contains(where: \.namesContexts) {
+                let contexts = try records.contexts(of: stored)
+                if try contexts != records.contexts(of: found.data) { data.contexts = contexts }
+            }
+            // And it may speak of another time.
+            if rules.contains(where: \.hasPeriod) {
+                data.dataMs = try IndexedVersion.dataMs(of: stored)
+            }
+        }
+        guard found.row.type != "Binary", data != found.data else { return true }
+        return try doing(.read).note(
+            operation == .export ? .export : .opening, FoundRecord(row: stored.row, data: data),
+            operation)
+    }
+}

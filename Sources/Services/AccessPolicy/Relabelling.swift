@@ -1,0 +1,182 @@
+import AccessAudit
+import Contracts
+import FHIR
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// Judges all records of a patient anew, and writes the next version of those whose label changes,
+/// with the content that they have. So keys move, other members hear of it, and the ledger says who
+/// did it, as with every version. Each is a transaction of its own, so that none names two records
+/// of one patient.
+struct Relabelling {
+    let access: AccessControl
+    /// As `Sidecar.patient` has them; `nil`: a record alone that is about nobody who is known.
+    let patient: Identifier?
+    /// Under whom it is written.
+    let caller: Caller
+    /// What somebody says of one of the records.
+    var said: (record: Identifier, classes: Choice<Sensitivity>)?
+
+    /// What a record is derived from.
+    private struct Source {
+        let found: FoundRecord
+        /// Whether the author of what is derived from it may know of it.
+        let isKnown: Bool
+    }
+    private struct Judged {
+        let found: FoundRecord
+        var classes: Choice<Sensitivity>
+        var sources: [Source] = []
+        /// Whether its content has yet to say what somebody says of it.
+        var isSaid = false
+
+        var isChanged: Bool { isSaid || classes != found.data.sensitivity }
+    }
+
+    private var records: Records { access.records }
+
+    /// Gives what changed.
+    func run() async throws -> [Relabelled] {
+        var changed: [Relabelled] = []
+        var attempt = 1
+        while true {
+            let known = try theirs().map(\.row.reference)
+            let turn = await records.turns.take(known)
+            defer { turn.end() }
+            let all = try await judge().filter(\.isChanged)
+            // What is derived first: while its source is as it was, nothing is forgotten.
+            let inOrder = all.filter { !$0.sources.isEmpty } + all.filter(\.sources.isEmpty)
+            do {
+                for one in inOrder {
+                    try await write(one)
+                    changed.append(
+                        Relabelled(
+                            reference: one.found.row.reference, subject: patient,
+                            from: one.found.data.sensitivity, to: one.classes))
+                }
+                return changed
+            } catch let refusal as LedgerRefusal {
+                try records.retry(refusal, attempt: &attempt)
+            }
+        }
+    }
+
+    private func theirs() throws -> [FoundRecord] {
+        guard let patient else {
+            return try said.flatMap { try records.index.found(record: $0.record) }.map { [$0] }
+                ?? []
+        }
+        return try records.index.found(ofSubject: patient)
+    }
+
+    private func judge() async throws -> [Judged] {
+        let found = try theirs().filter {
+            $0.data.share == nil && !$0.row.deleted && $0.row.type != "Binary"
+        }
+        await records.bring(found.map(\.row))
+        let unknown = try access.state.accessPolicy(of: access.member).unknown
+        var readers: [Identifier: RecordReader] = [:]
+        var judged: [Judged] = []
+        for one in found {
+            let stored = try await records.open(one.row, isDecided: true)
+            let label = SensitivityLabel(
+                of: try JSONDocument(parsing: try stored.served()).root, by: records.sensitivity)
+            var classes = Choice(names: label.codes)
+            if let said, said.record == one.row.record {
+                let isSaid =
+                    !label.isFixed || classes != said.classes
+                    || one.data.judgedIn != one.row.version
+                judged.append(Judged(found: one, classes: said.classes, isSaid: isSaid))
+                continue
+            }
+            // What its author added to what was said by hand was judged when it was written.
+            if label.isFixed { classes.bits |= one.data.sensitivity.bits }
+            var next = Judged(found: one, classes: classes)
+            if !label.isKnown { next.classes.bits |= unknown }
+            let names = label.sources.map { "\($0.type)/\($0.id)" }
+            next.classes.bits |= try await records.classes(ofMedicines: names).bits
+            let author = stored.sidecar.author
+            if readers[author] == nil { readers[author] = try reader(author) }
+            for source in label.sources {
+                let other = try records.index.found(type: source.type, fhirID: source.id)
+                if try access.state.isGone(source.id, other) {
+                    next.classes.bits |= one.data.sensitivity.bits
+                }
+                guard let other, other.data.subject == patient else { continue }
+                let isKnown = try readers[author]?.knows(other) ?? true
+                next.sources.append(Source(found: other, isKnown: isKnown))
+            }
+            judged.append(next)
+        }
+        inherit(&judged)
+        return judged
+    }
+
+    /// Records as an author sees them whom this patient is treated by; `nil` where they see none
+    /// any more, and learn from no label.
+    private func reader(_ author: Identifier) throws -> RecordReader? {
+        guard let caller = try access.author(author, evidence: .zero) else { return nil }
+        var reader = try access.reader(
+            AccessRequest(caller, purpose: .treat, workstation: ""), access.trail(), records)
+        reader.house.needsRelationship = false
+        // Whoever is held now knew it when they wrote.
+        reader.steps = AccessStep.allCases
+        return reader
+    }
+
+    /// Lets records be as sensitive as what they are derived from. From what is hidden from its
+    /// author, a record takes nothing that it does not have already.
+    private func inherit(_ judged: inout [Judged]) {
+        var classes: [Identifier: Choice<Sensitivity>] = [:]
+        for one in judged { classes[one.found.row.record] = one.classes }
+        var hasChanged = true
+        while hasChanged {
+            hasChanged = false
+            for index in judged.indices {
+                var bits = judged[index].classes.bits
+                for source in judged[index].sources {
+                    let theirs = classes[source.found.row.record] ?? source.found.data.sensitivity
+                    let own = judged[index].found.data.sensitivity
+                    bits |= source.isKnown ? theirs.bits : theirs.bits & own.bits
+                }
+                guard bits != judged[index].classes.bits else { continue }
+                judged[index].classes.bits = bits
+                classes[judged[index].found.row.record] = judged[index].classes
+                hasChanged = true
+            }
+        }
+    }
+
+    private func write(_ one: Judged) async throws {
+        let request = WriteRequest(caller: caller)
+        let planner = try records.planner(request)
+        let row = one.found.row
+        let stored = try await records.open(row, isDecided: true)
+        // As it is served: what its references meant, they go on meaning.
+        var resource = try JSONDocument(parsing: try stored.served()).root
+        if one.isSaid {
+            resource = try JSONDocument(
+                parsing: try SensitivityMark.bytes(of: resource, as: one.classes.codes)
+            ).root
+        }
+        let target = Planner.Target(
+            record: row.record, previous: records.index.newest(row), type: row.type,
+            fhirID: row.fhirID, position: 0,
+            lastUpdatedMs: max(Int64(clamping: records.clock()), row.lastUpdatedMs + 1))
+        var write = planner.write(target, resource: resource, references: [])
+        // Whose order it is, and whose finding, does not change.
+        write.sidecar.author = stored.sidecar.author
+        try await records.finish(&write, planner)
+        // Nor whose it is, though the id of an erased Patient may be somebody else's by now.
+        if let patient { write.sidecar.patient = patient }
+        write.sidecar.sensitivity = one.classes
+        if one.isSaid { write.sidecar.judgedIn = write.sidecar.version }
+        let committer = records.committer
+        _ = try await committer.commit(
+            [write], intentBytes: committer.intentBytes([write], request), stamps: [],
+            caller: caller, idempotency: nil)
+    }
+}

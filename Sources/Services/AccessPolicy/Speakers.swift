@@ -1,0 +1,213 @@
+package import Contracts
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+package import RecordStore
+import Vault
+import VaultSharing
+
+/// Who may say what a patient permits and forbids. The ledger knows that a patient, a guardian or
+/// two of the staff stamped it; whether it was for *this* patient, only the member's node knows.
+package struct ConsentGrantor {
+    package let capacity: Capacity
+    /// When it ends; 0: it does not.
+    package var untilMs: UInt64 = 0
+    /// What makes a guardian one.
+    package var legal = ""
+    /// Classes of sensitive data about which a guardian does not decide.
+    package var except = Choice<Sensitivity>.none
+
+    package init(
+        capacity: Capacity, untilMs: UInt64 = 0, legal: String = "",
+        except: Choice<Sensitivity> = .none
+    ) {
+        self.capacity = capacity
+        self.untilMs = untilMs
+        self.legal = legal
+        self.except = except
+    }
+}
+
+extension Records {
+    /// A patient, as `Sidecar.patient` has them, by their record. Where that alone was erased, what
+    /// was said holds for the other records, also in an index that is built anew.
+    package func subject(ofPatient record: Identifier) throws -> Identifier? {
+        let keystore = vault.keystore
+        // FHIR ids have no slash, so that this is the name of no Patient.
+        let name = "Patient/\(record)"
+        if let subject = try index.subject(of: record) {
+            _ = try keystore.patient(named: name) { subject }
+            return subject
+        }
+        let earlier = try keystore.patient(named: name) { nil }
+        if try index.count(ofSubject: earlier) > 0 { return earlier }
+        try keystore.forgetPatient(named: name)
+        return nil
+    }
+
+    /// In which capacity a person of this member speaks for a patient; `nil`: in none.
+    ///
+    /// - Parameter subject: the patient, as `Sidecar.patient` has them.
+    package func speaker(_ person: Identifier, for subject: Identifier) async throws
+        -> ConsentGrantor?
+    {
+        guard let entry = try state.person(person), Identifier(entry.member) == committer.member
+        else { return nil }
+        let roles = try state.roles(of: entry)
+        if roles.contains(.patient) {
+            for row in try patients(ofPerson: person)
+            where try index.subject(of: row.record) == subject {
+                return ConsentGrantor(capacity: .patient)
+            }
+        }
+        if roles.contains(.guardian), let guardian = try guardian(person, for: subject) {
+            return guardian
+        }
+        return roles.isDisjoint(with: Role.recordAuthors)
+            ? nil : ConsentGrantor(capacity: .witnessed)
+    }
+
+    /// What RelatedPersons say of a guardian who decides; `nil` for others. Whether they have the
+    /// role on the ledger at the moment is left aside.
+    package func guardian(_ person: Identifier, for subject: Identifier) throws -> ConsentGrantor? {
+        let now = Int64(clamping: clock())
+        let all = try index.guardianships(of: person, for: subject, atMs: now)[subject] ?? []
+        guard
+            let last = all.filter({ $0.fromMs <= now }).max(by: { $0.untilMs < $1.untilMs })
+        else { return nil }
+        // What they say now may hold as long as that, and so does what narrows it until then.
+        let scope = all.filter { $0.fromMs <= last.untilMs }.scope
+        guard scope.decides else { return nil }
+        return ConsentGrantor(
+            capacity: .guardian, untilMs: UInt64(clamping: last.untilMs), legal: last.legal,
+            except: scope.except)
+    }
+
+    /// Refuses consents and objections of whoever does not speak for the patient, and what the
+    /// ledger would take from one of the staff alone.
+    ///
+    /// - Parameter stamps: what the intent comes with.
+    package func requireSpeaker(_ intent: Intent, _ stamps: [EStamp]) async throws {
+        guard intent.contract == Contracts.Name.basis.rawValue else { return }
+        let command = try Wire.decode(
+            WireBasisCommand.self, from: intent.command, what: "command",
+            limitBytes: WireLimit.intentBytes)
+        switch command.command {
+        case .open(let basis) where basis.isPatientsWord:
+            guard let terms = try vault.keystore.shareTerms(basis.terms) else {
+                throw NodeError(
+                    .unprocessable, "this node has no terms of this consent",
+                    hint: "have it prepared here, and stamp it within a day")
+            }
+            guard let speaker = try await speaker(intent.author, for: terms),
+                terms.speaker == intent.author.bytes.field,
+                speaker.capacity.rawValue == basis.capacity,
+                speaker.except.codes.allSatisfy(terms.untouched.contains),
+                !basis.forbidsOthers(than: committer.member) || terms.mayForbidOthers,
+                speaker.untilMs == 0 || 1...speaker.untilMs ~= basis.untilMs
+            else { throw ConsentGrantor.refusal }
+        case .open(let basis) where basis.capacity == Capacity.staff.rawValue:
+            // An order goes past what the patient says. The node opens it, by what records say.
+            throw NodeError(
+                .forbidden, "nobody opens records by an order or a treatment of their own making",
+                hint: "write the order, or the visit, as a record")
+        case .end(let end):
+            guard let id = Digest(end.basis) else { return }
+            // Its block may be on the way to this node, which alone can tell whose word it is.
+            guard let basis = try state.basis(id) else {
+                throw NodeError(
+                    .notFound, "this node knows of nothing with this id that could be ended",
+                    hint: "where it was stamped lately, try again once this node has caught up")
+            }
+            // What another member keeps is the contract's matter.
+            guard basis.opened.isPatientsWord, Identifier(basis.custodian) == committer.member
+            else { return }
+            let terms = try vault.keystore.shareTerms(basis.opened.terms)
+            // Whoever said a thing may take it back, in the same way.
+            let isOwn = Identifier(basis.opener) == intent.author
+            let capacity =
+                try await isOwn
+                ? Capacity(rawValue: basis.opened.capacity)
+                : capacity(ofEnding: basis.opened, terms, by: intent.author)
+            // Some of the staff are patients here, too. That would do for the ledger: it does not
+            // know whose records these are.
+            guard let capacity, try capacity != .witnessed || areTwoOfStaff(stamps) else {
+                throw ConsentGrantor.refusal
+            }
+        default: return
+        }
+    }
+
+    /// In which capacity somebody may take back what another one said; `nil`: in none.
+    ///
+    /// - Parameter terms: `nil` where they are lost: nobody can tell who speaks for the patient.
+    private func capacity(
+        ofEnding basis: WireOpenBasis, _ terms: WireShareTerms?, by person: Identifier
+    ) async throws -> Capacity? {
+        guard let terms else { return .witnessed }
+        // Where the Patient was erased, nobody can be shown to speak for them any more.
+        if let patient = Identifier(terms.patient), try state.erasure(of: patient) != nil {
+            return .witnessed
+        }
+        guard let speaker = try await speaker(person, for: terms),
+            try !touches(speaker.except, basis, terms)
+        else { return nil }
+        return speaker.capacity
+    }
+
+    private func areTwoOfStaff(_ stamps: [EStamp]) throws -> Bool {
+        let people = try Set(
+            stamps.compactMap { try state.keyState($0.key).flatMap { Identifier($0.person) } })
+        return try people.count { person in
+            let roles = try state.person(person).map(state.roles(of:)) ?? []
+            return !roles.isDisjoint(with: Role.recordAuthors)
+        } > 1
+    }
+
+    private func speaker(
+        _ person: Identifier, for terms: WireShareTerms
+    ) async throws -> ConsentGrantor? {
+        guard let patient = Identifier(terms.patient),
+            let subject = try index.subject(of: patient)
+        else { return nil }
+        return try await speaker(person, for: subject)
+    }
+}
+
+extension ConsentGrantor {
+    fileprivate static let refusal = NodeError(
+        .forbidden, "whoever stamps this does not speak for the patient",
+        hint: "it takes the patient, their guardian as a RelatedPerson says it, or two of the staff"
+    )
+}
+
+extension WireOpenBasis {
+    /// Whether it is for the patient to say.
+    package var isPatientsWord: Bool {
+        [AccessRule.Kind.consent, .objection].contains { $0.rawValue == kind }
+    }
+
+    /// Whether it forbids another member something. The terms do not say to whom they are.
+    fileprivate func forbidsOthers(than member: Identifier) -> Bool {
+        kind == AccessRule.Kind.objection.rawValue && Identifier(grantee) != member
+    }
+}
+
+extension Keystore {
+    /// The terms that the ledger names so; `nil` where they are not kept, or are over, or are of a
+    /// file that somebody asks for: anybody can name these.
+    package func shareTerms(_ digest: some Sequence<UInt8>) throws -> WireShareTerms? {
+        guard let digest = Digest(digest), let kept = try terms(digest)?.terms else { return nil }
+        let bytes = [UInt8](kept.terms)
+        do {
+            return try Wire.decode(
+                WireShareTerms.self, from: bytes, what: "terms", limitBytes: WireLimit.intentBytes)
+        } catch {
+            let ofFile = try? Wire.decode(
+                WireReleaseTerms.self, from: bytes, what: "terms",
+                limitBytes: WireLimit.intentBytes)
+            guard ofFile == nil else { return nil }
+            throw error
+        }
+    }
+}

@@ -1,0 +1,77 @@
+import Contracts
+import LedgerCore
+import RecordStore
+import Synchronization
+
+/// Who treats whom at this member, and who is in which care team, as its records say. Answers are
+/// remembered for a moment: a search asks the same about each record of a patient.
+final class Treatments: Sendable {
+    private struct Asked: Hashable {
+        /// A patient, or a team.
+        let about: Identifier
+        let person: Identifier
+    }
+    private struct State {
+        /// Of the records that the answers follow from.
+        var sequence: UInt64 = 0
+        var untilMs: UInt64 = 0
+        var answers: [Asked: Digest?] = [:]
+        var members: [Asked: Bool] = [:]
+    }
+    private let index: RecordIndex
+    private let changes: PatientChanges
+    private let state = Mutex(State())
+
+    private static let rememberedMs: UInt64 = 1_000
+    /// Some 100 bytes each.
+    private static let answersMax = 16_384
+
+    init(_ index: RecordIndex, _ changes: PatientChanges) {
+        self.index = index
+        self.changes = changes
+    }
+
+    /// The transaction by which somebody treats a patient now; `nil` where they do not.
+    ///
+    /// - Parameter afterMs: how long it counts after its end.
+    func source(
+        of patient: Identifier, by caller: AccessCaller, nowMs: UInt64, afterMs: UInt64
+    ) throws -> Digest? {
+        try recall(\.answers, Asked(about: patient, person: caller.person), nowMs) {
+            try index.treatment(
+                of: patient, by: caller.person, holding: caller.roleNames,
+                atMs: Int64(clamping: nowMs), afterMs: Int64(clamping: afterMs))
+        }
+    }
+
+    /// Whether somebody is in a care team now.
+    func isMember(_ person: Identifier, of team: Identifier, nowMs: UInt64) throws -> Bool {
+        try recall(\.members, Asked(about: team, person: person), nowMs) {
+            try index.isMember(person, ofTeam: team, atMs: Int64(clamping: nowMs))
+        }
+    }
+
+    private func recall<Answer: Sendable>(
+        _ answers: any WritableKeyPath<State, [Asked: Answer]> & Sendable, _ asked: Asked,
+        _ nowMs: UInt64, _ find: () throws -> Answer
+    ) throws -> Answer {
+        let sequence = changes.sequence
+        let known = state.withLock { state in
+            // Where the clock was ahead, they would stay until it is there once more.
+            let isWrong = state.untilMs > nowMs + Treatments.rememberedMs
+            if state.sequence != sequence || state.untilMs < nowMs || isWrong
+                || state[keyPath: answers].count >= Treatments.answersMax
+            {
+                state = State(sequence: sequence, untilMs: nowMs + Treatments.rememberedMs)
+            }
+            return state[keyPath: answers][asked]
+        }
+        if let known { return known }
+        let found = try find()
+        state.withLock { state in
+            guard state.sequence == sequence else { return }
+            state[keyPath: answers].updateValue(found, forKey: asked)
+        }
+        return found
+    }
+}

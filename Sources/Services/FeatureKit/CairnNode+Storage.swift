@@ -1,0 +1,104 @@
+import Identity
+import LedgerRuntime
+package import NodeSupport
+package import RecordStore
+import Synchronization
+import Vault
+
+extension CairnNode {
+    /// What is left on the disk of its data directory.
+    package var spaceLeft: SpaceLeft {
+        let space = records.committer.space
+        guard (try? space.check()) != nil else { return .tooLittle }
+        return (try? space.check(forBytes: SpaceGuard.littleBytes)) == nil ? .little : .enough
+    }
+}
+
+extension CairnNode {
+    /// Opens the vault of a node.
+    static func vault(
+        _ storage: VaultConfiguration, _ configuration: NodeConfiguration, _ identity: NodeIdentity
+    ) throws -> Vault {
+        let directory = configuration.directory
+        // An empty one would take its place, and open nothing.
+        if !FileSystem.exists(directory.keyrings), FileSystem.exists(directory.catalogue),
+            try !FileSystem.names(in: directory.catalogue).isEmpty
+        {
+            throw NodeError(
+                .damaged, "\(directory.keyrings) is missing, and no record opens without it",
+                hint: "bring it back; where it is gone, restore the whole folder from your backup")
+        }
+        var storage = storage
+        storage.cacheMaxBytes = configuration.cacheBytesMax
+        storage.freeReserveBytes = Int(configuration.reserveBytes)
+        let vault = try Vault(
+            storage, storageRootKey: identity.keys.storageRoot,
+            earlierRootKeys: identity.keys.earlierStorageRoots,
+            signer: CatalogueSigning.signer(identity.keys))
+        do {
+            // What came out of a backup may be older than the keys.
+            let isRestored = FileSystem.exists(directory.restored)
+            if isRestored { try vault.acceptCatalogue() }
+            try vault.requireNewestCatalogue()
+            return vault
+        } catch {
+            vault.close()
+            guard case .olderCatalogue? = error as? VaultError else { throw error }
+            throw NodeError(
+                .damaged, "\(directory.catalogue): \(error)",
+                hint: "put the newest one back; where there is none, move this one away, and cairn "
+                    + "vault rebuild makes it anew from the fragments")
+        }
+    }
+
+    /// What works on the vault in the background.
+    static func caretakers(
+        _ indexer: Indexer, _ engine: LedgerEngine, _ ledger: LedgerReader, _ ties: ProviderTies,
+        _ directory: DataDirectory, _ clock: @escaping @Sendable () -> UInt64
+    ) -> (OrphanCollector, StorageUpkeep) {
+        (
+            OrphanCollector(
+                vault: indexer.vault, engine: engine, ledger: ledger, directory: directory,
+                isRestored: indexer.index.lost.mayGrow),
+            StorageUpkeep(indexer.vault, ties, directory, clock: clock)
+        )
+    }
+}
+
+extension CairnNode {
+    /// Members with whom any of the records is shared, who keep this member's keys, and who holds
+    /// its token index.
+    private func holders(of rows: [VersionRow]) throws -> [RecordPlaces.Holder] {
+        let state = engine.state
+        var found = try services.all((any RecordHolderSource).self).flatMap {
+            try $0.holders(of: rows)
+        }
+        if let tokens { found.append(("token index", tokens.holder.member)) }
+        return try found.map { has, member in
+            RecordPlaces.Holder(
+                has: has, member: member, jurisdiction: try state.jurisdiction(of: member))
+        }
+    }
+
+    /// Where all versions of some records lie now.
+    package func places(of rows: [VersionRow]) async throws -> RecordPlaces {
+        let locators = try rows.flatMap { try records.index.history(record: $0.record) }
+            .map(\.locator)
+        let placed = try await vault.places(of: locators)
+        let standings = Dictionary(
+            vault.providers.map { ($0.name, $0) }, uniquingKeysWith: { first, _ in first })
+        let member = try reader.directory.members().first { $0.id == identity.member }
+        return RecordPlaces(
+            records: rows.count, versions: locators.count, packs: placed.packs,
+            providers: placed.providers.map { place in
+                RecordPlaces.Provider(
+                    name: place.name, jurisdiction: standings[place.name]?.jurisdiction,
+                    kind: StorageReport.kind(
+                        isFolder: standings[place.name]?.isNear ?? false,
+                        isPeer: standings[place.name]?.isPeer ?? false),
+                    fragments: place.fragments, bytes: place.bytes)
+            }, member: identity.member,
+            jurisdiction: member.flatMap { $0.jurisdiction.isEmpty ? nil : $0.jurisdiction },
+            holders: try holders(of: rows))
+    }
+}

@@ -1,0 +1,318 @@
+import AccessAudit
+package import AccessPolicy
+import ChainStore
+package import Contracts
+import Crypto
+package import Identity
+package import LedgerCore
+package import LedgerRuntime
+package import NodeSupport
+package import Proofs
+package import RecordStore
+package import Replication
+import Vault
+
+/// One running node: the assembly of ledger, vault, index and identity over a data directory.
+///
+/// `open` recovers: the chain is the write-ahead log, and state and index are brought up to it
+/// before anything is served. `run` works until `stop`, then finishes what was accepted.
+package final class CairnNode: Sendable {
+    package let configuration: NodeConfiguration
+    package let identity: NodeIdentity
+    package let records: Records
+    package let engine: LedgerEngine
+    package let reader: LedgerReader
+    package let checkpoints: CheckpointSigner
+    package let finality: Finality
+    /// The checkpoint that this node shows, and its outside witnesses.
+    package let publication: Publication
+    /// Timestamps from outside over it.
+    package let timestamps: Timestamps
+    /// This node as a witness of other logs.
+    package let witness: Witness
+    /// Members and nodes.
+    package let peers: PeerDirectory
+    /// This node's blocks, for other nodes.
+    package let feed: BlockFeed
+    /// Whether this ledger may be older than what other members hold.
+    package let restored: RestoredLedger
+    /// What is done for guests and members; `nil` where another node orders.
+    package let invitations: Invitations?
+    /// What follows the node that orders; `nil` where this one does.
+    package let follower: Follower?
+    package let proofs: ProofMaker
+    package let people: PeopleDirectory
+    /// What was sealed and never accepted.
+    package let orphans: OrphanCollector
+    /// What looks after the fragments at the providers.
+    package let upkeep: StorageUpkeep
+    /// Who may do what with whose records.
+    package let access: AccessControl
+    /// The features that this node was opened with, and their services.
+    package let features: [any Feature.Type]
+    package let services = FeatureServices()
+    /// In the order in which they see a block.
+    let observers: [any BlockObserver]
+    /// Request signatures that were used.
+    package let replays: ReplayGuard
+    /// Keys that are replaced while the node runs.
+    package let secrets: NodeSecrets
+    /// Whether this start founded the network.
+    package let isNew: Bool
+    /// Blocks that were applied again after a crash.
+    package let recoveredBlocks: Int
+    private let lock: DataDirectoryLock
+    let vault: Vault
+    let hosted: HostedFragments?
+    /// What finds patients where the index is lost; `nil` where nobody holds it.
+    package let tokens: TokenIndex?
+    private let index: RecordIndex
+    private let indexer: Indexer
+    private let forwarding: Forwarding
+
+    /// The channel of an embedded network.
+    package static let channel = NodeIdentity.channel
+
+    /// Opens the node of a data directory; founds a network where there is none.
+    ///
+    /// - Parameter clock: milliseconds since 1970.
+    /// - Throws: `NodeError` with what is damaged or held by another process; errors of the stores.
+    package static func open(
+        _ configuration: NodeConfiguration, features: [any Feature.Type],
+        clock: @escaping @Sendable () -> UInt64
+    ) async throws -> CairnNode {
+        let directory = configuration.directory
+        try FileSystem.makeDirectory(directory.path, mode: 0o700)
+        let lock = try directory.lock()
+        // No process but this one takes requests from here on.
+        let lockedSeconds = Int64(clamping: clock() / 1_000)
+        // Before anything is founded: what an operator wrote may have mistakes.
+        let storage = try ProvidersFile.configuration(directory)
+        _ = try SensitivityFile.read(directory)
+        let isNew = !FileSystem.exists(directory.genesis)
+        if isNew {
+            guard !FileSystem.exists(directory.membership) else {
+                throw NodeError(
+                    .conflict, "\(directory.path) belongs to a member that is not yet admitted",
+                    hint: "start it with --join once more")
+            }
+            try directory.requireNothingCommitted()
+            _ = try Founding.found(configuration.founding, in: directory, nowMs: clock())
+        }
+        try directory.create()
+        let identity = try NodeIdentity.open(directory)
+        let start = isNew ? lockedSeconds : lockedSeconds + 1
+        let table = try ReplayTable(path: directory.replays, startSeconds: start)
+        let node = try await CairnNode(
+            configuration, storage, features, identity: identity, lock: lock, isNew: isNew,
+            replays: ReplayGuard(
+                startSeconds: start, remembered: table.remembered, keep: table.keep),
+            clock: clock)
+        if let problem = node.restored.problem ?? node.secrets.lacked {
+            node.engine.hold(because: problem)
+        }
+        return node
+    }
+
+    private init(
+        _ configuration: NodeConfiguration, _ storage: VaultConfiguration,
+        _ features: [any Feature.Type], identity: NodeIdentity,
+        lock: DataDirectoryLock, isNew: Bool, replays: ReplayGuard,
+        clock: @escaping @Sendable () -> UInt64
+    ) async throws {
+        let directory = configuration.directory
+        let network = identity.genesis.digest
+        let channel = CairnNode.channel
+        let recovery = try Recovery(configuration, identity, channel: channel)
+        let (state, chain) = (recovery.state, recovery.chain)
+        let (tip, headerBytes, replayed) = try await recovery.applyChain()
+        let ties = ProviderTies(directory, identity, state, configuration.fragmentPeers)
+        let storage = try ties.connect(storage)
+        vault = try CairnNode.vault(storage, configuration, identity)
+        hosted = try CairnNode.hosted(configuration)
+        index = try RecordIndex(
+            directory, identity, contributors: features.all((any IndexContributor.Type).self))
+        tokens = try ProvidersFile.allowedTokenHolder(directory, among: storage).map {
+            [index] in TokenIndex($0, index, clock: clock)
+        }
+        indexer = try Indexer(directory, identity, index: index, vault: vault, state: state)
+        reader = LedgerReader(state: state, chain: chain)
+        try await recovery.applyIndex(tip: tip, index: index, indexer: indexer, reader: reader)
+        let forwarding = Forwarding()
+        restored = try RestoredLedger(directory, identity, PeerDirectory(state: state))
+        let ordering = try CairnNode.ordering(
+            identity, tip: tip, state: state, forwarding: forwarding, clock: clock,
+            isHeld: restored.isHeld)
+        // A part of what own writes keep back: blocks go on for a while after those have ended.
+        let room = SpaceGuard(
+            path: directory.path, reserveBytes: configuration.reserveBytes / 4, clock: clock)
+        engine = LedgerEngine(
+            network: network, channel: channel, node: identity.node, state: state, chain: chain,
+            ordering: ordering, keys: OwnKeys(identity: identity, ledger: state), tip: tip,
+            headerBytes: headerBytes, stateHistoryBlocks: configuration.stateHistoryBlocks,
+            passkeys: PasskeyTable(directory.passkeys), hasSpace: { (try? room.check()) != nil })
+        checkpoints = CairnNode.signer(engine.keys, clock)
+        finality = Finality(
+            signer: checkpoints, reader: reader, engine: engine,
+            orders: identity.membership == nil, hearing: try QuorumLease(directory, state, clock))
+        (publication, timestamps, witness) = try CairnNode.outside(
+            configuration, finality, reader, checkpoints, clock)
+        peers = PeerDirectory(state: state)
+        feed = BlockFeed(reader: reader, engine: engine)
+        invitations = try CairnNode.invitations(identity, directory, state, clock)
+        follower = try CairnNode.follower(
+            identity, directory, ordering: ordering, engine: engine, reader: reader, clock: clock)
+        self.forwarding = forwarding
+        secrets = try CairnNode.secrets(identity, directory, state, features, clock)
+        let committer = Committer(
+            network: network, channel: channel, node: identity.node, member: identity.member,
+            vault: vault, engine: engine, indexer: indexer, secrets: secrets, clock: clock,
+            space: SpaceGuard(
+                path: directory.path, reserveBytes: configuration.reserveBytes, clock: clock),
+            windowMaxMs: try state.parameters().windowMaxMs, timestamps: timestamps)
+        (orphans, upkeep) = CairnNode.caretakers(indexer, engine, reader, ties, directory, clock)
+        records = try Records(committer, index, reader, finality.hearing, configuration)
+        let context = try NodeContext(configuration, identity, records, finality, services)
+        observers = try await context.open(features, orphans: orphans)
+        (access, self.features) = (context.access, features)
+        proofs = ProofMaker(
+            identity: identity, channel: channel, reader: reader, publication: publication,
+            records: records, nodeCertificates: try .forProofs(identity, clock: clock))
+        people = PeopleDirectory(state: state, clock: clock)
+        (self.configuration, self.identity, self.lock) = (configuration, identity, lock)
+        (self.isNew, self.replays, recoveredBlocks) = (isNew, replays, replayed)
+    }
+
+    /// Works until `stop` was called and everything accepted is durable, applied and indexed.
+    ///
+    /// - Parameters:
+    ///   - transport: how the node that orders is reached, where another one does.
+    ///   - outside: how witnesses and timestamp authorities are reached, where some are named.
+    ///   - partners: nodes of members with whom records are shared, as far as this node reaches
+    ///     them by itself.
+    package func run(
+        _ transport: PeerTransport? = nil, outside: OutsideTransport? = nil,
+        partners: [SharingTransport] = []
+    ) async throws {
+        forwarding.set(transport)
+        let environment = WorkerEnvironment(outside: outside, partners: partners) {
+            self.sealedRecords == nil
+        }
+        let workers = services.all((any BackgroundWorker).self)
+        for worker in workers { worker.prepare(environment) }
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            if let outside {
+                group.addTask { [publication] in await publication.run(outside) }
+                group.addTask { [timestamps] in await timestamps.run(outside) }
+            }
+            if let follower, let transport {
+                let cosigner = CheckpointCosigner(
+                    follower: follower, engine: engine, reader: reader, finality: finality,
+                    signer: checkpoints)
+                group.addTask { await follower.run(transport) }
+                group.addTask { await cosigner.run(transport) }
+            }
+            group.addTask(executorPreference: SerialThread("cairn.collect")) { [orphans] in
+                await orphans.run()
+            }
+            if let tokens {
+                group.addTask(executorPreference: SerialThread("cairn.tokens")) {
+                    await tokens.run()
+                }
+            }
+            group.addTask { [vault] in await vault.tend() }
+            group.addTask { [upkeep] in await upkeep.run() }
+            group.addTask { [records] in await records.tendUploads() }
+            group.addTask(executorPreference: SerialThread("cairn.reads")) { [access] in
+                await access.log.run()
+            }
+            group.addTask(executorPreference: SerialThread("cairn.secrets")) {
+                [secrets, vault, index] in
+                await secrets.run { storageRootKey in
+                    // It knows beforehand whether there is space. The keystore would be written
+                    // anew each time that this is tried again.
+                    try index.renew(storageRootKey: storageRootKey)
+                    try vault.renew(storageRootKey: storageRootKey)
+                }
+            }
+            for worker in workers { group.addTask { await worker.run(environment) } }
+            try await engine.run { [indexer, observers] blocks in
+                try await indexer.publish(blocks)
+                for observer in observers { try observer.note(blocks) }
+            }
+            group.cancelAll()
+        }
+    }
+
+    /// Packs that were merged into others or moved, since the start.
+    package var mergedPacks: Int { vault.mergedPacks }
+
+    /// Fragments that reads found missing or damaged and made again, since the start.
+    package var mendedFragments: Int { vault.mendedFragments }
+
+    /// Whether this version of the program made the query index.
+    package var hasCurrentIndex: Bool { (try? index.isCurrent) ?? true }
+
+    /// Versions that the ledger has and no search finds: nothing, or too little, is left of them.
+    package var lostVersions: Int { index.lost.count }
+
+    /// What passkeys said that were used here.
+    package var passkeys: PasskeyTable { engine.passkeys }
+
+    /// Takes nothing more; `run` ends when all that was accepted is done.
+    package func stop() { engine.stop() }
+
+    /// Closes the stores after `run` has ended.
+    package func close() throws {
+        access.log.close()
+        for service in services.all((any ClosableService).self) { service.close() }
+        try engine.state.store.flush()
+        engine.state.store.close()
+        try index.close()
+        vault.close()
+        lock.release()
+    }
+
+    /// Snapshots of the ledger, for nodes that begin with one.
+    package var snapshots: SnapshotExport {
+        SnapshotExport(
+            genesis: identity.genesis, channel: CairnNode.channel,
+            directory: configuration.directory, engine: engine, reader: reader,
+            finality: finality)
+    }
+
+    /// What lies between two states of the log, for auditors.
+    package var audit: AuditSource {
+        AuditSource(
+            genesis: identity.genesis, channel: CairnNode.channel, engine: engine, reader: reader,
+            finality: finality, follower: follower)
+    }
+
+    /// The channel's head with its newest checkpoint.
+    package func head() throws -> ChannelHead {
+        let (tip, headerBytes) = engine.head
+        return ChannelHead(
+            tip: tip, header: try Header(bytes: headerBytes),
+            checkpoint: try finality.newest())
+    }
+
+    /// Takes intents that authors built and stamped themselves.
+    ///
+    /// - Parameter reader: what the caller may know of records that are there; `nil` hides nothing.
+    package func submit(
+        _ items: [SubmittedItem], caller: Caller, reader: RecordReader? = nil
+    ) async -> [Result<SubmittedOutcome, NodeError>] {
+        await records.submit(items, caller: caller, reader: reader) { [services] intent, stamps in
+            for validator in services.all((any IntentValidator).self) {
+                try await validator.validate(intent, stamps, reader)
+            }
+        }
+    }
+}
+
+/// Where a channel stands.
+package struct ChannelHead: Sendable {
+    package let tip: LedgerTip
+    package let header: Header
+    package let checkpoint: Checkpoint
+}

@@ -1,0 +1,29 @@
+package import LedgerCore
+
+/// A service that holds data about records outside of vault and index, or tells of their erasure.
+///
+/// Every feature that stores patient data must take part. Any step may be repeated after a crash.
+package protocol ErasureParticipant: Sendable {
+    /// Called while the records can still be read.
+    func willErase(_ erasure: WireErasureState) async
+    /// Removes its data about records whose keys are destroyed. Their index rows still exist.
+    func erase(_ records: [Identifier], for erasure: Digest) throws
+    /// Returns once nothing that it keeps, here or elsewhere, opens what was erased. The member
+    /// reports the erasure on the ledger only after that.
+    ///
+    /// - Throws: `ErasurePending` while it waits for other members.
+    func confirmErased() async throws
+}
+
+extension ErasureParticipant {
+    package func willErase(_ erasure: WireErasureState) async {}
+    package func erase(_ records: [Identifier], for erasure: Digest) throws {}
+    package func confirmErased() async throws {}
+}
+
+/// All is gone at this node, and the erasure waits for other members.
+package struct ErasurePending: Error, CustomStringConvertible {
+    package let description: String
+
+    package init(_ description: String) { self.description = description }
+}

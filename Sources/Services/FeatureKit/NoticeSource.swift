@@ -1,0 +1,77 @@
+package import Contracts
+package import Identity
+package import LedgerCore
+package import NodeSupport
+
+/// Something that happened and concerns somebody. It names nobody, and says nothing of what is in a
+/// record.
+package struct Notice: Hashable, Sendable {
+    /// What happened, with the words for it. A feature adds its own in an extension.
+    package struct Kind: Hashable, Sendable {
+        /// Its name in the API and in stored events.
+        package let rawValue: String
+        /// Whether it stays until somebody has done something.
+        package let isAwaited: Bool
+        /// The sentence in the console's inbox.
+        package let headline: String
+        /// The command that answers it, before `about`; `nil` if there is none.
+        package let command: String?
+        /// The line of `cairn inbox` for a notice's `about`.
+        package let line: @Sendable (_ about: String) -> String
+
+        package init(
+            _ rawValue: String, isAwaited: Bool = false, headline: String, command: String? = nil,
+            line: @escaping @Sendable (_ about: String) -> String
+        ) {
+            self.rawValue = rawValue
+            self.isAwaited = isAwaited
+            self.headline = headline
+            self.command = command
+            self.line = line
+        }
+
+        package static func == (a: Kind, b: Kind) -> Bool { a.rawValue == b.rawValue }
+        package func hash(into hasher: inout Hasher) { hasher.combine(rawValue) }
+    }
+
+    package let kind: Kind
+    package let atMs: UInt64
+    /// The id of what it is about; each kind says of what.
+    package let about: String
+
+    package init(kind: Kind, atMs: UInt64, about: String) {
+        self.kind = kind
+        self.atMs = atMs
+        self.about = about
+    }
+}
+
+/// A service whose entries in the ledger's state concern people. Inboxes, live streams and
+/// subscriptions all derive their notices from it, so there is no queue that could lose one.
+package protocol NoticeSource: Sendable {
+    /// The contract that writes the entries.
+    var contract: Contracts.Name { get }
+    /// How their keys begin; the entry's id follows.
+    var statePrefix: [UInt8] { get }
+    /// The kinds that are announced for the transaction that made an entry, and for no later one.
+    var announcedOnce: Set<Notice.Kind> { get }
+
+    /// The entry that a transaction of the contract makes or changes.
+    func entry(of transaction: UnverifiedTransaction) throws -> Digest?
+    /// The last time at which there is something to tell of an entry, in ms since 1970:
+    /// `UInt64.max` while it is open, `nil` if there is no such entry.
+    func lastNoticeMs(of id: Digest) throws -> UInt64?
+    /// What a caller is told of an entry now; `nil` if it does not concern them.
+    func notice(of id: Digest, to caller: Caller) async throws -> Notice?
+}
+
+/// A feature that defines kinds of notices.
+package protocol NoticeKindProvider: Feature {
+    /// All of them, so that `cairn inbox` has their words.
+    static var noticeKinds: [Notice.Kind] { get }
+}
+
+extension Caller {
+    /// Whether they look after what others opened in emergencies, and decide about appeals.
+    package var reviewsEmergencies: Bool { holds(.privacyOfficer) || holds(.administrator) }
+}

@@ -1,0 +1,111 @@
+import Glibc
+import LedgerRuntime
+import NodeSupport
+package import RecordStore
+import Vault
+
+/// The providers of a node: how they have answered, and what lies at those that are folders.
+package struct StorageReport: Sendable {
+    package let providers: [Provider]
+    /// Fragments of a pack, and how many of them give it back.
+    package let fragments: Int
+    package let needed: Int
+    /// Free on the disk of the data directory; `nil` where the system does not say.
+    package let freeBytes: UInt64?
+    package let scrub: ScrubReport
+
+    /// One place that keeps fragments.
+    package struct Provider: Sendable {
+        package let name: String
+        package let jurisdiction: String?
+        /// A folder of this machine, or another member's node; otherwise a bucket.
+        package let isFolder: Bool
+        package let isPeer: Bool
+        /// Whether its folder can be read, or its newest request was answered.
+        package fileprivate(set) var isThere: Bool
+        /// What was counted, of folders.
+        package fileprivate(set) var counted: (fragments: Int, bytes: UInt64)?
+        /// Since the start: fragments whose bytes were not what their name says, those that it had
+        /// lost, and calls that failed.
+        package let wrong: Int
+        package let missing: Int
+        package let failures: Int
+        /// The fragment that was wrong or missing last.
+        package let lastFragment: String?
+        /// Why the newest call failed.
+        package let problem: String?
+        /// Whether fragments leave it for others, and whether none is left.
+        package fileprivate(set) var isDraining = false
+        package fileprivate(set) var isDrained = false
+        /// `folder` of this machine, `bucket`, or `node` of another member.
+        package var kind: String { StorageReport.kind(isFolder: isFolder, isPeer: isPeer) }
+    }
+
+    static func kind(isFolder: Bool, isPeer: Bool) -> String {
+        isPeer ? "node" : isFolder ? "folder" : "bucket"
+    }
+
+    /// Files that are counted at one provider: some seconds of looking at most.
+    package static let filesMax = 500_000
+
+    /// - Parameter counting: looks into folders, which takes some microseconds a file.
+    package init(_ node: CairnNode, counting: Bool) {
+        fragments = node.vault.code.count
+        needed = node.vault.code.dataShards
+        freeBytes = FileSystem.freeBytes(at: node.configuration.directory.path)
+        let scrub = node.upkeep.report
+        self.scrub = scrub
+        providers = node.vault.providers.map { standing in
+            var provider = Provider(
+                name: standing.name, jurisdiction: standing.jurisdiction,
+                isFolder: standing.isNear, isPeer: standing.isPeer,
+                isThere: standing.problem == nil,
+                wrong: standing.wrong, missing: standing.missing, failures: standing.failures,
+                lastFragment: standing.lastFragment, problem: standing.problem)
+            provider.isDraining = scrub.draining?.providers.contains(standing.name) ?? false
+            provider.isDrained = scrub.drained.contains(standing.name)
+            // Whoever counts in a folder that hangs does not come back.
+            if counting, standing.isNear, standing.problem == nil {
+                provider.counted = StorageReport.count(standing.place)
+                provider.isThere = provider.counted != nil
+            }
+            return provider
+        }
+    }
+
+    private static func count(_ path: String) -> (fragments: Int, bytes: UInt64)? {
+        guard let folders = names(path) else { return nil }
+        var count = 0
+        var bytes: UInt64 = 0
+        for folder in folders where folder.utf8.count == 2 {
+            for file in names("\(path)/\(folder)") ?? [] where count < filesMax {
+                guard let size = size("\(path)/\(folder)/\(file)") else { continue }
+                count += 1
+                bytes += size
+            }
+        }
+        return (count, bytes)
+    }
+
+    /// A file's size; `nil` where it cannot be opened.
+    private static func size(_ path: String) -> UInt64? {
+        let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { return nil }
+        defer { close(descriptor) }
+        return UInt64(clamping: lseek(descriptor, 0, SEEK_END))
+    }
+
+    /// Names in a folder, without those that begin with a dot; `nil` where it cannot be read.
+    private static func names(_ path: String) -> [String]? {
+        guard let folder = opendir(path) else { return nil }
+        defer { closedir(folder) }
+        var names = [String]()
+        while let entry = readdir(folder) {
+            let name = withUnsafeBytes(of: entry.pointee.d_name) { bytes in
+                String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
+            }
+            if !name.hasPrefix(".") { names.append(name) }
+        }
+        return names
+    }
+}

@@ -1,0 +1,97 @@
+import Crypto
+import Identity
+package import LedgerCore
+import NodeSupport
+import Synchronization
+
+/// Signs checkpoints of the channel's log: as the log (C2SP algorithm 1) and as a member
+/// (timestamped cosignature, algorithm 4).
+///
+/// A checkpoint is made when somebody asks and the log has grown, at most every 100 ms: whoever
+/// waits for one that covers a leaf gets it at once. A block that is dated further ahead of this
+/// node's clock than the network's bound, as after that was set back, is not cosigned.
+package final class CheckpointSigner: Sendable {
+    private let keys: OwnKeys
+    private let clock: @Sendable () -> UInt64
+    package let origin: String
+    private let newest = Mutex<(checkpoint: Checkpoint?, atMs: UInt64)>((nil, 0))
+
+    private static let intervalMs: UInt64 = 100
+
+    package init(channel: String, keys: OwnKeys, clock: @escaping @Sendable () -> UInt64) {
+        origin = Checkpoint.origin(network: keys.identity.genesis.digest, channel: channel)
+        self.keys = keys
+        self.clock = clock
+    }
+
+    /// With what others check this node's newest lines: as the log, and as a member.
+    package var logKey: NoteKey { logKey(publicKey) }
+    package var memberKey: NoteKey { memberKey(publicKey) }
+
+    private var publicKey: [UInt8] {
+        [UInt8](keys.identity.keys.checkpoint.publicKey.rawRepresentation)
+    }
+
+    private func logKey(_ publicKey: [UInt8]) -> NoteKey {
+        NoteKey(name: origin, algorithm: .ed25519, publicKey: publicKey)
+    }
+
+    private func memberKey(_ publicKey: [UInt8]) -> NoteKey {
+        NoteKey(
+            name: "\(origin)/\(keys.identity.member)", algorithm: .cosignature,
+            publicKey: publicKey)
+    }
+
+    /// The newest checkpoint for a log that stands at `tree`; signed anew where it has grown and
+    /// the last one is old enough, or lacks the member's line and need not any more.
+    ///
+    /// - Parameters:
+    ///   - height: of the log's newest block.
+    ///   - isTimely: whether that block's time is one that this member vouches for.
+    package func checkpoint(
+        of tree: LogTree, height: UInt64, isTimely: Bool
+    ) throws -> Checkpoint {
+        let now = clock()
+        return try newest.withLock { newest in
+            if let last = newest.checkpoint {
+                let isWhole = last.signatures.count > 1 || !isTimely
+                if last.size == tree.size, isWhole { return last }
+                if now &- newest.atMs < CheckpointSigner.intervalMs { return last }
+            }
+            var checkpoint = Checkpoint(origin: origin, size: tree.size, root: tree.root)
+            let (key, publicKey) = try keys.checkpoint(afterBlock: height)
+            checkpoint.signatures = [
+                try logKey(publicKey).sign(checkpoint, timeSeconds: now / 1000, with: key)
+            ]
+            if isTimely {
+                checkpoint.signatures.append(
+                    try memberKey(publicKey).sign(checkpoint, timeSeconds: now / 1000, with: key))
+            }
+            newest = (checkpoint, now)
+            return checkpoint
+        }
+    }
+
+    /// Whether a time is not further ahead of this node's clock than the bound.
+    package func isTimely(_ timeMs: UInt64, driftMaxMs: UInt64) -> Bool {
+        let (latest, overflow) = clock().addingReportingOverflow(driftMaxMs)
+        return overflow || timeMs <= latest
+    }
+
+    /// How far a time is ahead of this node's clock.
+    package func aheadMs(_ timeMs: UInt64) -> UInt64 { timeMs - min(timeMs, clock()) }
+
+    /// This member's cosignature on a checkpoint that this node found to be its own log's.
+    ///
+    /// - Parameter height: of the newest block in it.
+    package func cosign(_ checkpoint: Checkpoint, height: UInt64) throws -> NoteSignature {
+        let (key, publicKey) = try keys.checkpoint(afterBlock: height)
+        return try memberKey(publicKey).sign(checkpoint, timeSeconds: clock() / 1000, with: key)
+    }
+
+    /// This member's cosignature on a checkpoint of another log.
+    package func witness(_ checkpoint: Checkpoint) throws -> NoteSignature {
+        try memberKey.sign(
+            checkpoint, timeSeconds: clock() / 1000, with: .ed25519(keys.identity.keys.checkpoint))
+    }
+}

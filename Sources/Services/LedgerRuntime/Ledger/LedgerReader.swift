@@ -1,0 +1,202 @@
+package import ChainStore
+import KeyValue
+package import LedgerCore
+import NodeSupport
+
+/// Reads blocks and transactions back from the chain.
+package struct LedgerReader: Sendable {
+    package let state: LedgerState
+    package let chain: ChainLog
+
+    package init(state: LedgerState, chain: ChainLog) {
+        self.state = state
+        self.chain = chain
+    }
+
+    /// A transaction as the chain holds it, with everything that a proof of it needs.
+    package struct Found: Sendable {
+        package let transaction: UnverifiedTransaction
+        package let place: TransactionPlace
+        package let header: Header
+        package let headerBytes: [UInt8]
+        package let submission: Submission
+        /// Its index in the submission.
+        package let submissionIndex: Int
+    }
+
+    /// The block at a height; `nil` where there is none, or it lies before the snapshot that this
+    /// node began with.
+    package func block(_ height: UInt64) throws -> Block? {
+        guard let place = try state.store.block(height), place.isHere else { return nil }
+        return try Block(bytes: try chain.read(place.position).payload)
+    }
+
+    /// A block of this node's chain, with its transactions.
+    ///
+    /// - Throws: `NodeError.gone` where it lies before the snapshot that this node began with.
+    package func whole(_ height: UInt64) throws -> Block {
+        guard let block = try block(height) else { throw absence(of: height) }
+        return block
+    }
+
+    private func absence(of height: UInt64) -> NodeError {
+        guard let first = firstBody, height < first else {
+            return NodeError(.damaged, "the chain lacks block \(height)")
+        }
+        return NodeError(
+            .gone,
+            "this node began with a snapshot and holds transactions from block \(first) on, not "
+                + "those of block \(height)", hint: "ask a node that was there")
+    }
+
+    /// The height of the block with that hash.
+    package func height(ofBlock hash: Digest) throws -> UInt64? {
+        try state.store.height(ofBlock: hash)
+    }
+
+    /// The exact bytes of the header at a height, also of one before this node's beginning.
+    package func headerBytes(_ height: UInt64) throws -> [UInt8]? {
+        if let block = try block(height) { return block.headerBytes }
+        return try state.store.header(height)
+    }
+
+    /// The header at a height, also of one before this node's beginning.
+    package func header(_ height: UInt64) throws -> Header? {
+        try headerBytes(height).map { try Header(bytes: $0) }
+    }
+
+    /// The first block that this node holds whole: 0, unless it began with a snapshot.
+    package var firstBody: UInt64? { chain.first }
+
+    /// The height of the newest block that lies whole in the first `size` leaves of the log; `nil`
+    /// where none does.
+    package func height(sealedBySize size: UInt64) throws -> UInt64? {
+        guard let head = try state.store.head()?.height else { return nil }
+        // The first block that begins at leaf `size` or later; those before it are in.
+        var low: UInt64 = 0
+        var high = head + 1
+        while low < high {
+            let middle = (low + high) / 2
+            guard let place = try state.store.block(middle) else { return nil }
+            if place.firstLeaf < size { low = middle + 1 } else { high = middle }
+        }
+        return low == 0 ? nil : low - 1
+    }
+
+    /// An accepted transaction by its id.
+    package func transaction(_ id: Digest) throws -> Found? {
+        guard let place = try state.store.transaction(id) else { return nil }
+        if let block = try block(place.height) { return try found(place, in: block) }
+        var last: Together?
+        return try proven(id, place, &last)
+    }
+
+    /// Where an accepted transaction lies in the channel's log, also one whose bytes others have.
+    package func leaf(of id: Digest) throws -> UInt64? { try state.store.transaction(id)?.leaf }
+
+    /// What was handed in together, and the first transaction of it that a snapshot brought.
+    private typealias Together = (first: Digest, submission: Submission)
+
+    /// A membership transaction from before this node's beginning, which the snapshot brought.
+    ///
+    /// - Parameter last: what was read last: neighbours share it.
+    /// - Throws: `NodeError.gone` where the snapshot did not bring it.
+    private func proven(
+        _ id: Digest, _ place: TransactionPlace, _ last: inout Together?
+    ) throws -> Found {
+        func kept(_ id: Digest) throws -> WireSnapshotMembership? {
+            guard let bytes = try state.store.proven(id) else { return nil }
+            return try Wire.decode(
+                WireSnapshotMembership.self, from: bytes, what: "membership of a snapshot",
+                limitBytes: SnapshotFile.chunkBytesMax)
+        }
+        guard let wire = try kept(id), let headerBytes = try headerBytes(place.height) else {
+            throw absence(of: place.height)
+        }
+        let membership = try SnapshotBlock.Membership(wire) { first in
+            if last?.first != first, let whole = try kept(first) {
+                let membership = try SnapshotBlock.Membership(whole) { _ in nil }
+                last = (first: first, submission: membership.submission)
+            }
+            return last?.first == first ? last?.submission : nil
+        }
+        return Found(
+            transaction: membership.transaction, place: place,
+            header: try Header(bytes: headerBytes), headerBytes: headerBytes,
+            submission: membership.submission, submissionIndex: membership.index)
+    }
+
+    /// The transaction at a place of a block.
+    func found(_ place: TransactionPlace, in block: Block) throws -> Found? {
+        // What did not decode was left out when the block was made, and is left out here.
+        let submissions = try Batch(bytes: block.batchBytes).submissions.lazy
+            .compactMap { try? Submission(bytes: $0) }
+        return try found(place, in: block, submissions)
+    }
+
+    private func found(
+        _ place: TransactionPlace, in block: Block, _ submissions: some Sequence<Submission>
+    ) throws -> Found? {
+        var index = Int(place.index)
+        for submission in submissions {
+            if index < submission.transactions.count {
+                return Found(
+                    transaction: submission.transactions[index], place: place,
+                    header: try Header(bytes: block.headerBytes), headerBytes: block.headerBytes,
+                    submission: submission, submissionIndex: index)
+            }
+            index -= submission.transactions.count
+        }
+        return nil
+    }
+
+    /// The tiles of the log, for proofs in a tree of `size` leaves.
+    package func tiles(size: UInt64) -> TileReader {
+        // A path asks for the same tile many times.
+        var newest: [UInt8: (index: UInt64, hashes: [Digest]?)] = [:]
+        return TileReader(size: size) { level, index in
+            if let tile = newest[level], tile.index == index { return tile.hashes }
+            let hashes = try Tiles.read(level, index, from: state.store)
+            newest[level] = (index, hashes)
+            return hashes
+        }
+    }
+
+    /// Every accepted transaction of the members and people contracts, oldest first: few, and each
+    /// proof carries them.
+    package func membership() throws -> [Found] {
+        var places = [(Digest, TransactionPlace)]()
+        try state.store.forEach(.membership, from: []) { key, value in
+            guard let id = Digest(key) else { return .continue }
+            places.append((id, try LedgerEntry.transactionPlace(value)))
+            return .continue
+        }
+        // Neighbours lie in one block. It is taken apart once, for each of them holds all that was
+        // handed in with it: copies of that could take more memory than there is.
+        var all = [Found]()
+        var height: UInt64?
+        var block: Block?
+        var submissions = [Submission]()
+        var last: Together?
+        for (id, place) in places.sorted(by: { $0.1.leaf < $1.1.leaf }) {
+            if height != place.height {
+                height = place.height
+                submissions = []
+                block = try self.block(place.height)
+                if let block {
+                    submissions = try Batch(bytes: block.batchBytes).submissions
+                        .compactMap { try? Submission(bytes: $0) }
+                }
+            }
+            // What lies before a snapshot came with that.
+            let one: Found? =
+                if let block {
+                    try found(place, in: block, submissions)
+                } else {
+                    try proven(id, place, &last)
+                }
+            if let one { all.append(one) }
+        }
+        return all
+    }
+}

@@ -1,0 +1,316 @@
+package import ChainStore
+package import Contracts
+import KeyValue
+package import LedgerCore
+import NodeSupport
+import StandardContracts
+
+/// The applied state of a channel, as everything above the store reads it.
+package struct LedgerState: Sendable {
+    package let store: any LedgerStore
+    private let keys: KeyCache
+    let people = PeopleCache()
+    package let provisional = ProvisionalShares()
+
+    package init(store: any LedgerStore, keys: KeyCache = KeyCache()) {
+        self.store = store
+        self.keys = keys
+    }
+
+    /// The applied entries, as contracts read them.
+    package var overlay: StateOverlay {
+        StateOverlay(
+            contracts: .standard, base: { try store.value(for: $0) }, members: { try members() })
+    }
+
+    /// All members.
+    package func members() throws -> [Identifier] {
+        var members = [Identifier]()
+        try entries(prefix: StateKey.memberPrefix) { key, _ in
+            if let member = StateKey.memberID(inKey: key) { members.append(member) }
+        }
+        return members
+    }
+
+    /// Which versions of which contracts the ledger runs, which are paused, and what waits.
+    package func contracts() throws -> WireContractsState {
+        try ContractVersions.table(overlay)
+    }
+
+    /// Whether all members' nodes know what came with the newest rules: earlier programs refuse a
+    /// message, or terms, with a field that is new to them.
+    package func takesNewFields() throws -> Bool { try ContractVersions.isStrict(overlay) }
+
+    /// Whether the ledger takes commitments to resources by their elements.
+    package func takesElements() throws -> Bool {
+        try ContractVersions.isActive(
+            Contracts.Name.records.rawValue, RecordsCommand.elementsVersion, overlay)
+    }
+
+    /// A person's member, roles and live keys.
+    package func person(_ id: Identifier) throws -> WirePersonState? {
+        try overlay.value(.person(id), as: WirePersonState.self)
+    }
+
+    /// Somebody's roles that this program acts on: also those whose permissions come with a role
+    /// that the network defines.
+    package func roles(of person: WirePersonState) throws -> Set<Role> {
+        Set(try parameters().withPermissions(person.roles).compactMap(Role.init(rawValue:)))
+    }
+
+    /// Who vouches for attributes of people.
+    package func authorities() throws -> WireAttributeAuthorities {
+        try overlay.value(.authorities, as: WireAttributeAuthorities.self)
+            ?? WireAttributeAuthorities()
+    }
+
+    /// A key with its holder, also a revoked one.
+    package func keyState(_ id: Digest) throws -> WireKeyState? {
+        try overlay.value(.key(id), as: WireKeyState.self)
+    }
+
+    /// A node with its keys; one of a member that was struck is out of service with it.
+    package func node(_ id: Identifier) throws -> WireNodeState? {
+        guard var node = try overlay.value(.node(id), as: WireNodeState.self) else { return nil }
+        if let member = Identifier(node.description_p.member),
+            try self.member(member)?.isStruck == true
+        {
+            node.retired = true
+        }
+        return node
+    }
+
+    /// A member with its checkpoint key.
+    package func member(_ id: Identifier) throws -> WireMemberState? {
+        try overlay.value(.member(id), as: WireMemberState.self)
+    }
+
+    /// A record's custodian and newest version.
+    package func record(_ id: Identifier) throws -> WireRecordState? {
+        try overlay.value(.record(id), as: WireRecordState.self)
+    }
+
+    /// What became of a proposed intent, by the intent's id; `nil` where it was never proposed, or
+    /// so long ago that it cannot be again.
+    package func proposal(_ intent: Digest) throws -> WireProposalState? {
+        try overlay.value(.proposal(intent), as: WireProposalState.self)
+    }
+
+    /// Whether a pending proposal can still be carried out, by stamps made from `nowMs` on.
+    package func isOpen(_ proposal: WireProposalState, atMs nowMs: UInt64) throws -> Bool {
+        try Proposals.isOpen(proposal, atMs: nowMs, overlay)
+    }
+
+    /// Whether a proposal still takes somebody's approval.
+    package func awaits(
+        _ person: Identifier, _ proposal: WireProposalState, atMs nowMs: UInt64
+    ) throws -> Bool { try Proposals.awaits(person, proposal, atMs: nowMs, overlay) }
+
+    /// All proposals that the ledger keeps, by id: at most some hundred for each member.
+    package func proposals() throws -> [(Digest, WireProposalState)] {
+        var found = [(Digest, WireProposalState)]()
+        try entries(prefix: StateKey.proposalPrefix) { key, _ in
+            guard let id = Digest(key.dropFirst()), let one = try proposal(id) else { return }
+            found.append((id, one))
+        }
+        return found
+    }
+
+    /// An erasure, by the id of the transaction that asked for it.
+    package func erasure(_ id: Digest) throws -> WireErasureState? {
+        try overlay.value(.erasure(id), as: WireErasureState.self)
+    }
+
+    /// All erasures, by id.
+    func erasures() throws -> [(Digest, WireErasureState)] {
+        var found = [(Digest, WireErasureState)]()
+        try entries(prefix: StateKey.erasurePrefix) { key, _ in
+            guard let id = Digest(key.dropFirst()), let one = try erasure(id) else { return }
+            found.append((id, one))
+        }
+        return found
+    }
+
+    /// Those that wait for a decision, or are being carried out.
+    package func openErasures() throws -> [(Digest, WireErasureState)] {
+        try erasures().filter { [.asked, .appealed, .approved].contains($0.1.standing) }
+    }
+
+    /// All legal holds, lifted ones too, by id.
+    package func holds() throws -> [(Digest, WireHoldState)] {
+        var found = [(Digest, WireHoldState)]()
+        try entries(prefix: StateKey.holdPrefix) { key, _ in
+            guard let id = Digest(key.dropFirst()),
+                let one = try overlay.value(.hold(id), as: WireHoldState.self)
+            else { return }
+            found.append((id, one))
+        }
+        return found
+    }
+
+    /// How long a member keeps its records.
+    package func retention(of member: Identifier) throws -> WireRetentionState {
+        try overlay.value(.retention(of: member), as: WireRetentionState.self)
+            ?? WireRetentionState()
+    }
+
+    /// What stands in the way of a record's erasure.
+    package func recordGuard(_ record: Identifier) throws -> WireRecordGuardState {
+        try overlay.value(.recordGuard(record), as: WireRecordGuardState.self)
+            ?? WireRecordGuardState()
+    }
+
+    /// The erasure that ended a record; `nil` where none did.
+    package func erasure(of record: Identifier) throws -> Digest? {
+        try self.record(record).flatMap { Digest($0.erasure) }
+    }
+
+    /// A claim that is held at `nowMs`.
+    package func claim(
+        _ id: Digest, of member: Identifier, nowMs: UInt64
+    ) throws -> WireClaimState? {
+        guard let claim = try overlay.value(.claim(id, of: member), as: WireClaimState.self),
+            claim.expiresMs == 0 || claim.expiresMs > nowMs
+        else { return nil }
+        return claim
+    }
+
+    /// What the network agreed on at genesis.
+    package func parameters() throws -> WireParameters {
+        try overlay.value(.parameters, as: WireParameters.self) ?? WireParameters()
+    }
+
+    /// The parsed key with that id.
+    package func key(_ id: Digest) throws -> (PublicKey, ParsedKey)? {
+        try keys.key(id) { id in
+            guard let entry = try keyState(id) else { return nil }
+            return try PublicKey(entry.key)
+        }
+    }
+
+    /// Keys of a node, parsed, in their order.
+    package func keys(_ keys: [WirePublicKey]) throws -> [ParsedKey] {
+        try keys.compactMap { try key(PublicKey($0).id)?.1 }
+    }
+
+    /// Entries of one kind, by key prefix, in order.
+    package func entries(
+        prefix: [UInt8], _ body: (_ key: [UInt8], _ value: [UInt8]) throws -> Void
+    ) throws {
+        try store.forEach(.state, from: prefix) { key, value in
+            guard key.starts(with: prefix) else { return .stop }
+            try body(key, value)
+            return .continue
+        }
+    }
+
+    /// Runs batches of this channel.
+    package func execution(
+        network: Digest, channel: String, ordering: Header.Ordering = .local,
+        sealed: ((BegunSeal) throws -> SealedState)? = nil
+    ) -> Execution {
+        Execution(
+            contracts: .standard, network: network, channel: channel, ordering: ordering,
+            entry: { try store.value(for: $0) }, page: { try store.stateNode($0) },
+            isAccepted: isAccepted, members: { try members() },
+            lookUp: { entries, ids in
+                var found = try store.lookUp(entries: entries, transactions: ids)
+                for place in ids.indices where found.isAccepted[place] {
+                    found.isAccepted[place] = try isAccepted(ids[place])
+                }
+                return found
+            }, sealed: sealed)
+    }
+
+    /// Whether a transaction was accepted in a block that this node has. The ids of those before
+    /// are the word of whoever made the snapshot, and the windows of theirs are over. They count
+    /// where the ledger has not come to its stricter rules: there every node looks at ids first.
+    private func isAccepted(_ id: Digest) throws -> Bool {
+        guard let place = try store.transaction(id) else { return false }
+        return try store.block(place.height)?.isHere == true || !ContractVersions.isStrict(overlay)
+    }
+}
+
+extension LedgerTip {
+    /// What the store keeps of the tip as its head; the log's edge and the unsealed entries are
+    /// read back from tiles and rows.
+    package var headBytes: [UInt8] {
+        func big(_ value: UInt64) -> [UInt8] {
+            withUnsafeBytes(of: value.bigEndian) { [UInt8]($0) }
+        }
+        return big(height) + big(timeMs) + big(log.size) + hash.bytes + big(begun?.height ?? 0)
+    }
+
+    /// The tip that a store's head, tiles and rows describe; `nil` for an empty store.
+    package init?(readFrom store: any LedgerStore) throws {
+        guard let head = try store.head()?.bytes else { return nil }
+        let damaged = NodeError(
+            .damaged, "the head of the applied state does not read back",
+            hint: "move the state folder away; it is rebuilt from the chain at the next start")
+        // Before seals were begun in one block and ended in another, the last eight were not there.
+        let end = 24 + Digest.size
+        guard head.count == end || head.count == end + 8, let hash = Digest(head[24..<end])
+        else { throw damaged }
+        func big(_ start: Int) -> UInt64 {
+            head[start..<start + 8].reduce(0) { $0 << 8 | UInt64($1) }
+        }
+        guard
+            let log = try LogTree(
+                size: big(16), tile: { try Tiles.read($0, $1, from: store) })
+        else { throw damaged }
+        self.init(height: big(0), hash: hash, timeMs: big(8), log: log)
+        try store.forEach(.node, from: [UnsealedRow.prefix]) { name, bytes in
+            try UnsealedRow.read(name: name, bytes: bytes, into: &self)
+            return .continue
+        }
+        if head.count > end, big(end) > 0 { begunSeal(at: big(end)) }
+    }
+}
+
+/// Tiles as the store keeps them: hashes one after the other.
+package enum Tiles {
+    /// The hashes of a tile; `nil` where there is none, or it is malformed.
+    package static func read(
+        _ level: UInt8, _ index: UInt64, from store: any LedgerStore
+    ) throws -> [Digest]? {
+        guard let bytes = try store.tile(level: level, index: index) else { return nil }
+        guard bytes.count % Digest.size == 0 else { return nil }
+        return stride(from: 0, to: bytes.count, by: Digest.size).compactMap {
+            Digest(bytes[$0..<$0 + Digest.size])
+        }
+    }
+
+    /// The stored form of a tile.
+    package static func bytes(_ tile: LogTree.Tile) -> [UInt8] { tile.hashes.flatMap(\.bytes) }
+}
+
+extension ExecutedBlock {
+    /// Everything that the store takes over with this block, in one batch.
+    package func commit(at position: ChainPosition) -> LedgerCommit {
+        var commit = LedgerCommit(
+            height: tip.height, head: tip.headBytes,
+            block: BlockPlace(
+                position: position, firstLeaf: firstLeaf,
+                transactions: TransactionStarts(
+                    block, sizes: outcomes.map(\.transaction.bytes.count))))
+        commit.hash = tip.hash
+        var leaf = firstLeaf
+        for (index, outcome) in outcomes.enumerated() where outcome.refusal == nil {
+            let place = TransactionPlace(height: tip.height, index: UInt32(index), leaf: leaf)
+            commit.transactions.append((outcome.transaction.id, place))
+            if Contracts.isMembership(outcome.transaction) {
+                commit.membership.append((outcome.transaction.id, place))
+            }
+            leaf += 1
+        }
+        // In order, as the state's entries are: a store inserts neighbours faster.
+        commit.transactions.sort { $0.id < $1.id }
+        commit.stateWrites = writes.map { ($0.key, $0.value) }
+        commit.former = former.map {
+            (LedgerEntry.formerKey($0.path, replacedAt: tip.height), $0.value)
+        }
+        commit.nodes = pages.map { ($0.name, $0.bytes) }
+        commit.tiles = tiles.map { ($0.level, $0.index, Tiles.bytes($0)) }
+        return commit
+    }
+}

@@ -1,0 +1,74 @@
+import Contracts
+package import LedgerCore
+import NodeSupport
+
+extension LedgerState {
+    /// What one member shares with another, by the id of the transaction that opened it; what an
+    /// emergency opened also before that transaction is here. What a member had ends when it is
+    /// struck.
+    package func share(_ id: Digest) throws -> WireShareState? {
+        guard var share = try overlay.value(.share(id), as: WireShareState.self) else {
+            return provisional[id]
+        }
+        if let grantee = Identifier(share.grantee), let member = try member(grantee),
+            member.isStruck, share.untilMs == 0 || share.untilMs > member.untilMs
+        {
+            share.untilMs = member.untilMs
+        }
+        return share
+    }
+
+    /// All shares that a member gives or has, those that are over too, the oldest first.
+    package func shares(of member: Identifier) throws -> [(id: Digest, share: WireShareState)] {
+        var found = [(id: Digest, share: WireShareState)]()
+        try entries(prefix: StateKey.sharePrefix) { key, value in
+            // Others have millions, and for each a look at its members would be too much.
+            let entry = try Wire.decode(
+                WireShareState.self, from: value, what: "state entry",
+                limitBytes: WireLimit.transactionBytes)
+            guard [entry.custodian, entry.grantee].contains(member.bytes.field),
+                let id = Digest(key.dropFirst()), let share = try share(id)
+            else { return }
+            found.append((id, share))
+        }
+        return found.sorted { ($0.share.sinceMs, $0.id) < ($1.share.sinceMs, $1.id) }
+    }
+
+    /// Whether a record is not one that another member keeps.
+    package func isOwn(_ record: Identifier, _ member: Identifier) throws -> Bool {
+        try custodian(of: record, besides: member) == nil
+    }
+
+    /// Another member that keeps a record; `nil` where that is none.
+    private func custodian(
+        of record: Identifier, besides member: Identifier
+    ) throws -> Identifier? {
+        try self.record(record).flatMap { Identifier($0.custodian) }
+            .flatMap { $0 == member ? nil : $0 }
+    }
+
+    /// Refuses to write a record that another member keeps.
+    package func requireOwn(_ record: Identifier, _ member: Identifier) throws {
+        guard let custodian = try custodian(of: record, besides: member) else { return }
+        throw NodeError(
+            .forbidden, "this is a copy of a record that member \(custodian) keeps",
+            hint: "only that member can change it; write a record of your own that refers to it")
+    }
+}
+
+extension LedgerReader {
+    /// Accepted transactions of one block, by id.
+    package func transactions(
+        _ ids: Set<Digest>, at height: UInt64
+    ) throws -> [Digest: UnverifiedTransaction] {
+        var found: [Digest: UnverifiedTransaction] = [:]
+        for bytes in try Batch(bytes: whole(height).batchBytes).submissions {
+            // What did not decode was left out when the block was made, and is left out here.
+            guard let submission = try? Submission(bytes: bytes) else { continue }
+            for transaction in submission.transactions where ids.contains(transaction.id) {
+                found[transaction.id] = transaction
+            }
+        }
+        return found
+    }
+}

@@ -1,0 +1,146 @@
+import Contracts
+import Crypto
+package import FoundationEssentials
+package import Identity
+package import LedgerCore
+import NodeSupport
+package import struct LedgerCore.Digest
+
+/// Members and nodes as the ledger has them, and which of them a certificate belongs to.
+package struct PeerDirectory: Sendable {
+    let state: LedgerState
+
+    package init(state: LedgerState) { self.state = state }
+
+    /// One node of a member.
+    package struct Node: Sendable {
+        package let id: Identifier
+        package let member: Identifier
+        /// With each of them it may speak; the newest first.
+        package let stampKeys: [PublicKey]
+        /// Each may be in its certificate; the newest first.
+        package let transportKeys: [PublicKey]
+        package let isRetired: Bool
+        /// Height at which it was added.
+        package let since: UInt64
+    }
+
+    /// One member.
+    package struct Member: Sendable {
+        package let id: Identifier
+        package let name: String
+        /// ISO 3166-1 alpha-2, or empty.
+        package let jurisdiction: String
+        /// Ed25519, 32 bytes.
+        package let checkpointKey: [UInt8]
+        /// Those before it, the oldest first, each with the height of the block that brought the
+        /// next.
+        package let formerCheckpointKeys: [(key: [UInt8], until: UInt64)]
+        /// SHA-256 of its authority's certificate.
+        package let authorityFingerprint: Digest
+        /// Height at which it was admitted.
+        package let since: UInt64
+        /// Height at which it was struck; `nil`: it takes part.
+        package let until: UInt64?
+    }
+
+    /// All members, struck ones too, the oldest first.
+    package func members() throws -> [Member] {
+        try ids("m").compactMap { id in
+            guard let found = try state.member(id) else { return nil }
+            let description = found.description_p
+            return Member(
+                id: id, name: description.name, jurisdiction: description.jurisdiction,
+                checkpointKey: [UInt8](description.checkpointKey),
+                formerCheckpointKeys: found.formerCheckpointKeys,
+                authorityFingerprint: Digest.sha256([UInt8](description.authority)),
+                since: found.since, until: found.isStruck ? found.until : nil)
+        }.sorted { ($0.since, $0.id.description) < ($1.since, $1.id.description) }
+    }
+
+    /// All nodes, retired ones too, the oldest first.
+    package func nodes() throws -> [Node] {
+        try ids("n").compactMap { try node($0) }
+            .sorted { ($0.since, $0.id.description) < ($1.since, $1.id.description) }
+    }
+
+    /// One node as the ledger has it now, retired ones too.
+    package func node(_ id: Identifier) throws -> Node? {
+        guard let found = try state.node(id),
+            let member = Identifier(found.description_p.member)
+        else { return nil }
+        return Node(
+            id: id, member: member, stampKeys: try found.stampKeys.map { try PublicKey($0) },
+            transportKeys: try found.transportKeys.map { try PublicKey($0) },
+            isRetired: found.retired, since: found.since)
+    }
+
+    private func ids(_ kind: String) throws -> [Identifier] {
+        var ids = [Identifier]()
+        try state.entries(prefix: Array(kind.utf8)) { key, _ in
+            if let id = Identifier(key.dropFirst()) { ids.append(id) }
+        }
+        return ids
+    }
+
+    /// The node whose certificate this is: it names a node in service and holds its key, was issued
+    /// by that node's member, and is valid at `time`. That the peer holds the key is TLS's matter.
+    package func peer(certificate der: [UInt8], at time: Date) async throws -> Node {
+        guard let certificate = try? MemberCertificate(der: der),
+            let key = PeerDirectory.key(of: certificate)
+        else { throw PeerRefusal(.malformed, "the peer's certificate cannot be read") }
+        // The key alone does not do: another member may have put it on the ledger as its own. No
+        // other node is looked at: each request asks, and members add as many as they like.
+        let named = try certificate.holder.flatMap { try self.node($0) }
+        guard let node = named, node.transportKeys.contains(key) else {
+            throw PeerRefusal(.unknownKey, "the peer's key is of no node on the ledger")
+        }
+        guard try state.member(node.member)?.isStruck != true else {
+            throw PeerRefusal(.struck, "the peer's member takes no part in the network any more")
+        }
+        guard !node.isRetired else {
+            throw PeerRefusal(.retired, "the peer's node was retired")
+        }
+        let authorities = try (state.member(node.member)?.authorities ?? [])
+            .compactMap { try? MemberCertificate(der: $0) }
+        guard let newest = authorities.first else {
+            throw PeerRefusal(.untrusted, "the authority of the peer's member cannot be read")
+        }
+        // One that was replaced counts until it is ended.
+        let issuer = authorities.first { certificate.isIssued(by: $0) } ?? newest
+        try await PeerDirectory.check(certificate, by: issuer, at: time)
+        return node
+    }
+
+    /// The id of the key in a certificate (DER), whoever issued it.
+    package static func keyID(certificate der: [UInt8]) throws -> Digest {
+        guard let certificate = try? MemberCertificate(der: der), let key = key(of: certificate)
+        else { throw PeerRefusal(.malformed, "the peer's certificate cannot be read") }
+        return key.id
+    }
+
+    /// The key in a certificate, as the ledger registers transport keys.
+    package static func key(of certificate: MemberCertificate) -> PublicKey? {
+        certificate.publicKey.flatMap {
+            try? PublicKey(scheme: .p256, bytes: [UInt8]($0.compressedRepresentation))
+        }
+    }
+
+    /// Checks chain and time of a certificate.
+    package static func check(
+        _ certificate: MemberCertificate, by authority: MemberCertificate, at time: Date
+    ) async throws {
+        do throws(MemberCertificateError) {
+            _ = try await certificate.validated(by: authority, at: time)
+        } catch {
+            let code: PeerRefusal.Code =
+                switch error {
+                case .expired: .expired
+                case .notYetValid: .notYetValid
+                case .malformed, .notLeaf, .hostName, .hostNameCount: .malformed
+                default: .untrusted
+                }
+            throw PeerRefusal(code, "the peer's \(error.description)")
+        }
+    }
+}

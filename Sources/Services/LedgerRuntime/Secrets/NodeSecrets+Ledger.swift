@@ -1,0 +1,160 @@
+import Contracts
+import Crypto
+import FoundationEssentials
+import Identity
+import LedgerCore
+package import NodeSupport
+
+/// Keys by which others know this node and its member: they are in force once the ledger names
+/// them, where an administrator of the member puts them. The node says what it needs, one thing
+/// after the other (docs/design/ledger.md).
+extension NodeSecrets {
+    /// By then what was made with the key before is decided, or its caller was told otherwise.
+    private static let settledMs = UInt64(EngineLimit.decisionWaitMs)
+    /// By then nodes that are reached have the block that names a key: those that check a
+    /// certificate must know it beforehand.
+    private static let spreadMs: UInt64 = 2_000
+    /// By then others have handed over what they had sealed to an older key.
+    private static let sealedMs: UInt64 = 60 * 86_400_000
+
+    /// What the ledger says of this node; `nil` while this node has yet to catch up so far.
+    private func described() throws -> (node: WireNodeState, member: WireMemberState)? {
+        guard let node = try ledger.node(identity.node),
+            let member = try ledger.member(identity.member)
+        else { return nil }
+        return (node, member)
+    }
+
+    /// Uses keys from now on that were drawn, and that the ledger names by now.
+    func takeUpNamed() throws {
+        for next in keys.next {
+            guard let sinceMs = try namedMs(next) else { continue }
+            let isShown = next.kind == .transport || next.kind == .authority
+            guard !isShown || clock() >= sinceMs + NodeSecrets.spreadMs else { continue }
+            try change { keys in
+                try keys.takeUp(next, nowMs: clock())
+                return true
+            }
+        }
+    }
+
+    /// Since when the ledger names a drawn key, as far as this process saw; `nil` where it does
+    /// not.
+    private func namedMs(_ next: NodeKeys.NextKey) throws -> UInt64? {
+        guard let (node, member) = try described() else { return nil }
+        let known = try next.known.key
+        let isNamed =
+            switch known {
+            case .stamp(let key): node.description_p.stampKey == key
+            case .transport(let key): node.description_p.transportKey == key
+            case .sealing(let key): node.description_p.sealingKey == key
+            case .checkpoint(let key): member.description_p.checkpointKey == key
+            case .authority(let certificate): member.description_p.authority == certificate
+            case nil: false
+            }
+        return note(next.kind, isNamed: isNamed)
+    }
+
+    func renewOnLedger(_ kind: NodeKeys.Kind, _ wish: KeyRenewal) throws {
+        if keys.next(kind) == nil, !wish.isBegun {
+            try drawNext(kind)
+            try wish.begin()
+        }
+        if let next = keys.next(kind) {
+            guard try namedMs(next) == nil else {
+                // It was given, and is taken up in a moment.
+                if wish.need != nil { try wish.begin() }
+                return
+            }
+            var replace = WireReplaceKey()
+            replace.node = identity.node.bytes.field
+            replace.key = try next.known
+            return try wish.need(.replace(replace))
+        }
+        guard let (node, member) = try described() else { return }
+        let former = (node.former + member.former).first { !$0.ended && $0.key.kind == kind }
+        if let former {
+            let takenUpMs = keys.earlier(kind).first?.endedMs ?? 0
+            guard clock() >= takenUpMs + NodeSecrets.settledMs else { return }
+            var end = WireEndKey()
+            end.node = identity.node.bytes.field
+            end.key = former.key
+            return try wish.need(.end(end))
+        }
+        if kind == .sealing { try reencrypt() }
+        try wish.finish()
+    }
+
+    private func drawNext(_ kind: NodeKeys.Kind) throws {
+        let name = try described()?.member.description_p.name ?? ""
+        let now = Date(timeIntervalSince1970: Double(clock()) / 1_000)
+        try change { keys in
+            let isDrawn = try keys.draw(kind) {
+                try CertificateAuthority.create(memberName: name, key: $0, now: now).certificate.der
+            }
+            guard isDrawn else { throw full }
+            return true
+        }
+    }
+
+    /// Destroys what others knew this node by and do not any more. Stamp keys stay: with them it
+    /// answers for what it signed.
+    func forgetEnded(_ keys: inout NodeKeys) -> Bool {
+        let now = clock()
+        func forget(_ kind: NodeKeys.Kind, after ms: UInt64) -> Bool {
+            guard now > ms, !KeyRenewal(kind, in: directory).isWaiting else { return false }
+            return keys.forget(kind, endedBeforeMs: now - ms)
+        }
+        let shown = [NodeKeys.Kind.transport, .authority, .checkpoint].map {
+            forget($0, after: NodeSecrets.settledMs)
+        }
+        return forget(.sealing, after: NodeSecrets.sealedMs) || shown.contains(true)
+    }
+
+    /// Goes back to the stamp key that the ledger names, where that came out of an older backup
+    /// than the keys. The node that orders learns of no newer block, and could hand in nothing at
+    /// all, not even another key.
+    func takeBackStamp() throws {
+        guard identity.membership == nil, let (node, _) = try described() else { return }
+        let inForce = try node.stampKeys.map { try PublicKey($0) }
+        guard let named = inForce.first,
+            !inForce.contains(try SigningKey.ed25519(keys.stamp).publicKey()),
+            keys.signingKey(.stamp, named) != nil
+        else { return }
+        try change { try $0.takeBack(stamp: named, nowMs: clock()) }
+    }
+
+    /// Which other keys the ledger names than this node has, for the same reason, or after a
+    /// restore with older ones; `nil` where there are none.
+    package var unnamed: NodeError? {
+        guard let (node, member) = try? described() else { return nil }
+        let (keys, known) = (self.keys, member.description_p)
+        let transport = try? SigningKey.p256(keys.transport).publicKey().wire
+        let sealing = keys.sealing.publicKey.rawRepresentation
+        let isNamed: [(kind: NodeKeys.Kind, Bool)] = [
+            (.transport, node.description_p.transportKey == transport),
+            (.sealing, node.description_p.sealingKey == sealing),
+            (.checkpoint, known.checkpointKey == keys.checkpoint.publicKey.rawRepresentation),
+            (.authority, [UInt8](known.authority) == identity.authority),
+        ]
+        let others = isNamed.filter { !$0.1 && keys.next($0.kind) == nil }.map(\.kind.rawValue)
+        guard !others.isEmpty else { return nil }
+        return NodeError(
+            .unavailable,
+            "the ledger names other keys of this node than it has: "
+                + others.joined(separator: ", "),
+            hint: "replace each of them once more with cairn secrets rotate")
+    }
+
+    /// Why this node cannot speak for itself; `nil` where it has the key that the ledger names.
+    package var lacked: NodeError? {
+        guard let (node, _) = try? described(),
+            let named = try? PublicKey(node.description_p.stampKey),
+            identity.keys.signingKey(.stamp, named) == nil
+        else { return nil }
+        return NodeError(
+            .unavailable,
+            "the ledger names another stamp key for this node than its file of keys has",
+            hint: "restore a newer backup of the keys: with these it can hand nothing in")
+    }
+}

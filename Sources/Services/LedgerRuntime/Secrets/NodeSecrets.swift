@@ -1,0 +1,188 @@
+package import Crypto
+package import Identity
+import LedgerCore
+package import NodeSupport
+import Synchronization
+
+/// The keys that a node replaces by itself, while requests run: docs/operations/node-keys.md.
+///
+/// Contract:
+/// - A new key is durable before anything is signed or sealed with it.
+/// - What the key before it signed or sealed holds for as long as it is of use.
+/// - A crash leaves the old key or the new one in force, and what is left to do is done at the next
+///   start.
+package final class NodeSecrets: Sendable {
+    /// Ids of claims.
+    package let claims: ReservationKeys
+    /// Encrypts to the new sealing key what features keep under the old one.
+    let reencrypt: @Sendable () throws -> Void
+    /// Checks bearer tokens.
+    package let verifier: TokenVerifier
+    let identity: NodeIdentity
+    let directory: DataDirectory
+    let ledger: LedgerState
+    let clock: @Sendable () -> UInt64
+    private let state: Mutex<State>
+
+    private struct State {
+        var issuer: TokenIssuer
+        /// When drawn keys were first seen on the ledger, in ms since 1970.
+        var namedMs: [NodeKeys.Kind: UInt64] = [:]
+        var problem: String?
+    }
+
+    /// Goes over to another storage root key, in vault and index.
+    package typealias StorageMove = @Sendable (SymmetricKey) throws -> Void
+
+    private static let pauseMs = 200
+    /// After a failure, such as a full disk.
+    private static let retryMs = 5_000
+    /// The key of claims is of use to whoever gets it for as long as it takes new ones: a month.
+    private static let claimKeyMs: UInt64 = 30 * 86_400_000
+
+    package init(
+        _ identity: NodeIdentity, _ directory: DataDirectory, _ ledger: LedgerState,
+        clock: @escaping @Sendable () -> UInt64, reencrypt: @escaping @Sendable () throws -> Void
+    ) throws {
+        self.reencrypt = reencrypt
+        self.identity = identity
+        self.directory = directory
+        self.ledger = ledger
+        self.clock = clock
+        let keys = identity.keys
+        claims = ReservationKeys(key: keys.claim)
+        verifier = TokenVerifier(
+            network: identity.genesis.digest, keys: NodeSecrets.tokenKeys(keys))
+        state = Mutex(State(issuer: NodeSecrets.issuer(keys, identity)))
+        moveClaims()
+        try takeBackStamp()
+    }
+
+    /// Makes bearer tokens.
+    package var issuer: TokenIssuer { state.withLock { $0.issuer } }
+
+    /// Why a key is not replaced; `nil` where nothing is in the way.
+    package var problem: String? { state.withLock { $0.problem } }
+
+    private static func issuer(_ keys: NodeKeys, _ identity: NodeIdentity) -> TokenIssuer {
+        TokenIssuer(
+            privateKey: keys.token, network: identity.genesis.digest, node: identity.node)
+    }
+
+    private static func tokenKeys(_ keys: NodeKeys) -> [P256.Signing.PublicKey] {
+        ([keys.token] + keys.earlierTokenKeys).map(\.publicKey)
+    }
+
+    /// Takes note of whether the ledger names the drawn key of a kind. Returns since when it does.
+    func note(_ kind: NodeKeys.Kind, isNamed: Bool) -> UInt64? {
+        let now = clock()
+        return state.withLock { state in
+            state.namedMs[kind] = isNamed ? state.namedMs[kind] ?? now : nil
+            return state.namedMs[kind]
+        }
+    }
+
+    /// Works in the background until it is cancelled.
+    package func run(_ storage: StorageMove) async {
+        while !Task.isCancelled {
+            var pauseMs = NodeSecrets.pauseMs
+            do {
+                try tend(storage)
+                state.withLock { $0.problem = nil }
+            } catch {
+                let words = (error as? NodeError)?.message ?? (error as? KeyFileError)?.message
+                state.withLock { $0.problem = words ?? "\(error)" }
+                pauseMs = NodeSecrets.retryMs
+            }
+            try? await Task.sleep(for: .milliseconds(pauseMs))
+        }
+    }
+
+    /// Does what is due. Blocking.
+    func tend(_ storage: StorageMove) throws {
+        if try directory.keysFile.isHandedOver() { try change { _ in false } }
+        try takeUpNamed()
+        // First: a wish that fails, for the disk is full, keeps none of this back.
+        try endClaimKey()
+        try forget()
+        moveClaims()
+        for kind in NodeKeys.Kind.allCases {
+            let wish = KeyRenewal(kind, in: directory)
+            guard wish.isWaiting else { continue }
+            if kind.isOnLedger {
+                try renewOnLedger(kind, wish)
+            } else {
+                try renew(kind, wish, storage)
+            }
+        }
+    }
+
+    private func renew(_ kind: NodeKeys.Kind, _ wish: KeyRenewal, _ storage: StorageMove) throws {
+        if !wish.isBegun {
+            try draw(kind)
+            try wish.begin()
+        }
+        if kind == .storage { try storage(keys.storageRoot) }
+        try wish.finish()
+    }
+
+    private func draw(_ kind: NodeKeys.Kind) throws {
+        let now = clock()
+        try change { keys in
+            guard try keys.renew(kind, nowMs: now) else { throw full }
+            return true
+        }
+    }
+
+    /// The file takes no further key.
+    var full: NodeError {
+        NodeError(
+            .busy, "\(directory.nodeKeys) holds as many replaced keys as it can",
+            hint: "docs/operations/node-keys.md says how long each is kept")
+    }
+
+    private func endClaimKey() throws {
+        let now = clock()
+        let start = keys.earlier(.claim).first?.endedMs ?? identity.genesis.body.createdMs
+        guard now >= start, now - start > NodeSecrets.claimKeyMs else { return }
+        try change { try $0.renew(.claim, nowMs: now) }
+        try KeyRenewal(.claim, in: directory).finish()
+    }
+
+    /// Destroys replaced keys that nothing needs any more. Earlier storage root keys stay: packs
+    /// keep their tables of contents.
+    private func forget() throws {
+        let now = clock()
+        let tokenMs = UInt64(TokenIssuer.lifetimeSecondsMax + TokenVerifier.skewSeconds) * 1_000
+        let claimMs = ReservationKeys.idempotencyMs + ReservationKeys.overlapMs
+        func forget(_ keys: inout NodeKeys) -> Bool {
+            let tokens = now > tokenMs && keys.forget(.token, endedBeforeMs: now - tokenMs)
+            let claims = now > claimMs && keys.forget(.claim, endedBeforeMs: now - claimMs)
+            return forgetEnded(&keys) || tokens || claims
+        }
+        var keys = self.keys
+        if forget(&keys) { try change(forget) }
+    }
+
+    /// The node's keys as they are now.
+    package var keys: NodeKeys { identity.keys }
+
+    /// Changes the file first, and then what is in force.
+    func change(_ body: (inout NodeKeys) throws -> Bool) throws {
+        let changed = try directory.keysFile.change(identity.opened, body)
+        // Honoured before the first one is issued.
+        verifier.honour(NodeSecrets.tokenKeys(changed.keys))
+        let issuer = NodeSecrets.issuer(changed.keys, identity)
+        identity.opened = changed
+        state.withLock { $0.issuer = issuer }
+        moveClaims()
+    }
+
+    /// Also as time goes by: some keys are in force for a while.
+    private func moveClaims() {
+        let keys = self.keys
+        claims.move(
+            to: keys.claim, earlier: keys.earlier(.claim).map { ($0.secret, $0.endedMs) },
+            nowMs: clock())
+    }
+}

@@ -1,0 +1,44 @@
+import Contracts
+import Identity
+package import LedgerCore
+package import NodeSupport
+
+/// With what this node signs: the newest keys, or those that it had at a place of the ledger.
+///
+/// What a node says of a block is signed with the key that it had when the block was made, however
+/// late it is asked. So whoever follows from the beginning, or checks an old statement, needs to
+/// know nothing but the ledger up to there.
+package struct OwnKeys: Sendable {
+    package let identity: NodeIdentity
+    package let ledger: LedgerState
+
+    package init(identity: NodeIdentity, ledger: LedgerState) {
+        self.identity = identity
+        self.ledger = ledger
+    }
+
+    /// Signs what is made now.
+    var stamp: SigningKey { .ed25519(identity.keys.stamp) }
+
+    /// Signs a block's header.
+    package func stamp(ofBlock height: UInt64) throws -> SigningKey {
+        guard let node = try ledger.node(identity.node), !node.former.isEmpty else { return stamp }
+        let key = try PublicKey(node.stampKey(ofBlock: height))
+        return identity.keys.signingKey(.stamp, key) ?? stamp
+    }
+
+    /// Signs checkpoints of the log up to a block, with the public key.
+    func checkpoint(afterBlock height: UInt64) throws -> (SigningKey, publicKey: [UInt8]) {
+        let member = try ledger.member(identity.member)
+        let former = member?.formerCheckpointKeys.first { height < $0.until }
+        let named = former?.key ?? member.map { [UInt8]($0.description_p.checkpointKey) }
+        let keys = identity.keys.signingKeys(.checkpoint)
+        for key in keys {
+            let publicKey = try key.publicKey().bytes
+            if publicKey == named { return (key, publicKey) }
+        }
+        // Not on the ledger yet, as while a new member catches up.
+        let key = SigningKey.ed25519(identity.keys.checkpoint)
+        return (key, try key.publicKey().bytes)
+    }
+}

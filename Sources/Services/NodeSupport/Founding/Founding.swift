@@ -1,0 +1,141 @@
+package import Contracts
+import Crypto
+import FoundationEssentials
+package import Identity
+package import LedgerCore
+import StandardContracts
+
+/// What a member's name and its network look like at the first start.
+package struct FoundingPlan: Sendable {
+    package var network: String
+    package var member: String
+    package var passphrase: String?
+    package var sample: Bool
+    /// Whose law the member is under: ISO 3166-1 alpha-2, or empty.
+    package var jurisdiction = ""
+    /// For how long members read copies of each other's records without hearing from a majority;
+    /// `nil` for an hour.
+    package var silenceMaxMs: UInt64?
+    /// On what staff share records with other members.
+    package var sharing = PolicyEnvironment.Model.optOut
+    /// Roles that the network defines, each with the built-in one whose permissions it has.
+    package var roles: [String: Role] = [:]
+
+    package init(
+        network: String = "Cairn", member: String = "Founding member", passphrase: String? = nil,
+        sample: Bool = false
+    ) {
+        self.network = network
+        self.member = member
+        self.passphrase = passphrase
+        self.sample = sample
+    }
+}
+
+/// The first start: a network of one member, one node and one administrator.
+package enum Founding {
+    /// Longest validity window of an intent: ten minutes.
+    static let windowMaxMs: UInt64 = 600_000
+    /// How far a block's time may be off before a node does not cosign it.
+    static let driftMaxMs: UInt64 = 60_000
+
+    /// Founds a network in `directory`. The genesis file is written last: while it is missing,
+    /// nothing was founded, and the next start begins anew.
+    package static func found(
+        _ plan: FoundingPlan, in directory: DataDirectory, nowMs: UInt64
+    ) throws -> NodeIdentity {
+        try directory.create()
+        let keys = try NodeKeys.generate()
+        var random = SystemRandomNumberGenerator()
+        let member = Identifier(using: &random)
+        let node = Identifier(using: &random)
+        let person = Identifier(using: &random)
+        let walletKey = WalletKey.generate()
+        let now = Date(timeIntervalSince1970: Double(nowMs) / 1000)
+        let authority = try CertificateAuthority.create(
+            memberName: plan.member, key: keys.authority, now: now)
+        var body = WireGenesisBody()
+        body.version = Genesis.version
+        body.name = plan.network
+        body.createdMs = nowMs
+        body.salt = (Identifier(using: &random).bytes + Identifier(using: &random).bytes).field
+        body.parameters = parameters(plan)
+        body.channels = [channel(member)]
+        body.members = [try describe(member, plan.member, keys, authority, plan.jurisdiction)]
+        body.nodes = [try describe(node, of: member, keys)]
+        body.people = [try administrator(person, member, walletKey)]
+        body.contracts = ContractRegistry.standard.versions
+        let genesis = try Genesis(
+            body: body, founders: [.ed25519(keys.stamp), walletKey.signingKey])
+        let wallet = try Wallet(
+            network: genesis.digest, person: person, member: member, label: "administrator",
+            server: nil, keys: [walletKey])
+        try keys.write(to: directory.nodeKeys, overwrite: true)
+        try wallet.write(
+            to: directory.administratorWallet, passphrase: plan.passphrase, overwrite: true)
+        try FileSystem.write(genesis.bytes, to: directory.genesis, mode: 0o644)
+        return try NodeIdentity.open(directory)
+    }
+
+    private static func parameters(_ plan: FoundingPlan) -> WireParameters {
+        var parameters = WireParameters()
+        parameters.windowMaxMs = windowMaxMs
+        parameters.driftMaxMs = driftMaxMs
+        parameters.sharing = plan.sharing.rawValue
+        parameters.sample = plan.sample
+        parameters.roles = (Role.allCases.map(\.rawValue) + plan.roles.keys).sorted()
+        parameters.ownRoles = plan.roles.sorted { $0.key < $1.key }.map { name, like in
+            var role = WireOwnRole()
+            role.name = name
+            role.like = like.rawValue
+            return role
+        }
+        parameters.silenceMaxMs = plan.silenceMaxMs ?? 0
+        return parameters
+    }
+
+    private static func channel(_ member: Identifier) -> WireChannelDescription {
+        var channel = WireChannelDescription()
+        channel.name = "main"
+        channel.ordering = .local
+        channel.members = [member.bytes.field]
+        return channel
+    }
+
+    package static func describe(
+        _ id: Identifier, _ name: String, _ keys: NodeKeys, _ authority: CertificateAuthority,
+        _ jurisdiction: String
+    ) throws -> WireMemberDescription {
+        var member = WireMemberDescription()
+        member.id = id.bytes.field
+        member.name = name
+        member.jurisdiction = jurisdiction
+        member.authority = authority.certificate.der.field
+        member.checkpointKey = [UInt8](keys.checkpoint.publicKey.rawRepresentation).field
+        return member
+    }
+
+    package static func describe(
+        _ id: Identifier, of member: Identifier, _ keys: NodeKeys
+    ) throws -> WireNodeDescription {
+        var node = WireNodeDescription()
+        node.id = id.bytes.field
+        node.member = member.bytes.field
+        node.stampKey = try SigningKey.ed25519(keys.stamp).publicKey().wire
+        node.transportKey = try SigningKey.p256(keys.transport).publicKey().wire
+        node.sealingKey = [UInt8](keys.sealing.publicKey.rawRepresentation).field
+        return node
+    }
+
+    /// The founding administrator also practises, until that role is taken away.
+    package static func administrator(
+        _ id: Identifier, _ member: Identifier, _ key: WalletKey
+    ) throws -> WirePersonDescription {
+        var person = WirePersonDescription()
+        person.id = id.bytes.field
+        person.member = member.bytes.field
+        person.keys = [try key.signingKey.publicKey().wire]
+        person.roles = [Role.administrator.rawValue, Role.practitioner.rawValue].sorted()
+        return person
+    }
+}

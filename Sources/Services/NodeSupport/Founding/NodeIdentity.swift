@@ -1,0 +1,124 @@
+import FoundationEssentials
+package import Identity
+package import LedgerCore
+import Synchronization
+
+/// What a node is, read from its data directory: the network, its own ids, its keys.
+package struct NodeIdentity: Sendable {
+    package let genesis: Genesis
+    package let node: Identifier
+    package let member: Identifier
+    /// How the member entered; `nil` for those that founded the network.
+    package let membership: Membership?
+    private let held: HeldKeys
+    /// The certificate of the authority with which the member began.
+    private let firstAuthority: [UInt8]
+
+    init(
+        genesis: Genesis, node: Identifier, member: Identifier, keys: NodeKeys,
+        root: NodeKeysFile.Root? = nil, authority: [UInt8], membership: Membership?
+    ) {
+        self.genesis = genesis
+        self.node = node
+        self.member = member
+        self.membership = membership
+        held = HeldKeys(NodeKeysFile.Opened(keys: keys, root: root))
+        firstAuthority = authority
+    }
+
+    /// The node's keys as they are now: some are replaced while it runs.
+    package var keys: NodeKeys { opened.keys }
+
+    /// The certificate of the member's authority, DER.
+    package var authority: [UInt8] { keys.certificate ?? firstAuthority }
+
+    /// When that ends, in ms since 1970: then other members' nodes turn this one away.
+    package var authorityEndMs: UInt64? {
+        (try? MemberCertificate(der: authority)).map {
+            UInt64(max(0, $0.notAfter.timeIntervalSince1970 * 1_000))
+        }
+    }
+
+    /// The certificates that the node shows now: issued with its newest keys.
+    ///
+    /// - Parameters:
+    ///   - hosts: names and addresses under which it is reached.
+    ///   - clock: milliseconds since 1970.
+    package func certificates(
+        hosts: [String], clock: @escaping @Sendable () -> UInt64
+    ) throws -> NodeCertificates {
+        try NodeCertificates(node: node, hosts: hosts, clock: clock) { [self] in
+            let keys = keys
+            return (keys, keys.certificate ?? firstAuthority)
+        }
+    }
+
+    /// The keys, and what they are sealed under in their file. All copies of this identity see what
+    /// is set here.
+    package var opened: NodeKeysFile.Opened {
+        get { held.opened.withLock { $0 } }
+        nonmutating set { held.opened.withLock { $0 = newValue } }
+    }
+
+    /// The node that orders: the network's founder's.
+    package var leader: Identifier? { genesis.body.nodes.first.flatMap { Identifier($0.id) } }
+
+    /// Reads it back.
+    package static func open(_ directory: DataDirectory) throws -> NodeIdentity {
+        let bytes = try FileSystem.read(directory.genesis, limitBytes: WireLimit.genesisBytes)
+        let genesis: Genesis
+        do {
+            genesis = try Genesis(bytes: bytes)
+        } catch {
+            throw NodeError(
+                .damaged, "the genesis file \(directory.genesis) does not check: \(error)",
+                hint: "restore it from another member or a backup; it never changes")
+        }
+        let opened = try directory.openKeys()
+        for node in genesis.body.nodes {
+            guard try isOwn(node, opened.keys), let id = Identifier(node.id),
+                let member = Identifier(node.member)
+            else { continue }
+            let description = genesis.body.members.first { $0.id == node.member }
+            return NodeIdentity(
+                genesis: genesis, node: id, member: member, keys: opened.keys, root: opened.root,
+                authority: [UInt8](description?.authority ?? .init()), membership: nil)
+        }
+        if let joined = try joined(directory, genesis, opened) { return joined }
+        throw NodeError(
+            .damaged, "the keys in \(directory.keys) are of no node of this network",
+            hint: "keys and genesis belong together; restore both from the same backup")
+    }
+
+    /// What a node is whose member joined later; `nil` where the directory holds no such.
+    private static func joined(
+        _ directory: DataDirectory, _ genesis: Genesis, _ opened: NodeKeysFile.Opened
+    ) throws -> NodeIdentity? {
+        guard FileSystem.exists(directory.membership) else { return nil }
+        let membership = try Membership.read(directory)
+        guard membership.network == genesis.digest, let node = membership.admit.nodes.first,
+            try isOwn(node, opened.keys), let id = Identifier(node.id),
+            let member = Identifier(node.member)
+        else { return nil }
+        return NodeIdentity(
+            genesis: genesis, node: id, member: member, keys: opened.keys, root: opened.root,
+            authority: [UInt8](membership.admit.member.authority), membership: membership)
+    }
+
+    /// Whether a node's description names the stamp key with which this one began.
+    private static func isOwn(_ node: WireNodeDescription, _ keys: NodeKeys) throws -> Bool {
+        try PublicKey(node.stampKey) == SigningKey.ed25519(keys.firstStamp).publicKey()
+    }
+}
+
+/// The keys that all parts of a node share.
+private final class HeldKeys: Sendable {
+    let opened: Mutex<NodeKeysFile.Opened>
+
+    init(_ opened: NodeKeysFile.Opened) { self.opened = Mutex(opened) }
+}
+
+extension NodeIdentity {
+    /// The channel of an embedded network.
+    package static let channel = "main"
+}

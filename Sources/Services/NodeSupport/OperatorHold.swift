@@ -1,0 +1,45 @@
+import Synchronization
+
+/// Something that this node leaves be until a person has looked: a file says why, and counts for as
+/// long as it is there, also over restarts. Whoever removes it has decided.
+package final class OperatorHold: Sendable {
+    /// What is left be, as in "not cosigning".
+    package let what: String
+    /// What to do about it.
+    package let hint: String
+    private let path: String
+    /// A reason that could not be written, as on a full disk: it counts all the same.
+    private let unwritten = Mutex<String?>(nil)
+
+    private static let reasonBytesMax = 4_096
+
+    package init(_ what: String, path: String, hint: String) {
+        self.what = what
+        self.path = path
+        self.hint = "\(hint); then remove \(path)"
+    }
+
+    /// Why it is left be; `nil` where it is not.
+    package var reason: String? {
+        unwritten.withLock { unwritten in
+            if let reason = unwritten {
+                guard (try? write(reason)) != nil else { return reason }
+                unwritten = nil
+            }
+            if FileSystem.isAbsent(path) { return nil }
+            let bytes = try? FileSystem.read(path, limitBytes: OperatorHold.reasonBytesMax)
+            return bytes.map { String(decoding: $0, as: UTF8.self) } ?? "\(path) cannot be read"
+        }
+    }
+
+    /// Begins to hold, where it does not already: the first reason stays.
+    func begin(_ reason: String) {
+        guard self.reason == nil else { return }
+        unwritten.withLock { $0 = (try? write(reason)) == nil ? reason : nil }
+    }
+
+    /// Makes the reason durable.
+    package func write(_ reason: String) throws {
+        try FileSystem.write(Array(reason.utf8), to: path, mode: 0o600)
+    }
+}

@@ -1,0 +1,20 @@
+import Glibc
+import LedgerCore
+import RecordStore
+import Synchronization
+
+extension LostVersions {
+    /// Names them in a report, but for those that are gone on purpose.
+    func tell(
+        _ report: inout VerificationReport, unless isErased: (_ record: Identifier) throws -> Bool
+    ) rethrows {
+        let all = known.withLock {
+            $0.versions.values.sorted { ($0.record, $0.number) < ($1.record, $1.number) }
+        }
+        for version in all where try !isErased(version.record) {
+            report.warn(
+                "records", "record \(version.record) version \(version.number)",
+                "it is lost: written after the backup from which this folder came, or damaged")
+        }
+    }
+}

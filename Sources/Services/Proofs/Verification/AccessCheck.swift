@@ -1,0 +1,60 @@
+import AccessAudit
+import ChainStore
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// Whether the receipts of reads are whole: every batch opens, no number is left out, and the root
+/// on the ledger is theirs.
+struct AccessCheck {
+    let directory: DataDirectory
+    let identity: NodeIdentity
+    let state: LedgerState
+
+    private static let part = "access"
+
+    func run(_ report: inout VerificationReport) {
+        do {
+            try check(&report)
+        } catch {
+            report.damage(
+                AccessCheck.part, directory.accessLog, (error as? NodeError)?.message ?? "\(error)")
+        }
+    }
+
+    private func check(_ report: inout VerificationReport) throws {
+        let root = try state.accessRoot(of: identity.node)
+        let map = AccessMap(MemoryLedgerStore())
+        var folding = AccessFolding(into: map, known: root?.receipts)
+        let seal = AccessSeal(identity)
+        let findings = try ChainLog.inspect(
+            directory: directory.accessLog, network: identity.genesis.digest,
+            channel: AccessJournal.channel
+        ) { record in
+            try folding.add(AccessJournal.batch(record, seal))
+        }
+        try folding.finish()
+        for finding in findings {
+            let place = "\(finding.file) at \(finding.offset)"
+            if finding.isHarmless {
+                report.warn(AccessCheck.part, place, "\(finding.kind)")
+            } else {
+                report.damage(AccessCheck.part, place, "\(finding.kind)")
+            }
+        }
+        guard let root, let known = Digest(root.root), try !map.had(known) else { return }
+        let receipts = try map.head.receipts
+        // Without that mark nobody restored anything: receipts are gone, or are others.
+        if FileSystem.exists(directory.accessRestored) {
+            report.warn(
+                AccessCheck.part, directory.accessLog,
+                "it has \(receipts) receipts and the ledger a root over \(root.receipts) others: "
+                    + "it is of an older backup, and the next root will say so")
+        } else {
+            report.damage(
+                AccessCheck.part, directory.accessLog,
+                "the root that the ledger has over \(root.receipts) receipts is not that of these "
+                    + "\(receipts)")
+        }
+    }
+}

@@ -1,0 +1,160 @@
+import Identity
+import LedgerCore
+package import LedgerRuntime
+package import NodeSupport
+import RecordStore
+import Vault
+import VaultSharing
+
+/// Re-checks everything in a data directory, offline and without changing a file: the chain and all
+/// its stamps and roots by replay; the state against that replay; catalogue and fragments; that
+/// every committed version can be rebuilt from fragments and is what its commitment names; the
+/// index against those versions.
+package struct DataVerifier: Sendable {
+    private let contributors: [any IndexContributor.Type]
+    private let directory: DataDirectory
+    private let peers: FragmentPeers?
+
+    /// - Parameter peers: how nodes are reached that keep fragments; without it those are damage.
+    package init(
+        _ directory: DataDirectory, features: [any Feature.Type], peers: FragmentPeers? = nil
+    ) {
+        contributors = features.all((any IndexContributor.Type).self)
+        self.directory = directory
+        self.peers = peers
+    }
+
+    /// Runs all checks.
+    ///
+    /// - Throws: `NodeError.conflict` while a node holds the directory, `notFound` where there is
+    ///   none.
+    package func run() async throws -> VerificationReport {
+        let lock = try directory.lock()
+        defer { lock.release() }
+        var report = VerificationReport()
+        guard FileSystem.exists(directory.genesis) else {
+            throw NodeError(
+                .notFound, "\(directory.path) holds no network: there is no genesis.cairn",
+                hint: "name the data directory of a node with --data DIR")
+        }
+        guard let identity = try openIdentity(&report) else { return report }
+        report.network = identity.genesis.digest.description
+        var replay = Replay(identity: identity, channel: NodeIdentity.channel, directory: directory)
+        try await replay.run(&report)
+        AccessCheck(directory: directory, identity: identity, state: replay.state).run(&report)
+        await checkVault(identity, replay, &report)
+        return report
+    }
+
+    private func openIdentity(_ report: inout VerificationReport) throws -> NodeIdentity? {
+        do {
+            _ = try Genesis(
+                bytes: try FileSystem.read(directory.genesis, limitBytes: WireLimit.genesisBytes))
+        } catch {
+            let reason = (error as? NodeError)?.message ?? "\(error)"
+            report.damage("genesis", directory.genesis, "it does not check: \(reason)")
+            return nil
+        }
+        do {
+            return try NodeIdentity.open(directory)
+        } catch let error as KeyFileError {
+            // Nobody has opened them: that says nothing about the data.
+            if error.isOfOpening { throw error }
+            report.damage("keys", error.path, error.message)
+        } catch {
+            let reason = (error as? NodeError)?.message ?? "\(error)"
+            report.damage("keys", directory.nodeKeys, reason)
+        }
+        return nil
+    }
+
+    private func checkVault(
+        _ identity: NodeIdentity, _ replay: Replay, _ report: inout VerificationReport
+    ) async {
+        do {
+            let inspector = try VaultInspector(
+                try ProviderTies(directory, identity, replay.state, peers).connect(
+                    try ProvidersFile.configuration(directory)),
+                storageRootKey: identity.keys.storageRoot,
+                earlierRootKeys: identity.keys.earlierStorageRoots,
+                verify: CatalogueSigning.verify(identity.keys))
+            report.add("catalogue", inspector.inspectCatalogue())
+            report.add("fragments", await inspector.inspectFragments())
+            let lost = try LostVersions(directory)
+            try lost.tell(&report) { try replay.erasure(of: $0) != nil }
+            let erased = try ErasedCheck(
+                replay, member: identity.member,
+                restored: ReceiptFolder(path: directory.erasures).readRestored()
+                    .union(lost.locators))
+            try erased.run(inspector, &report)
+            var versions = VersionCheck(expected: erased.living, contributors: contributors)
+            try await inspector.inspectVersions(Set(erased.living.keys)) { locator, result in
+                versions.check(locator, result, &report)
+            }
+            let copies = try inspector.copies()
+            try await check(copies, inspector, &report)
+            report.orphans = try inspector.unsettledVersions()
+                .count { replay.versions[$0.locator] == nil }
+            report.versions = erased.living.count
+            report.records = Set(erased.living.values.map(\.record)).count
+            try IndexCheck(
+                directory: directory.index, storageRootKey: identity.keys.storageRoot,
+                earlierRootKeys: identity.keys.earlierStorageRoots,
+                secrets: directory.indexKey, versions: versions.seen,
+                erasing: erased.underWay.union(copies.map(\.record))
+            ).run(&report)
+        } catch {
+            report.damage("catalogue", directory.catalogue, "\(error)")
+        }
+    }
+}
+
+extension DataVerifier {
+    /// Whether copies of other members' records can be rebuilt. What they are committed to was
+    /// compared when they came.
+    private func check(
+        _ copies: [HeldCopy], _ inspector: VaultInspector, _ report: inout VerificationReport
+    ) async throws {
+        let places = Dictionary(
+            copies.map { ($0.locator, $0) }, uniquingKeysWith: { first, _ in first })
+        try await inspector.inspectVersions(Set(places.keys)) { locator, result in
+            guard let copy = places[locator] else { return }
+            do {
+                _ = try Sidecar(bytes: try result.get().sidecar)
+            } catch VaultError.unknown {
+                // It is being destroyed, or never came.
+            } catch {
+                let place = "copy of record \(copy.record) version \(copy.version)"
+                if try inspector.keysLeft(of: [locator]).isEmpty { return }
+                // As a crash leaves it, or a backup that is older than the keys.
+                if error as? VaultError == .unnamed(locator) {
+                    report.warn("records", place, "only its keys are here; its custodian has it")
+                } else {
+                    report.damage("records", place, "it cannot be rebuilt: \(error)")
+                }
+            }
+        }
+    }
+}
+
+private typealias VaultFinding = Finding
+
+extension VerificationReport {
+    fileprivate mutating func add(_ part: String, _ found: [VaultFinding]) {
+        for finding in found {
+            switch finding.severity {
+            case .damage: damage(part, finding.place, finding.reason)
+            case .warning: warn(part, finding.place, finding.reason)
+            }
+        }
+    }
+}
+
+/// A version that the chain says was committed.
+struct CommittedVersion: Sendable {
+    let record: Identifier
+    let version: UInt32
+    let commitment: Commitment
+    let height: UInt64
+    let transaction: Digest
+}

@@ -1,0 +1,147 @@
+import Crypto
+import LedgerCore
+import RecordStore
+import SearchIndex
+import struct LedgerCore.Digest
+
+/// Compares the query index, row by row, with what the committed versions lead to.
+struct IndexCheck {
+    let directory: String
+    let storageRootKey: SymmetricKey
+    let earlierRootKeys: [SymmetricKey]
+    let secrets: String
+    let versions: [Identifier: [CheckedVersion]]
+    /// Records of which rows may be there or not.
+    let erasing: Set<Identifier>
+
+    func run(_ report: inout VerificationReport) throws {
+        let copy: IndexCopy
+        do {
+            copy = try Index.open(
+                readOnlyCopy: directory, storageRootKey: storageRootKey,
+                earlierRootKeys: earlierRootKeys, secrets: secrets)
+        } catch IndexError.clear {
+            report.warn("index", directory, IndexError.clear.description)
+            return
+        } catch {
+            report.damage("index", directory, "it does not open: \(error)")
+            return
+        }
+        defer { try? copy.close() }
+        do {
+            let problems = try copy.integrityCheck()
+            for problem in problems { report.damage("index", directory, problem) }
+            // Rows of a broken database say nothing more.
+            guard problems.isEmpty else { return }
+            guard let applied = try copy.index.appliedHeight else {
+                try checkEmpty(copy, &report)
+                return
+            }
+            checkHeight(applied, &report)
+            let isCurrent = try copy.index.isCurrent
+            if !isCurrent {
+                report.warn(
+                    "index", directory,
+                    "an earlier version made it, and its search rows were not compared; to have it "
+                        + "built again, stop the node and remove \(Index.fileName) there")
+            }
+            var missing = Set(
+                versions.filter { $0.value.contains { $0.committed.height <= applied } }.keys)
+            let orphans = try copy.index.forEachRecord { record in
+                missing.remove(record.row.record)
+                if erasing.contains(record.row.record) { return }
+                let expected = versions[record.row.record]?
+                    .filter { $0.committed.height <= applied }
+                    .sorted { $0.row.version < $1.row.version }
+                if let problem = IndexCheck.compare(
+                    record, expected ?? [], isCurrent: isCurrent)
+                {
+                    report.damage("index", "record \(record.row.record)", problem)
+                }
+            }
+            for record in missing.sorted() {
+                report.damage("index", "record \(record)", "the index does not know it")
+            }
+            if orphans > 0 {
+                report.damage("index", directory, "\(orphans) search rows belong to no resource")
+            }
+        } catch {
+            report.damage("index", directory, "\(error)")
+        }
+    }
+
+    /// An index that says of no block that it holds it must hold nothing.
+    private func checkEmpty(_ copy: IndexCopy, _ report: inout VerificationReport) throws {
+        var records = 0
+        _ = try copy.index.forEachRecord { _ in records += 1 }
+        if records == 0 {
+            report.warn("index", directory, "it is empty; the next start builds it")
+        } else {
+            report.damage("index", directory, "it does not say which blocks it holds")
+        }
+    }
+
+    /// The index follows the chain, whose blocks were counted from height 0, or from where the node
+    /// began.
+    private func checkHeight(_ applied: UInt64, _ report: inout VerificationReport) {
+        let before = report.beginning.map { $0.stateHeight + 1 } ?? 0
+        let heights = UInt64(report.blocks) + before
+        if applied >= heights {
+            report.damage(
+                "index", directory, "it holds height \(applied), the chain has \(heights) blocks")
+        } else if applied + 1 < heights {
+            report.warn("index", directory, "it is behind; the next start brings it up")
+        }
+    }
+
+    /// What is wrong with a record's rows; `nil` where nothing is.
+    ///
+    /// - Parameter isCurrent: whether search rows say what this program reads out of the content.
+    private static func compare(
+        _ record: IndexedRecord, _ expected: [CheckedVersion], isCurrent: Bool
+    ) -> String? {
+        guard let first = expected.first, let newest = expected.last else {
+            return "the chain committed no such record"
+        }
+        let row = newest.row
+        // Where another record had its id before, it goes by its first locator.
+        let names = [row.fhirID, "\(first.row.locator)"]
+        guard record.row.type == row.type, names.contains(record.row.fhirId),
+            record.row.version == UInt64(row.version), record.row.locator == row.locator,
+            record.row.isDeleted == row.deleted, record.row.lastUpdatedMs == row.lastUpdatedMs,
+            newest.isOverlooked || record.row.subject == newest.patient,
+            record.row.access == newest.access,
+            record.row.createdHeight == expected.first?.committed.height
+        else { return "its row differs from the newest version" }
+        guard record.versions.count == expected.count else {
+            return "it has \(record.versions.count) versions, \(expected.count) were committed"
+        }
+        for (found, wanted) in zip(record.versions, expected) {
+            guard found.version == UInt64(wanted.row.version), found.locator == wanted.row.locator,
+                found.height == wanted.committed.height,
+                found.transaction == wanted.committed.transaction,
+                found.lastUpdatedMs == wanted.row.lastUpdatedMs, found.type == wanted.row.type,
+                found.fhirId == record.row.fhirId, found.isDeleted == wanted.row.deleted
+            else { return "its row of version \(wanted.row.version) differs" }
+        }
+        let entries = digest(record.entries)
+        guard digest(record.packedEntries) == entries, entries == newest.entries || !isCurrent
+        else { return "its search rows differ from its content" }
+        return nil
+    }
+
+    /// Digest of search entries, whatever their order.
+    static func digest(_ entries: [SearchIndex.SearchEntry]) -> Digest {
+        let lines = entries.map { entry -> String in
+            let value =
+                switch entry.value {
+                case .token(let system, let code): "t\(system ?? "\u{0}")\u{1}\(code)"
+                case .string(let text): "s\(text)"
+                case .date(let low, let high): "d\(low)\u{1}\(high)"
+                case .reference(let type, let id): "r\(type ?? "\u{0}")\u{1}\(id)"
+                }
+            return "\(entry.parameter)\u{1}\(value)"
+        }
+        return Digest.sha256(Array(Set(lines).sorted().joined(separator: "\u{2}").utf8))
+    }
+}

@@ -1,0 +1,174 @@
+import ChainStore
+import Contracts
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Replication
+
+/// Runs the whole chain again from the genesis file, in memory, and compares every header, and the
+/// applied state where it stands.
+struct Replay {
+    let identity: NodeIdentity
+    let channel: String
+    let directory: DataDirectory
+    /// By locator: what was committed.
+    private(set) var versions: [Identifier: CommittedVersion] = [:]
+    private let memory = MemoryLedgerStore()
+    private var tip: LedgerTip?
+    private var broken = false
+
+    init(identity: NodeIdentity, channel: String, directory: DataDirectory) {
+        self.identity = identity
+        self.channel = channel
+        self.directory = directory
+    }
+
+    /// What the blocks lead to.
+    var state: LedgerState { LedgerState(store: memory) }
+
+    private var execution: Execution {
+        state.execution(network: identity.genesis.digest, channel: channel)
+    }
+
+    mutating func run(_ report: inout VerificationReport) async throws {
+        let applied = StateCheck(directory: directory.state, &report)
+        var waiting = [ChainRecord]()
+        let findings = try ChainLog.inspect(
+            directory: directory.chain, network: identity.genesis.digest, channel: channel
+        ) { waiting.append($0) }
+        for finding in findings {
+            let place = "\(finding.file)@\(finding.offset)"
+            if finding.isHarmless {
+                report.warn("chain", place, finding.reason)
+            } else {
+                report.damage("chain", place, finding.reason)
+            }
+        }
+        begin(waiting, &report)
+        if let applied, let tip, applied.height == tip.height, !broken { compare(applied, &report) }
+        for record in waiting where !broken {
+            if let tip, record.height <= tip.height { continue }
+            await apply(record, &report)
+            if let applied, record.height == applied.height, !broken { compare(applied, &report) }
+        }
+        if let tip { report.head = "\(tip.height) \(tip.hash)" }
+        if tip == nil { report.damage("chain", directory.chain, "there is no block") }
+        if let applied, applied.height > tip?.height ?? 0, !broken {
+            report.damage(
+                "chain", directory.chain,
+                "it ends at height \(tip?.height ?? 0), the state has height \(applied.height)")
+        }
+    }
+
+    private func compare(_ applied: StateCheck, _ report: inout VerificationReport) {
+        applied.compare(with: memory, begun: tip?.begun, &report)
+        applied.close()
+    }
+
+    /// Builds what a node that began with a snapshot began with, and compares the blocks that
+    /// snapshot and chain both have.
+    private mutating func begin(_ records: [ChainRecord], _ report: inout VerificationReport) {
+        guard FileSystem.exists(directory.snapshot) else { return }
+        let places = Dictionary(uniqueKeysWithValues: records.map { ($0.height, $0) })
+        do {
+            let summary = try SnapshotImport(
+                genesis: identity.genesis, channel: channel, store: memory
+            ) { height, block in
+                guard let record = places[height], record.payload == block else {
+                    throw NodeError(
+                        .damaged, "the chain has another block at height \(height), or none")
+                }
+                return record.position
+            }.run(directory.snapshot)
+            tip = try LedgerTip(readFrom: memory)
+            report.beginning = VerificationReport.Beginning(
+                stateHeight: summary.manifest.stateHeight, firstBody: summary.manifest.firstBody)
+        } catch {
+            broken = true
+            let reason =
+                (error as? NodeError)?.message ?? (error as? SnapshotRefusal)?.message
+                ?? "\(error)"
+            report.damage("snapshot", directory.snapshot, reason + "; blocks were not checked")
+        }
+    }
+
+    private mutating func apply(_ record: ChainRecord, _ report: inout VerificationReport) async {
+        let place = "\(record.position.fileName)@\(record.position.offset), height \(record.height)"
+        do {
+            let block = try Block(bytes: record.payload)
+            let executed = try await execute(block)
+            guard executed.block.bytes == record.payload else {
+                throw NodeError(.damaged, "the block is not what its batch and the state lead to")
+            }
+            try memory.commit(executed.commit(at: record.position))
+            tip = executed.tip
+            report.blocks += 1
+            try note(executed, &report)
+        } catch {
+            broken = true
+            let lacked = (error as? LackedVersion)?.message
+            let reason = lacked ?? (error as? NodeError)?.message ?? "\(error)"
+            report.damage("ledger", place, reason + "; later blocks were not checked")
+        }
+    }
+
+    private func execute(_ block: Block) async throws -> ExecutedBlock {
+        guard let tip else { return try execution.genesis(identity.genesis) }
+        let batch = try Batch(bytes: block.batchBytes)
+        let submissions = batch.submissions.compactMap { try? Submission(bytes: $0) }
+        let stamps = await CheckedStamps(submissions.flatMap(\.transactions), state: state)
+        return try execution.apply(
+            batch, submissions: submissions, verified: stamps.byDigest, refused: stamps.refused,
+            after: tip)
+    }
+
+    /// The erasure that ended a record; `nil` where none did.
+    func erasure(of record: Identifier) throws -> WireErasureState? {
+        try state.erasure(of: record).flatMap { try state.erasure($0) }
+    }
+
+    /// Whether this node's member wrote it: other members' records lie with them.
+    private func isOwn(_ transaction: UnverifiedTransaction) throws -> Bool {
+        let author = try state.person(transaction.intent.author)
+        return author.flatMap { Identifier($0.member) } == identity.member
+    }
+
+    private mutating func note(
+        _ executed: ExecutedBlock, _ report: inout VerificationReport
+    ) throws {
+        for outcome in executed.outcomes where outcome.refusal == nil {
+            report.transactions += 1
+            let transaction = outcome.transaction
+            guard transaction.intent.contract == Contracts.Name.records.rawValue,
+                try isOwn(transaction)
+            else { continue }
+            let writes = try RecordsCommand.writes(transaction.intent.command)
+            for (write, attached) in zip(writes, transaction.attachment.writes)
+            where attached.satisfiedBy == nil {
+                versions[attached.locator] = CommittedVersion(
+                    record: write.record, version: write.previous + 1,
+                    commitment: write.commitment, height: executed.tip.height,
+                    transaction: transaction.id)
+            }
+        }
+    }
+}
+
+extension ChainFinding {
+    /// What is wrong, without the place.
+    fileprivate var reason: String {
+        switch kind {
+        case .segmentHeaderDamaged: "the segment's header is not as it was written"
+        case .foreignSegment: "the segment is of another network or channel"
+        case .unknownFile: "it is no segment of a chain"
+        case .recordDamaged: "the record of height \(height) is not as it was written"
+        case .tornTail(let bytes):
+            "\(bytes) bytes of a record that was never durable; the next start cuts them off"
+        case .heightUnexpected(let found):
+            "a record of height \(found) lies where height \(height) belongs"
+        case .tailMissing(let last):
+            last.map { "the chain ends at height \($0), height \(height) was durable" }
+                ?? "the chain is empty, height \(height) was durable"
+        }
+    }
+}

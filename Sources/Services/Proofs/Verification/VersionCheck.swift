@@ -1,0 +1,78 @@
+import FHIR
+import LedgerCore
+import RecordStore
+import Vault
+
+/// Compares versions rebuilt from fragments with what the chain committed to.
+struct VersionCheck {
+    let expected: [Identifier: CommittedVersion]
+    /// By record: what the index must hold of it.
+    private(set) var seen: [Identifier: [CheckedVersion]] = [:]
+
+    private let contributors: [any IndexContributor.Type]
+
+    init(expected: [Identifier: CommittedVersion], contributors: [any IndexContributor.Type]) {
+        self.expected = expected
+        self.contributors = contributors
+    }
+
+    mutating func check(
+        _ locator: Identifier, _ result: Result<InspectedVersion, any Error>,
+        _ report: inout VerificationReport
+    ) {
+        guard let committed = expected[locator] else { return }
+        let place = "record \(committed.record) version \(committed.version), locator \(locator)"
+        do {
+            let version = try result.get()
+            guard holds(committed.commitment, version) else {
+                report.damage("records", place, "the content is not what its commitment names")
+                return
+            }
+            let sidecar = try Sidecar(bytes: version.sidecar)
+            guard sidecar.record == committed.record, sidecar.version == committed.version else {
+                report.damage("records", place, "the sidecar is of another version")
+                return
+            }
+            let content = version.content ?? []
+            let indexed = try IndexedVersion(
+                sidecar: sidecar, content: content, locator: locator, contributors: contributors)
+            let overlooked = try sidecar.overlookedPatient(in: content)
+            seen[committed.record, default: []].append(
+                CheckedVersion(
+                    committed: committed, indexed: indexed, isOverlooked: overlooked != nil))
+        } catch {
+            report.damage("records", place, "it cannot be rebuilt from fragments: \(error)")
+        }
+    }
+
+    /// Whether a version is what was committed to. The vault knows bytes, not elements.
+    private func holds(_ commitment: Commitment, _ version: InspectedVersion) -> Bool {
+        guard commitment.scheme == .elements, let content = version.content else {
+            return version.commitment == commitment
+        }
+        return commitment.opens(content, secret: version.secret) {
+            ElementLines.visit(content, $0)
+        }
+    }
+}
+
+/// A version that was rebuilt and holds.
+struct CheckedVersion {
+    let committed: CommittedVersion
+    let row: VersionRow
+    let patient: Identifier?
+    /// Whether the index alone says whom it is about.
+    let isOverlooked: Bool
+    let access: [UInt8]
+    /// Digest over what searches find it by: kept instead of the entries, which are many.
+    let entries: Digest
+
+    init(committed: CommittedVersion, indexed: IndexedVersion, isOverlooked: Bool) {
+        self.committed = committed
+        self.isOverlooked = isOverlooked
+        row = indexed.row
+        patient = indexed.patient
+        access = indexed.access.bytes
+        entries = IndexCheck.digest(indexed.entries.map(SearchPlan.entry))
+    }
+}

@@ -1,0 +1,37 @@
+package import LedgerCore
+import LedgerRuntime
+import Synchronization
+
+/// Versions that the index leaves out, because their records were erased.
+package struct ErasedVersions {
+    /// By erasure, as the ledger knows it.
+    package var known: [Digest: [ErasurePlan.Version]] = [:]
+    /// Of erasures that are newer than the backup from which this node came.
+    var restored: Set<Identifier> = []
+}
+
+extension Indexer {
+    /// The locators of what a transaction wrote and nobody erased since.
+    ///
+    /// What this node wrote a moment ago is known without a look at the ledger. Anything else comes
+    /// again, as when an index is built anew, and its keys may be gone.
+    func living(_ transaction: UnverifiedTransaction) throws -> [Identifier] {
+        let attached = transaction.attachment.writes
+        let all = attached.filter { $0.satisfiedBy == nil }.map(\.locator)
+        let isKnown = expected.withLock { expected in all.allSatisfy { expected[$0] != nil } }
+        if isKnown { return all }
+        let writes = try RecordsCommand.writes(transaction.intent.command)
+        var living: [Identifier] = []
+        for (write, place) in zip(writes, attached) where place.satisfiedBy == nil {
+            if let erasure = try state.erasure(of: write.record) {
+                let version = ErasurePlan.Version(
+                    record: write.record, version: write.previous + 1, locator: place.locator,
+                    transaction: transaction)
+                erased.withLock { $0.known[erasure, default: []].append(version) }
+            } else if !erased.withLock({ $0.restored.contains(place.locator) }) {
+                living.append(place.locator)
+            }
+        }
+        return living
+    }
+}

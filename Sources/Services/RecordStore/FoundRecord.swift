@@ -1,0 +1,44 @@
+package import LedgerCore
+import NodeSupport
+package import SearchIndex
+
+/// The newest version of a record, with what decides who may know of it.
+package struct FoundRecord: Sendable {
+    package let row: VersionRow
+    package let data: AccessedData
+
+    package init(row: VersionRow, data: AccessedData) {
+        self.row = row
+        self.data = data
+    }
+}
+
+extension RecordIndex {
+    /// A record by its type and FHIR id, also a deleted one.
+    package func found(type: String, fhirID: String) throws -> FoundRecord? {
+        try ask { try $0.resource(type: type, fhirId: fhirID) }.map(found)
+    }
+
+    /// The same by its id on the ledger.
+    package func found(record: Identifier) throws -> FoundRecord? {
+        try ask { try $0.resource(record: record) }.map(found)
+    }
+
+    /// All records of a patient, deleted ones too.
+    package func found(ofSubject subject: Identifier) throws -> [FoundRecord] {
+        try ask { try $0.records(ofSubject: subject) }.map(found)
+    }
+
+    package func found(_ row: IndexRow) throws -> FoundRecord {
+        let data = AccessedData(
+            record: row.record, type: row.type, subject: row.subject, bytes: row.access)
+        guard let data else {
+            throw NodeError(
+                .damaged, "the query index does not say who may know of record \(row.record)",
+                hint:
+                    "stop the node, remove index/\(Index.fileName) from its folder, and "
+                    + "start it: it builds the index again")
+        }
+        return FoundRecord(row: self.row(row), data: data)
+    }
+}

@@ -1,0 +1,134 @@
+package import Contracts
+package import FHIR
+package import LedgerCore
+import SearchIndex
+
+/// What a RelatedPerson says of somebody who acts for the patient: by which law, until when, and
+/// for what. Without law and end, or where it is not understood, it is none.
+package struct Guardianship: Hashable, Sendable {
+    /// The relationship, as the record has it.
+    package let legal: String
+    package let fromMs: Int64
+    package let untilMs: Int64
+    let scope: GuardianScope
+
+    /// Codes of HL7's RoleCode by which somebody acts for another one: guardians, parents and those
+    /// who have a power of attorney, also for health care alone.
+    private static let legals: Set<String> = [
+        "guard", "prn", "mth", "fth", "powatt", "dpowatt", "hpowatt",
+    ]
+
+    package init?(_ resource: JSONView) {
+        let codes = resource["relationship"]?.elements.flatMap {
+            $0["coding"]?.elements.compactMap { $0["code"]?.string?.lowercased() } ?? []
+        }
+        let period = resource["period"]
+        guard resource["resourceType"]?.string == GuardianMark.type,
+            resource["active"]?.bool != false,
+            let legal = codes?.first(where: Guardianship.legals.contains),
+            let end = period?["end"]?.string.flatMap({ FHIRTime.range($0)?.highMs }),
+            let scope = try? GuardianScope(of: resource)
+        else { return nil }
+        self.legal = legal
+        fromMs = period?["start"]?.string.flatMap { FHIRTime.range($0)?.lowMs } ?? .min
+        untilMs = end
+        self.scope = scope
+    }
+
+    /// As a row of the index has it.
+    fileprivate var text: String {
+        let acts = scope.decides ? "all" : "read"
+        return "\(fromMs)/\(untilMs)/\(legal)/\(acts)/" + scope.except.codes.joined(separator: " ")
+    }
+
+    /// Reads `text` back.
+    fileprivate init?(text: Substring) {
+        let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+        guard parts.count == 5, let fromMs = Int64(parts[0]), let untilMs = Int64(parts[1]),
+            let except = Choice<Sensitivity>(codes: parts[4].split(separator: " ").map(String.init))
+        else { return nil }
+        self.fromMs = fromMs
+        self.untilMs = untilMs
+        legal = String(parts[2])
+        scope = GuardianScope(except: except, decides: parts[3] == "all")
+    }
+}
+
+extension [Guardianship] {
+    /// What all of them let somebody see and do: the narrowest counts.
+    package var scope: GuardianScope {
+        let classes = Sensitivity.allCases.filter { one in
+            contains { $0.scope.except.contains(one) }
+        }
+        return GuardianScope(except: Choice(classes), decides: allSatisfy(\.scope.decides))
+    }
+}
+
+/// Who acts for a patient: a RelatedPerson of this member that names a person on the ledger. A
+/// search row that no search parameter reaches has that person, the patient, and `Guardianship`.
+package enum GuardianMark {
+    fileprivate static let parameter = "cairn-guardian"
+    package static let type = "RelatedPerson"
+
+    /// Of a RelatedPerson that counts.
+    static func entries(
+        of resource: JSONView, about patient: Identifier?
+    ) -> [FHIR.SearchEntry] {
+        guard let patient, let guardianship = Guardianship(resource) else { return [] }
+        let people = resource["identifier"]?.elements.compactMap { identifier in
+            identifier["system"]?.string == Records.personSystem
+                ? identifier["value"]?.string.flatMap { Identifier(hex: $0) } : nil
+        }
+        return Set(people ?? []).sorted().map { person in
+            let code = "\(person)/\(patient)/\(guardianship.text)"
+            return FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: code))
+        }
+    }
+}
+
+extension RecordIndex {
+    /// What RelatedPersons say of a person as a guardian, as far as it is not over at a moment, by
+    /// patient, as `Sidecar.patient` names them.
+    ///
+    /// - Parameter subject: of this patient alone.
+    package func guardianships(
+        of person: Identifier, for subject: Identifier? = nil, atMs ms: Int64
+    ) throws -> [Identifier: [Guardianship]] {
+        let prefix = "\(person)" + (subject.map { "/\($0)" } ?? "")
+        // A slash comes just before a zero.
+        let rows = try ask {
+            try $0.codes(
+                from: prefix + "/", below: prefix + "0", of: GuardianMark.parameter,
+                types: [GuardianMark.type])
+        }
+        var found: [Identifier: [Guardianship]] = [:]
+        for (code, _) in rows {
+            let parts = code.split(separator: "/", maxSplits: 2)
+            guard parts.count == 3, let patient = Identifier(hex: String(parts[1])),
+                let guardianship = Guardianship(text: parts[2]), guardianship.untilMs >= ms
+            else { continue }
+            found[patient, default: []].append(guardianship)
+        }
+        return found
+    }
+
+    /// Whether a RelatedPerson says of a person that they are a guardian, at whatever time.
+    package func isGuardian(_ person: Identifier, by record: Identifier) throws -> Bool {
+        try ask {
+            try $0.codes(
+                from: "\(person)/", below: "\(person)0", of: GuardianMark.parameter,
+                types: [GuardianMark.type])
+        }.contains { $0.record == record }
+    }
+
+    /// The patients for whom a person acts at a moment, as `Sidecar.patient` names them, with the
+    /// classes of their sensitive data that the person does not see.
+    package func wards(
+        of person: Identifier, atMs ms: Int64
+    ) throws -> [Identifier: Choice<Sensitivity>] {
+        try guardianships(of: person, atMs: ms).compactMapValues { all in
+            let begun = all.filter { $0.fromMs <= ms }
+            return begun.isEmpty ? nil : begun.scope.except
+        }
+    }
+}

@@ -1,0 +1,61 @@
+package import Contracts
+import FHIR
+import NodeSupport
+
+/// What a guardian sees of a patient's records, and whether they decide about it, as an extension
+/// of their RelatedPerson says.
+package struct GuardianScope: Hashable, Sendable {
+    /// Classes of sensitive data that are none of theirs.
+    package var except = Choice<Sensitivity>.none
+    /// Whether they decide, and do not only see.
+    package var decides = true
+
+    private static let url = "urn:cairn:guardian-scope"
+}
+
+extension GuardianScope {
+    /// Without the extension it is everything.
+    ///
+    /// - Throws: `NodeError`: `unprocessable` for an extension that is not understood: whoever
+    ///   wrote it meant less than everything.
+    init(of relatedPerson: JSONView) throws {
+        func scopes(_ name: String) -> [JSONView] {
+            relatedPerson[name]?.elements.filter { $0["url"]?.string == GuardianScope.url } ?? []
+        }
+        let found = scopes("extension")
+        guard found.count <= 1, scopes("modifierExtension").isEmpty else {
+            throw GuardianScope.problem
+        }
+        guard let scope = found.first else { return }
+        let parts = scope["extension"]?.elements.map { $0 } ?? []
+        guard !parts.isEmpty, GuardianScope.has(scope, only: ["url", "extension"]) else {
+            throw GuardianScope.problem
+        }
+        var classes: [Sensitivity] = []
+        for part in parts {
+            guard GuardianScope.has(part, only: ["url", "valueCode"]),
+                let code = part["valueCode"]?.string
+            else { throw GuardianScope.problem }
+            switch (part["url"]?.string, Sensitivity(rawValue: code)) {
+            case ("except"?, let one?): classes.append(one)
+            case ("acts"?, _) where code == "read": decides = false
+            default: throw GuardianScope.problem
+            }
+        }
+        except = Choice(classes)
+    }
+
+    private static func has(_ object: JSONView, only names: Set<String>) -> Bool {
+        object.members.allSatisfy { key, _ in names.contains(key.string ?? "") }
+    }
+
+    private static var problem: NodeError {
+        NodeError(
+            .unprocessable, "the RelatedPerson's extension \(url) is not understood",
+            hint: "it has extensions except, each with the valueCode of a class ("
+                + Choice<Sensitivity>.all.codes.joined(separator: ", ")
+                + "), and acts with the valueCode read; docs/reference/access-rules.md has an "
+                + "example"
+        )
+    }
+}

@@ -1,0 +1,139 @@
+import Glibc
+package import LedgerCore
+package import NodeSupport
+package import Synchronization
+import Vault
+
+/// `DIR/lost`: versions of this member that the ledger has and this node has not, for they were
+/// written after the backup from which its folder came, or too few fragments of them were left when
+/// the index took them over. One after the other: record (16 bytes), version (4, big-endian),
+/// locator (16).
+///
+/// The index leaves them out, and a record's next version follows them all the same.
+///
+/// Likewise what patients permitted or forbade since then: under version 0, the first and the last
+/// half of its transaction's id.
+package final class LostVersions: Sendable {
+    package struct Version: Hashable {
+        package let record: Identifier
+        package let number: UInt32
+    }
+
+    package struct Known {
+        package var versions: [Identifier: Version] = [:]
+        var newest: [Identifier: UInt32] = [:]
+
+        var consents: Set<Digest> = []
+
+        mutating func add(_ version: Version, _ locator: Identifier) {
+            guard version.number > 0 else {
+                if let id = Digest(version.record.bytes + locator.bytes) { consents.insert(id) }
+                return
+            }
+            versions[locator] = version
+            newest[version.record] = max(newest[version.record] ?? 0, version.number)
+        }
+    }
+
+    private let path: String
+    /// When the backup was made from which this folder came, in ms since 1970; `nil` once this node
+    /// is known to have caught up. Later whatever is missing is damage.
+    package let backupMs: UInt64?
+    /// Whether there may be more.
+    package var mayGrow: Bool { backupMs != nil }
+    package let known: Mutex<Known>
+
+    private static let entryBytes = 2 * Identifier.size + 4
+    /// Some ten million versions.
+    private static let bytesMax = 512 << 20
+
+    package init(_ directory: DataDirectory) throws {
+        path = directory.lost
+        if FileSystem.exists(directory.restored) {
+            let text = try FileSystem.read(directory.restored, limitBytes: 32)
+            backupMs = UInt64(String(decoding: text, as: UTF8.self).dropLast()) ?? 0
+        } else {
+            backupMs = nil
+        }
+        var known = Known()
+        if !FileSystem.isAbsent(path) {
+            let bytes = try FileSystem.read(path, limitBytes: LostVersions.bytesMax)
+            // A crash may have torn the last entry; it comes again.
+            for start in stride(
+                from: 0, through: bytes.count - LostVersions.entryBytes,
+                by: LostVersions.entryBytes)
+            {
+                let entry = bytes[start..<start + LostVersions.entryBytes]
+                guard let record = Identifier(entry.prefix(Identifier.size)),
+                    let locator = Identifier(entry.suffix(Identifier.size))
+                else { continue }
+                let number = entry.dropFirst(Identifier.size).prefix(4)
+                    .reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
+                known.add(Version(record: record, number: number), locator)
+            }
+        }
+        self.known = Mutex(known)
+    }
+
+    /// The newest lost version of a record; `nil` where none is.
+    func newest(_ record: Identifier) -> UInt32? { known.withLock { $0.newest[record] } }
+
+    /// How many versions are lost.
+    package var count: Int { known.withLock { $0.versions.count } }
+
+    /// All of them.
+    package var locators: Set<Identifier> { known.withLock { Set($0.versions.keys) } }
+
+    /// What patients said of which this node has no terms.
+    package var consents: Set<Digest> { known.withLock { $0.consents } }
+
+    /// Takes note of one of these.
+    package func note(consent id: Digest) throws {
+        guard !consents.contains(id), let record = Identifier(id.bytes.prefix(Identifier.size)),
+            let locator = Identifier(id.bytes.suffix(Identifier.size))
+        else { return }
+        try note(Version(record: record, number: 0), locator)
+    }
+
+    /// Whether a version that a transaction wrote is lost. After a restore, whatever the vault has
+    /// not is noted as such.
+    func holds(
+        _ locator: Identifier, of transaction: UnverifiedTransaction, _ vault: Vault
+    ) throws -> Bool {
+        if known.withLock({ $0.versions[locator] != nil }) { return true }
+        guard mayGrow, try !vault.hasWhole(locator) else { return false }
+        try note(locator, of: transaction)
+        return true
+    }
+
+    /// Takes note that a version is lost which a transaction wrote.
+    func note(_ locator: Identifier, of transaction: UnverifiedTransaction) throws {
+        let writes = try RecordsCommand.writes(transaction.intent.command)
+        for (write, place) in zip(writes, transaction.attachment.writes)
+        where place.locator == locator {
+            try note(Version(record: write.record, number: write.previous + 1), locator)
+        }
+    }
+
+    /// The lost versions of a record: their numbers, by locator.
+    package func versions(of record: Identifier) -> [Identifier: UInt32] {
+        // There may be millions, and most records have none.
+        guard newest(record) != nil else { return [:] }
+        return known.withLock { $0.versions }.filter { $0.value.record == record }
+            .mapValues(\.number)
+    }
+
+    private func note(_ version: Version, _ locator: Identifier) throws {
+        let number = withUnsafeBytes(of: version.number.bigEndian) { [UInt8]($0) }
+        let entry = version.record.bytes + number + locator.bytes
+        let descriptor = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+        guard descriptor >= 0 else { throw FileStream.failure("cannot write", path) }
+        defer { close(descriptor) }
+        // Over a torn entry, not behind it.
+        let end = Int(lseek(descriptor, 0, SEEK_END)) / entry.count * entry.count
+        guard pwrite(descriptor, entry, entry.count, off_t(end)) == entry.count,
+            fsync(descriptor) == 0
+        else { throw FileStream.failure("cannot write", path) }
+        known.withLock { $0.add(version, locator) }
+    }
+}

@@ -1,0 +1,73 @@
+package import LedgerCore
+package import LedgerRuntime
+package import NodeSupport
+package import Vault
+
+extension LedgerState {
+    /// The country whose law a member is under, as the ledger says; `nil` where it does not.
+    package func jurisdiction(of member: Identifier) throws -> String? {
+        let found = try self.member(member)?.description_p.jurisdiction
+        return found?.isEmpty ?? true ? nil : found
+    }
+}
+
+/// Ties the providers that are other members' nodes to the ledger, and to the transport. Every
+/// configuration that a vault uses goes through here.
+package struct ProviderTies: Sendable {
+    private let directory: DataDirectory
+    private let identity: NodeIdentity
+    private let state: LedgerState
+    private let peers: FragmentPeers?
+
+    /// - Parameter peers: without it, those nodes cannot be asked.
+    package init(
+        _ directory: DataDirectory, _ identity: NodeIdentity, _ state: LedgerState,
+        _ peers: FragmentPeers?
+    ) {
+        self.directory = directory
+        self.identity = identity
+        self.state = state
+        self.peers = peers
+    }
+
+    /// - Throws: `NodeError.conflict` where the file says something else of their jurisdictions
+    ///   than the ledger, and where the residency policy then leaves too few.
+    package func connect(_ configuration: VaultConfiguration) throws -> VaultConfiguration {
+        var connected = configuration
+        connected.providers = try configuration.providers.map { provider in
+            try (provider as? PeerProvider).map(connect) ?? provider
+        }
+        do { try connected.check() } catch VaultError.refused(let reason) {
+            throw ProvidersFile.unusable(directory, reason)
+        }
+        return connected
+    }
+
+    private func connect(_ peer: PeerProvider) throws -> any StorageBackend {
+        let member = peer.member
+        guard member != identity.member else {
+            throw ProvidersFile.unusable(
+                directory, "\(peer.name) is this member's own node: name a folder or a bucket")
+        }
+        // Asked at each placement: this node may hear of the member only later.
+        let law: @Sendable () -> String? = { [state] in try? state.jurisdiction(of: member) }
+        if let declared = peer.declaredJurisdiction, let law = law(), law != declared {
+            throw ProvidersFile.unusable(
+                directory,
+                "\(peer.name) has the jurisdiction \(declared), its member on the ledger \(law)")
+        }
+        let way = try peers?.way(
+            FragmentPeers.Host(url: peer.place, member: member), identity,
+            PeerDirectory(state: state))
+        return peer.reached(by: way.map(told), lawOnLedger: law)
+    }
+
+    /// Says why there is no reply as the vault does.
+    private func told(_ way: @escaping FragmentPeers.Way) -> PeerProvider.Way {
+        { call in
+            do { return try await way(call) } catch let error as NodeError {
+                throw PeerProvider.Unreached(error.message)
+            }
+        }
+    }
+}

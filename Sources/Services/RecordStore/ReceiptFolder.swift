@@ -1,0 +1,86 @@
+import Glibc
+package import LedgerCore
+import NodeSupport
+
+/// `DIR/erasures`: what this node said that it destroyed, and the certificates over it.
+package struct ReceiptFolder: Sendable {
+    package let path: String
+
+    package init(path: String) {
+        self.path = path
+    }
+
+    private func receipt(_ id: Digest) -> String { "\(path)/\(id).receipt" }
+    private func certificate(_ id: Digest) -> String { "\(path)/\(id).certificate" }
+
+    /// The receipt that was signed; `nil` where there is none.
+    package func read(_ id: Digest) throws -> WireSignedReceipt? { try read(receipt(id)) }
+
+    /// One that is damaged counts as none: whoever signed it has it, and no node stops for it.
+    private func read(_ path: String) throws -> WireSignedReceipt? {
+        if FileSystem.isAbsent(path) { return nil }
+        let bytes = try FileSystem.read(path, limitBytes: CertificateFile.bytesMax)
+        return try? Wire.decode(
+            WireSignedReceipt.self, from: bytes, what: "receipt",
+            limitBytes: CertificateFile.bytesMax)
+    }
+
+    /// Keeps a receipt. The ledger names it by its digest, so there is never a second one.
+    package func keep(_ signed: WireSignedReceipt, _ id: Digest) throws {
+        try FileSystem.makeDirectory(path, mode: 0o700)
+        try FileSystem.write(Wire.encode(signed), to: receipt(id), mode: 0o600)
+    }
+
+    private func receipt(_ id: Digest, of member: Identifier) -> String {
+        "\(path)/\(id).\(member)"
+    }
+
+    /// The receipt of another member's node, as it was brought; `nil` where it was not.
+    package func read(_ id: Digest, of member: Identifier) throws -> WireSignedReceipt? {
+        try read(receipt(id, of: member))
+    }
+
+    /// Keeps another member's receipt.
+    package func keep(_ signed: WireSignedReceipt, _ id: Digest, of member: Identifier) throws {
+        try FileSystem.makeDirectory(path, mode: 0o700)
+        try FileSystem.write(Wire.encode(signed), to: receipt(id, of: member), mode: 0o600)
+    }
+
+    /// The erasures of which there are receipts.
+    package func ids() throws -> [Digest] {
+        if FileSystem.isAbsent(path) { return [] }
+        return try FileSystem.names(in: path).compactMap {
+            $0.hasSuffix(".receipt") ? Digest(hex: String($0.dropLast(8))) : nil
+        }
+    }
+
+    private var restored: String { path + "/restored" }
+
+    /// Notes versions that were erased after the backup from which this folder came: the ledger in
+    /// it does not say so.
+    package func keepRestored(_ locators: Set<Identifier>) throws {
+        try FileSystem.makeDirectory(path, mode: 0o700)
+        try FileSystem.write(locators.sorted().flatMap(\.bytes), to: restored, mode: 0o600)
+    }
+
+    /// What `keepRestored` noted.
+    package func readRestored() throws -> Set<Identifier> {
+        if FileSystem.isAbsent(restored) { return [] }
+        let bytes = try FileSystem.read(restored, limitBytes: CertificateFile.bytesMax)
+        return Set(
+            stride(from: 0, to: bytes.count, by: Identifier.size).compactMap {
+                Identifier(bytes[$0..<min($0 + Identifier.size, bytes.count)])
+            })
+    }
+
+    /// A certificate that needs nothing more.
+    package func readCertificate(_ id: Digest) throws -> [UInt8]? {
+        if FileSystem.isAbsent(certificate(id)) { return nil }
+        return try FileSystem.read(certificate(id), limitBytes: CertificateFile.bytesMax)
+    }
+
+    package func keepCertificate(_ bytes: [UInt8], _ id: Digest) throws {
+        try FileSystem.makeDirectory(path, mode: 0o700)
+        try FileSystem.write(bytes, to: certificate(id), mode: 0o600)
+    }
+}

@@ -1,0 +1,62 @@
+package import FHIR
+import LedgerCore
+
+/// Files that a resource names by URL, wherever it does.
+package enum Attachments {
+    /// The ids of all `Binary` resources that stand under a key `url`, sorted.
+    package static func ids(in resource: JSONView) -> [String] {
+        // Most resources name none, and need not be walked.
+        guard hasWord(resource.rawBytes) else { return [] }
+        var names = Set<String>()
+        collect(resource, into: &names)
+        return names.sorted()
+    }
+
+    /// The file of this server that a URL names, and its version where it names one, as the
+    /// `Location` does under which a file was kept.
+    package static func file(at url: String) -> (id: String, version: String?)? {
+        var parts = url.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+        let isWhole = parts[0].contains(":") || url.hasPrefix("//")
+        var version: String?
+        if parts.count > 3, parts[parts.count - 2] == "_history" {
+            version = parts.removeLast()
+            parts.removeLast()
+        }
+        guard parts.count >= 2, parts[parts.count - 2] == "Binary" else { return nil }
+        let id = parts[parts.count - 1]
+        // Others have files under the same ids, but for random ones. Those are this server's under
+        // whatever address it had: 0.3.0 kept that as it came.
+        guard !isWhole || isRandom(id) else { return nil }
+        return (id, version)
+    }
+
+    /// Whether an id is one that this server makes, or a UUID.
+    private static func isRandom(_ id: String) -> Bool {
+        Identifier(hex: id.lowercased().filter { $0 != "-" }) != nil
+    }
+
+    private static let word = Array("Binary".utf8)
+
+    private static func hasWord(_ json: ArraySlice<UInt8>) -> Bool {
+        json.withUnsafeBytes { bytes in
+            var rest = bytes[...]
+            while let start = rest.firstIndex(of: word[0]) {
+                rest = rest[start...]
+                if rest.starts(with: word) { return true }
+                rest = rest.dropFirst()
+            }
+            return false
+        }
+    }
+
+    private static func collect(_ view: JSONView, into names: inout Set<String>) {
+        for element in view.elements { collect(element, into: &names) }
+        for (key, value) in view.members {
+            guard key.isString("url"), let url = value.string else {
+                collect(value, into: &names)
+                continue
+            }
+            if let file = file(at: url) { names.insert(file.id) }
+        }
+    }
+}

@@ -1,0 +1,148 @@
+package import Contracts
+import LedgerCore
+package import LedgerRuntime
+package import NodeSupport
+package import Synchronization
+package import Vault
+
+/// Takes published blocks over into the query index: from memory where this node wrote the version
+/// a moment ago, else from the vault.
+package final class Indexer: Sendable {
+    package let index: RecordIndex
+    package let vault: Vault
+    private let member: Identifier
+    let state: LedgerState
+    let expected = Mutex<[Identifier: IndexedVersion]>([:])
+    package let erased = Mutex(ErasedVersions())
+    package let changes = PatientChanges()
+    package let grown = GrownLabels()
+
+    package init(
+        _ directory: DataDirectory, _ identity: NodeIdentity, index: RecordIndex, vault: Vault,
+        state: LedgerState
+    ) throws {
+        self.index = index
+        self.vault = vault
+        member = identity.member
+        self.state = state
+        let restored = try ReceiptFolder(path: directory.erasures).readRestored()
+        erased.withLock { $0.restored = restored }
+    }
+
+    /// Versions that are handed in and will be published soon.
+    func expect(_ versions: [IndexedVersion]) {
+        expected.withLock { expected in
+            for version in versions { expected[version.row.locator] = version }
+        }
+    }
+
+    /// Versions that will not be published after all.
+    func forget(_ locators: [Identifier]) {
+        expected.withLock { expected in
+            for locator in locators { expected[locator] = nil }
+        }
+    }
+
+    /// Writes the blocks' versions in one index transaction.
+    package func publish(_ blocks: [ExecutedBlock]) async throws {
+        var batch = [PublishedBlock]()
+        for block in blocks {
+            var versions = [PublishedVersion]()
+            for outcome in block.outcomes where outcome.refusal == nil {
+                versions += try await self.versions(of: outcome.transaction)
+            }
+            batch.append(PublishedBlock(height: block.tip.height, versions: versions))
+        }
+        // Whoever acts for a patient from now on may have acted for another one before.
+        var wards = [Identifier]()
+        // Who has a record of a patient hears that it is about another one.
+        var left = Set<Identifier>()
+        for version in batch.flatMap(\.versions).map(\.version) where version.row.version > 1 {
+            guard let former = try index.subject(of: version.row.record) else { continue }
+            if version.row.type == GuardianMark.type { wards.append(former) }
+            if version.patient != former { left.insert(former) }
+        }
+        try index.apply(batch)
+        changes.note(batch, leaving: left)
+        for ward in wards { changes.noteGuardian(of: ward) }
+        for version in batch.flatMap(\.versions) { try noteLate(version.version) }
+    }
+
+    /// The versions that an accepted transaction wrote.
+    func versions(of transaction: UnverifiedTransaction) async throws -> [PublishedVersion] {
+        guard transaction.intent.contract == Contracts.Name.records.rawValue,
+            try isOwn(transaction)
+        else { return [] }
+        let locators = try living(transaction)
+        let known = expected.withLock { expected in
+            locators.map { expected.removeValue(forKey: $0) }
+        }
+        var versions = [PublishedVersion]()
+        for (locator, known) in zip(locators, known) {
+            let found: IndexedVersion? =
+                if let known { known } else { try await find(locator, of: transaction) }
+            guard let version = found else { continue }
+            try moveKeys(before: version)
+            versions.append(PublishedVersion(version: version, transaction: transaction.id))
+        }
+        return versions
+    }
+
+    /// Whether this member is the custodian of what a transaction wrote: each member's records stay
+    /// its own. The contract has compared the author's member with the node's that handed it in.
+    private func isOwn(_ transaction: UnverifiedTransaction) throws -> Bool {
+        try PeopleDirectory(state: state).person(transaction.intent.author)?.member == member
+    }
+
+    /// `nil` for a version that is lost: neither a start nor any later block waits for it.
+    private func find(
+        _ locator: Identifier, of transaction: UnverifiedTransaction
+    ) async throws -> IndexedVersion? {
+        if try index.lost.holds(locator, of: transaction, vault) { return nil }
+        do { return try await read(locator) } catch let error as VaultError {
+            guard try await vault.isLost(locator) else {
+                guard case .unknown = error else { throw error }
+                throw Indexer.writtenElsewhere
+            }
+            try index.lost.note(locator, of: transaction)
+            return nil
+        }
+    }
+
+    /// Somebody started a copy of the folder beside it, or put an older one in its place.
+    private static let writtenElsewhere = NodeError(
+        .damaged, "this node wrote a record whose keys are not in this folder",
+        hint: "where a copy of the folder runs as well, stop that one for good; then, or where "
+            + "this is an older copy, make an empty file named restored in the folder, and start "
+            + "the node again")
+
+    private func read(_ locator: Identifier) async throws -> IndexedVersion {
+        var sidecar = try Sidecar(bytes: try await vault.openSidecar(locator))
+        // A file can be larger than the memory, and no search looks into it.
+        let content = sidecar.form == .fhirJSON ? try await vault.open(locator).content : []
+        sidecar.patient = try patient(of: sidecar, content)
+        return try IndexedVersion(
+            sidecar: sidecar, content: content, locator: locator, contributors: index.contributors)
+    }
+}
+
+extension IndexedVersion {
+    /// What the index will hold of a planned write.
+    init(written write: PlannedWrite, contributors: [any IndexContributor.Type]) throws {
+        try self.init(
+            sidecar: write.sidecar, content: write.content, locator: write.locator,
+            contributors: contributors)
+    }
+}
+
+/// A version and the transaction that wrote it.
+struct PublishedVersion: Sendable {
+    let version: IndexedVersion
+    let transaction: Digest
+}
+
+/// The versions that one block wrote.
+struct PublishedBlock: Sendable {
+    let height: UInt64
+    let versions: [PublishedVersion]
+}

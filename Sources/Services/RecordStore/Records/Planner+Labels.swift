@@ -1,0 +1,127 @@
+import Contracts
+import FHIR
+import Identity
+import LedgerCore
+import LedgerRuntime
+
+extension Planner {
+    /// Says how sensitive a resource is: by its codes, its author, and what it is derived from.
+    /// What no rule can judge is what the member takes such data for.
+    ///
+    /// - Parameter before: of the version that it follows.
+    func label(_ write: inout PlannedWrite, _ resource: JSONView, before: Sidecar?) throws {
+        let patient = write.sidecar.patient
+        if write.sidecar.type == "Medication" {
+            let label = SensitivityLabel(of: resource, by: sensitivity)
+            write.medicine = Choice(names: label.codes)
+        }
+        // What is about nobody gives nobody away.
+        guard
+            patient != nil || !write.related.isEmpty
+                || SensitivityLabel.isClinical(write.sidecar.type)
+        else { return }
+        let label = SensitivityLabel(of: resource, by: sensitivity)
+        var classes = Choice(names: label.codes)
+        if !label.isKnown {
+            classes.bits |= try state.accessPolicy(of: request.caller.member).unknown
+        }
+        let former = before?.sensitivity.bits ?? 0
+        for source in label.sources {
+            let name = "\(source.type)/\(source.id)"
+            let other = try index.found(type: source.type, fhirID: source.id)
+            if try state.isGone(source.id, other) { classes.bits |= former }
+            guard let found = other else {
+                write.sidecar.awaited.append(name)
+                continue
+            }
+            guard found.data.subject == patient else { continue }
+            // Nobody learns from a label of their own what is hidden from them, nor ends it.
+            let isKnown = try request.reader?.knows(found) ?? true
+            classes.bits |= found.data.sensitivity.bits & (isKnown ? UInt32.max : former)
+        }
+        write.sidecar.sensitivity = classes
+        write.sources = label.sources.map { "\($0.type)/\($0.id)" }
+        if label.isFixed { write.judged = Choice(names: label.judged) }
+    }
+}
+
+extension Records {
+    /// Finishes a write with what is kept beside the version that it follows.
+    package func finish(_ write: inout PlannedWrite, _ planner: Planner) async throws {
+        let follows = write.satisfiedBy == nil && write.previous > 0
+        let before = follows ? try await newestSidecar(write.record) : nil
+        try planner.finish(&write, before: before)
+        write.sidecar.sensitivity.bits |= try await classes(ofMedicines: write.sources).bits
+        if let judged = write.judged, before?.form == .fhirJSON {
+            write.sidecar.sensitivity.bits |= try await added(judged, to: write.record).bits
+        }
+    }
+
+    /// The classes that a version belongs to, by the rules, though a mark declassifies it: the mark
+    /// came along from the version before, and speaks of what that one said. Of a new mark, none.
+    private func added(
+        _ judged: Choice<Sensitivity>, to record: Identifier
+    ) async throws -> Choice<Sensitivity> {
+        guard let row = try index.current(record: record) else { return .none }
+        let before = try await open(row, isDecided: true)
+        let label = SensitivityLabel(
+            of: try JSONDocument(parsing: try before.served()).root, by: sensitivity)
+        guard label.isFixed else { return .none }
+        let declassified =
+            Choice<Sensitivity>(names: label.judged).bits
+            & ~before.sidecar.sensitivity.bits
+        return Choice(bits: judged.bits & ~declassified)
+    }
+}
+
+extension Choice<Sensitivity> {
+    /// Classes as the rules name them.
+    package init(names: Set<String>) { self.init(names.compactMap(Sensitivity.init(rawValue:))) }
+}
+
+extension [PlannedWrite] {
+    /// Lets the writes of one transaction be about whom, and as sensitive as, those are that they
+    /// name, whichever comes first.
+    mutating func inherit() {
+        let mayInherit = contains {
+            !$0.related.isEmpty || !$0.sidecar.awaited.isEmpty || !$0.sidecar.sensitivity.isEmpty
+                || !$0.medicine.isEmpty
+        }
+        guard mayInherit else { return }
+        let places = Dictionary(
+            indices.map { (self[$0].row.reference, $0) }, uniquingKeysWith: { first, _ in first })
+        var hasChanged = true
+        while hasChanged {
+            hasChanged = false
+            for index in indices where self[index].sidecar.patient == nil {
+                let patients = self[index].related.compactMap { places[$0] }.compactMap {
+                    self[$0].sidecar.patient
+                }
+                guard let patient = patients.first else { continue }
+                self[index].sidecar.patient = patient
+                hasChanged = true
+            }
+        }
+        for index in indices { self[index].sidecar.awaited.removeAll { places[$0] != nil } }
+        inheritLabels(places)
+    }
+
+    private mutating func inheritLabels(_ places: [String: Int]) {
+        var hasChanged = true
+        while hasChanged {
+            hasChanged = false
+            for index in indices {
+                let sidecar = self[index].sidecar
+                var classes = sidecar.sensitivity
+                for place in self[index].sources.compactMap({ places[$0] }) {
+                    classes.bits |= self[place].medicine.bits
+                    guard self[place].sidecar.patient == sidecar.patient else { continue }
+                    classes.bits |= self[place].sidecar.sensitivity.bits
+                }
+                guard classes != sidecar.sensitivity else { continue }
+                self[index].sidecar.sensitivity = classes
+                hasChanged = true
+            }
+        }
+    }
+}

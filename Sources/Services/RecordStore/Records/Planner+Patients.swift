@@ -1,0 +1,116 @@
+import FHIR
+import LedgerCore
+import SearchIndex
+import Vault
+
+/// Whom resources are about.
+extension Planner {
+    /// Says whom a resource is about: the Patient whom it names by a reference, or by an identifier
+    /// that one Patient alone has, or one alone of those that no other replaced; else whoever the
+    /// records are about that it names.
+    ///
+    /// Also where a Patient whom it refers to is not there yet: files that are loaded side by side
+    /// come in any order.
+    ///
+    /// - Parameter before: of the version that it follows.
+    func findPatient(_ write: inout PlannedWrite, _ resource: JSONView, before: Sidecar?) throws {
+        if PatientCompartment.isPatient(resource) {
+            // Authors choose the ids of what they stamp. By another Patient's they would get at
+            // that one's records.
+            if let other = try index.current(type: "Patient", fhirID: write.sidecar.fhirID),
+                other.record != write.record
+            {
+                throw LedgerProblem.error("record-exists")
+            }
+            write.sidecar.patient = try patient(write.sidecar.fhirID)
+        } else if let text = PatientCompartment.subject(of: resource),
+            case .relative("Patient", let id, _) = ReferenceTarget(text)
+        {
+            write.sidecar.patient = try former(id, of: write.record, before) ?? patient(id)
+        } else if let patient = try identified(in: resource) {
+            write.sidecar.patient = patient
+        } else {
+            try follow(&write, PatientCompartment.related(to: resource))
+        }
+    }
+
+    /// Whose a record was that goes on naming a Patient who is not there. Where that one alone was
+    /// erased, the name means nobody any more, and what the patient said holds for the record.
+    private func former(
+        _ id: String, of record: Identifier, _ before: Sidecar?
+    ) throws -> Identifier? {
+        guard let former = before?.patient, try index.current(type: "Patient", fhirID: id) == nil
+        else { return nil }
+        let isNamed = try index.ask { try $0.entries(record) }.contains { entry in
+            guard ["patient", "subject"].contains(entry.parameter),
+                case .reference("Patient"?, let named) = entry.value
+            else { return false }
+            return named == id
+        }
+        return isNamed ? former : nil
+    }
+
+    private func identified(in resource: JSONView) throws -> Identifier? {
+        for (system, value) in PatientCompartment.identifiers(of: resource) {
+            let identifier: TokenMatch =
+                system.map { .exact(system: $0, code: value) } ?? .noSystem(code: value)
+            let named = IndexClause.token(parameter: "identifier", anyOf: [identifier])
+            // Of somebody who was registered twice, the one that goes on is meant.
+            for more in [[ReplacedMark.absent], []] {
+                let query = IndexQuery(
+                    type: "Patient", clauses: [named, CopyMark.absent] + more, limit: 2)
+                let found = try index.rows(query, in: .whole)
+                if found.count == 1 { return found[0].data.subject }
+            }
+        }
+        return nil
+    }
+
+    private func follow(
+        _ write: inout PlannedWrite, _ related: [(type: String, id: String)]
+    ) throws {
+        for (type, id) in related {
+            // Nobody learns from where their own is filed what is hidden from them.
+            guard let found = try index.found(type: type, fhirID: id),
+                let patient = found.data.subject, try request.reader?.knows(found) ?? true
+            else { continue }
+            write.sidecar.patient = patient
+            return
+        }
+        write.related = related.map { "\($0.type)/\($0.id)" }
+    }
+}
+
+extension Indexer {
+    /// The patient in whose compartments the records of a Patient's FHIR id are kept.
+    func patient(named id: String) throws -> Identifier {
+        do {
+            return try vault.keystore.patient(named: id) { [index] in
+                try index.current(type: "Patient", fhirID: id).flatMap {
+                    try index.subject(of: $0.record)
+                }
+            }
+        } catch {
+            throw VaultProblem.error(error)
+        }
+    }
+
+    /// Whom a version is about, by what the program knows now.
+    func patient(of sidecar: Sidecar, _ content: [UInt8]) throws -> Identifier? {
+        guard let id = try sidecar.overlookedPatient(in: content) else { return sidecar.patient }
+        return try patient(named: id)
+    }
+}
+
+extension Sidecar {
+    /// The id of a Patient whom a resource names that an earlier version of the program took to be
+    /// about nobody; `nil` for every other one.
+    package func overlookedPatient(in content: [UInt8]) throws -> String? {
+        guard patient == nil, form == .fhirJSON else { return nil }
+        let resource = try JSONDocument(parsing: try served(content)).root
+        guard let text = PatientCompartment.subject(of: resource),
+            case .relative("Patient", let id, _) = ReferenceTarget(text)
+        else { return nil }
+        return id
+    }
+}

@@ -1,0 +1,374 @@
+import Crypto
+package import FHIR
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import struct LedgerCore.Digest
+
+/// Decides what a write is, against the state and index of this moment: which record, which
+/// version, which claims. The contracts have the last word.
+package struct Planner {
+    let index: RecordIndex
+    let state: LedgerState
+    let claimKeys: ReservationKeys
+    let request: WriteRequest
+    let nowMs: UInt64
+    /// Whether the author stamps what is written, or signed the request for it.
+    let isStamped: Bool
+    /// Whether resources are committed to by their elements: as the author did, else wherever the
+    /// ledger takes it.
+    let byElements: Bool
+    /// Commitments that were made already, by position.
+    var commitments: [Commitment] = []
+    /// The patient in whose compartments the records of a Patient's FHIR id are kept.
+    let patient: @Sendable (_ fhirID: String) throws -> Identifier
+    let sensitivity: SensitivityTable
+    let validator = ResourceValidator()
+
+    /// A resource to create.
+    struct Creation {
+        let type: String
+        let resource: JSONView
+        let ifNoneExist: String?
+        /// Which of the request's writes it is; seeds the stamped ids.
+        let position: Int
+    }
+
+    // MARK: Targets: which record a write is about
+
+    /// A new record under a server-given id, or the one that already satisfies `ifNoneExist`.
+    func createTarget(type: String, ifNoneExist: String?, position: Int) throws -> Target {
+        let record = newRecord(position)
+        var target = Target(
+            record: record, previous: 0, type: type, fhirID: record.description,
+            position: position, lastUpdatedMs: Int64(clamping: nowMs))
+        guard let ifNoneExist else { return target }
+        let query = try search(type: type, ifNoneExist)
+        let criteria = query.canonicalCriteria
+        target.conditional = true
+        // What an identifier names must not be there twice. By anything else somebody could ask
+        // what a hidden record says, so to that it is not there.
+        let isNamed = query.criteria.count == 1 && query.criteria.allSatisfy(\.isIdentifier)
+        let known = request.reader?.scope ?? RecordIndex.everything
+        let scope = isNamed ? RecordIndex.everything : known
+        var claims = claimKeys.condition(type: type, criteria: criteria)
+        var passed = 0
+        // A claim whose row is not in the index yet belongs to a block that is being published.
+        while let holder = try holder(of: claims), let row = try index.current(record: holder) {
+            let ofHolder = try search(type: type, ifNoneExist, id: row.fhirID)
+            // What is sent under the number of somebody who was registered twice is for the Patient
+            // that goes on.
+            if try !row.deleted && !index.isReplaced(row)
+                && !index.matches(ofHolder, atMost: 1, in: scope).isEmpty
+            {
+                try request.reader?.requireKnown(row)
+                target.satisfiedBy = row
+                break
+            }
+            // It may have been let go since: the state is ahead of the index.
+            guard try self.holder(of: claims) == holder else { break }
+            // Its holder is hidden from the author, or holds it in error. Another claim stands in
+            // for it: without any, two equal creates would tell of a hidden record.
+            passed += 1
+            let next = "\(criteria)&\(holder)"
+            claims = passed < 16 ? claimKeys.condition(type: type, criteria: next) : []
+        }
+        target.claims = claims.map { ($0, .condition) }
+        target.held = claims.map { .init(id: $0, criteria: criteria) }
+        guard target.satisfiedBy == nil else { return target }
+        let matches = try index.matches(query, atMost: 2, in: scope)
+        for match in matches { try request.reader?.requireKnown(match) }
+        guard matches.count < 2 else {
+            throw NodeError(
+                .preconditionFailed, "If-None-Exist matches more than one \(type)",
+                hint: "make the criteria precise")
+        }
+        target.satisfiedBy = matches.first
+        return target
+    }
+
+    /// The record that holds a conditional create's claims.
+    private func holder(of claims: [Digest]) throws -> Identifier? {
+        for claim in claims {
+            let held = try state.claim(claim, of: request.caller.member, nowMs: nowMs)
+            if let held { return Identifier(held.record) }
+        }
+        return nil
+    }
+
+    /// The record of `type/id`: the next version of an existing one, or a new one under that id.
+    func updateTarget(
+        type: String, id: String, ifMatch: String?, position: Int
+    ) throws -> Target {
+        let current = try index.current(type: type, fhirID: id)
+        if current == nil, ifMatch != nil { request.reader?.noteAbsence() }
+        if let current, try request.reader?.hides(current, for: .update) == true {
+            try check(ifMatch, against: nil, type: type)
+            throw NodeError(
+                .forbidden, "another \(type) has this id, and it is not for you to see",
+                hint: "let the server choose an id: POST it")
+        }
+        // Before a condition is compared: a copy's version says nothing to whoever wants to write.
+        if let record = current?.record ?? Identifier(hex: id) {
+            try state.requireOwn(record, request.caller.member)
+        }
+        try check(ifMatch, against: current, type: type)
+        if let current {
+            try checkStamped(current)
+            return Target(
+                record: current.record, previous: index.newest(current), type: type, fhirID: id,
+                position: position,
+                lastUpdatedMs: max(Int64(clamping: nowMs), current.lastUpdatedMs + 1))
+        }
+        // Under the id of an erased record nothing else may be meant.
+        if let record = Identifier(hex: id), let erasure = try state.erasure(of: record) {
+            throw NodeError(erased: erasure)
+        }
+        guard request.stamp?.follows == nil else {
+            throw NodeError(.conflict, "the stamp follows a version of a record that is not there")
+        }
+        let record = newRecord(position)
+        var target = Target(
+            record: record, previous: 0, type: type, fhirID: id, position: position,
+            lastUpdatedMs: Int64(clamping: nowMs))
+        target.claims = claimKeys.name(type: type, id: id).map { ($0, .name) }
+        return target
+    }
+
+    /// The record to delete; `nil` where there is none, or it is gone already.
+    func deleteTarget(
+        type: String, id: String, ifMatch: String?, position: Int
+    ) throws -> Target? {
+        var current = try index.current(type: type, fhirID: id)
+        if current == nil { request.reader?.noteAbsence() }
+        if let hidden = current, try request.reader?.hides(hidden, for: .delete) == true {
+            current = nil
+        }
+        if let current { try state.requireOwn(current.record, request.caller.member) }
+        try check(ifMatch, against: current, type: type)
+        guard let current, !current.deleted else { return nil }
+        try checkStamped(current)
+        return Target(
+            record: current.record, previous: index.newest(current), type: type, fhirID: id,
+            position: position,
+            lastUpdatedMs: max(Int64(clamping: nowMs), current.lastUpdatedMs + 1))
+    }
+
+    private func newRecord(_ position: Int) -> Identifier {
+        if let stamp = request.stamp { return stamp.record(position) }
+        var random = SystemRandomNumberGenerator()
+        return Identifier(using: &random)
+    }
+
+    private func checkStamped(_ current: VersionRow) throws {
+        guard let stamp = request.stamp else { return }
+        guard let follows = stamp.follows, follows.record == current.record,
+            follows.version == index.newest(current)
+        else {
+            try request.reader?.noteNamed([current])
+            var error = NodeError(
+                .conflict, "the stamp does not follow the record's newest version",
+                hint: "stamp it anew with the record and version in the answer's headers")
+            error.existing = (current.record.description, index.newest(current))
+            throw error
+        }
+    }
+
+    /// The search of `If-None-Exist`; with `id`, whether that one resource matches.
+    private func search(
+        type: String, _ ifNoneExist: String, id: String? = nil
+    ) throws -> SearchQuery {
+        let text = ConditionalQuery.query(ifNoneExist, type: type, base: request.base)
+        guard let text else {
+            throw NodeError(.badRequest, ConditionalQuery.refusal(type: type))
+        }
+        do {
+            var parameters = try QueryString.pairs(text)
+            if let id { parameters.append(("_id", id)) }
+            let query = try SearchQuery(type: type, parameters: parameters, base: request.base)
+            guard !query.criteria.isEmpty else {
+                throw NodeError(.badRequest, "If-None-Exist names no criteria")
+            }
+            return query
+        } catch let error as SearchError {
+            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
+        } catch let error as QueryString.Failure {
+            throw NodeError(.badRequest, error.description)
+        }
+    }
+
+    // MARK: Content
+
+    /// Checks a resource against the definitions of its type.
+    func validate(_ resource: JSONView, type: String) throws {
+        guard type != "Subscription" else {
+            throw NodeError(
+                .unprocessable, "a Subscription is no record",
+                hint: "begin one with POST /fhir/Subscription, and end it with DELETE")
+        }
+        let issues = validator.validate(resource, expectedType: type)
+        guard issues.contains(where: \.isError) else {
+            if type == "Consent" { try requireHarmless(resource) }
+            if type == GuardianMark.type { _ = try GuardianScope(of: resource) }
+            return
+        }
+        let structural = issues.contains(where: \.isStructural)
+        throw NodeError(
+            structural ? .badRequest : .unprocessable,
+            structural ? "this is no FHIR R4 \(type)" : "the \(type) breaks rules of FHIR R4",
+            hint: "correct the elements that are named, then send it again", issues: issues)
+    }
+
+    /// The write of a FHIR resource with its references resolved.
+    package func write(
+        _ target: Target, resource: JSONView,
+        references: [(occurrence: ReferenceOccurrence, replacement: String)]
+    ) -> PlannedWrite {
+        let content = Array(resource.rawBytes)
+        var sidecar = Sidecar(
+            record: target.record, version: target.previous + 1, type: target.type,
+            fhirID: target.fhirID, lastUpdatedMs: target.lastUpdatedMs, form: .fhirJSON,
+            author: request.caller.person)
+        sidecar.edits = ServerFields.edits(
+            for: resource, id: target.fhirID, versionId: Int(sidecar.version),
+            lastUpdatedMs: target.lastUpdatedMs, references: references)
+        sidecar.contentBytes = UInt64(content.count)
+        return plan(target, content: content, resource, sidecar: sidecar)
+    }
+
+    /// The write of a deletion.
+    func deletion(_ target: Target) -> PlannedWrite {
+        var sidecar = Sidecar(
+            record: target.record, version: target.previous + 1, type: target.type,
+            fhirID: target.fhirID, lastUpdatedMs: target.lastUpdatedMs, form: .tombstone,
+            author: request.caller.person)
+        sidecar.contentBytes = 0
+        return plan(target, content: [], nil, sidecar: sidecar)
+    }
+
+    /// The commitment to a content, which may be a resource.
+    func commitment(to content: [UInt8], _ resource: JSONView?, secret: Digest) -> Commitment {
+        guard byElements, let resource else { return Commitment(content: content, secret: secret) }
+        return Commitment(content: content, secret: secret) { ElementLines.visit(resource, $0) }
+    }
+
+    private func plan(
+        _ target: Target, content: [UInt8], _ resource: JSONView?, sidecar: Sidecar
+    ) -> PlannedWrite {
+        let secret = self.secret(target.position)
+        let commitment =
+            target.position < commitments.count
+            ? commitments[target.position]
+            : self.commitment(to: content, resource, secret: secret)
+        var random = SystemRandomNumberGenerator()
+        var write = PlannedWrite(
+            record: target.record, previous: target.previous, content: content, secret: secret,
+            commitment: commitment, sidecar: sidecar, locator: Identifier(using: &random))
+        write.claims = target.claims
+        write.sidecar.claims = target.held
+        write.conditional = target.conditional
+        write.satisfiedBy = target.satisfiedBy
+        return write
+    }
+
+    /// The commitment secret of one write: the author's, or fresh.
+    func secret(_ position: Int) -> Digest {
+        if let stamp = request.stamp { return stamp.secret(position) }
+        return SymmetricKey(size: .bits256).withUnsafeBytes { Digest($0) } ?? .zero
+    }
+
+    /// Gives the write its compartment, lets go of the condition that it does not meet itself, and
+    /// ends or carries on the claims that its record holds. `before`: of the version that it
+    /// follows.
+    func finish(_ write: inout PlannedWrite, before: Sidecar?) throws {
+        guard write.satisfiedBy == nil else { return }
+        try requireTier()
+        try request.reader?.requireOthersWord(toChange: write)
+        var served: JSONView?
+        if write.sidecar.form == .fhirJSON {
+            served = try JSONDocument(parsing: try write.sidecar.served(write.content)).root
+        }
+        if let served {
+            try request.reader?.requireFiles(namedIn: served)
+            try request.reader?.requireOthersWord(on: write, served)
+            try findPatient(&write, served, before: before)
+            // What it names may have been erased since: it is not for everybody then.
+            if write.sidecar.patient == nil, !write.related.isEmpty {
+                write.sidecar.patient = before?.patient
+            }
+            // A client's own id is one that it updates, also where nothing is there yet.
+            let isCreation =
+                write.previous == 0 && write.sidecar.fhirID == write.record.description
+            try request.reader?.requireScope(
+                to: isCreation ? .create : .update, write.sidecar.type,
+                about: write.sidecar.patient)
+            try label(&write, served, before: before)
+        }
+        if let served, !write.sidecar.claims.isEmpty {
+            // Held by what does not match, the claim would answer for a resource nobody asked for.
+            let unmet = write.sidecar.claims.filter { claim in
+                !matches(served, write.sidecar, criteria: claim.criteria)
+            }.map(\.id)
+            write.sidecar.claims.removeAll { unmet.contains($0.id) }
+            write.claims.removeAll { unmet.contains($0.id) }
+        }
+        guard let before else { return }
+        if served == nil {
+            write.sidecar.patient = before.patient
+            write.sidecar.sensitivity = before.sensitivity
+        }
+        write.sidecar.judgedIn = before.judgedIn
+        write.sidecar.earlierAuthors = Set(before.earlierAuthors + [before.author]).sorted()
+        for claim in before.claims {
+            if let served, matches(served, write.sidecar, criteria: claim.criteria) {
+                write.sidecar.claims.append(claim)
+            } else {
+                write.released.append(claim.id)
+            }
+        }
+    }
+
+    /// Whether a resource as sent meets the criteria of the conditional create that it comes with.
+    func matches(_ resource: JSONView, _ target: Target, criteria: String) -> Bool {
+        matches(
+            resource, type: target.type, id: target.fhirID, timeMs: target.lastUpdatedMs,
+            criteria: criteria)
+    }
+
+    private func matches(_ resource: JSONView, _ sidecar: Sidecar, criteria: String) -> Bool {
+        matches(
+            resource, type: sidecar.type, id: sidecar.fhirID, timeMs: sidecar.lastUpdatedMs,
+            criteria: criteria)
+    }
+
+    private func matches(
+        _ resource: JSONView, type: String, id: String, timeMs: Int64, criteria: String
+    ) -> Bool {
+        // Claims are kept under canonical criteria, which parse as the query they came from did.
+        guard let pairs = try? QueryString.pairs(criteria),
+            let query = try? SearchQuery(type: type, parameters: pairs)
+        else { return false }
+        let entries = SearchIndexer.entries(of: resource, id: id, timeMs: timeMs)
+        return query.criteria.allSatisfy { $0.matches(entries) }
+    }
+}
+
+extension SearchCriterion {
+    /// Whether it names something by whole identifiers. A system alone says what sort of thing it
+    /// is, and several at once what else it is called.
+    fileprivate var isIdentifier: Bool {
+        code == "identifier" && modifier == .none
+            && terms.allSatisfy { if case .system = $0 { false } else { true } }
+    }
+}
+
+extension Substring {
+    /// Without blanks at either end.
+    var trimmed: String {
+        var text = self
+        while text.first == " " { text.removeFirst() }
+        while text.last == " " { text.removeLast() }
+        return String(text)
+    }
+}

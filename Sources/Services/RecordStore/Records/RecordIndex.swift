@@ -1,0 +1,260 @@
+import ChainStore
+package import Crypto
+package import FHIR
+import Identity
+package import LedgerCore
+package import NodeSupport
+package import SearchIndex
+package import struct LedgerCore.Digest
+
+/// The query index as the node uses it: rows of versions, and FHIR searches as index queries.
+package final class RecordIndex: Sendable {
+    private let index: SearchIndex.Index
+    let member: Identifier
+    /// For the node's own work.
+    static let everything = IndexScope.whole
+    /// What the ledger has and no index can.
+    package let lost: LostVersions
+    package let contributors: [any IndexContributor.Type]
+
+    /// Opens it, made if absent.
+    package init(
+        _ directory: DataDirectory, _ identity: NodeIdentity,
+        contributors: [any IndexContributor.Type], planning: IndexPlanning = IndexPlanning()
+    ) throws {
+        self.contributors = contributors
+        lost = try LostVersions(directory)
+        member = identity.member
+        index = try RecordIndex.telling {
+            try SearchIndex.Index.open(
+                directory: directory.index, storageRootKey: identity.keys.storageRoot,
+                earlierRootKeys: identity.keys.earlierStorageRoots, secrets: directory.indexKey,
+                planning: planning)
+        }
+    }
+
+    package func ask<Result>(_ body: (SearchIndex.Index) throws -> Result) throws -> Result {
+        try RecordIndex.telling { try body(index) }
+    }
+
+    /// Says what to do where the disk is full, or gave back other pages than were written.
+    private static func telling<Result>(_ body: () throws -> Result) throws -> Result {
+        do {
+            return try body()
+        } catch IndexError.altered {
+            throw NodeError(
+                .damaged, "the query index was altered on the disk, or is damaged",
+                hint:
+                    "stop the node, remove index/\(Index.fileName) from its folder, and "
+                    + "start it: it builds the index again")
+        } catch IndexError.full {
+            throw NodeError(
+                .storageFull, "no space left for the query index",
+                hint: "free space on the node's disk, then try again")
+        }
+    }
+
+    /// Tells the index of a stopped node that it is as far as the ledger, where no record of the
+    /// blocks between has content: what measures a ledger alone makes such blocks.
+    package static func moveToHead(of directory: DataDirectory) throws {
+        let state = try RocksLedgerStore(directory: directory.state, readOnly: true)
+        defer { state.close() }
+        guard let height = try state.head()?.height else { return }
+        let index = try RecordIndex(directory, try NodeIdentity.open(directory), contributors: [])
+        try index.index.apply(IndexBatch(appliedHeight: height))
+        try index.close()
+    }
+
+    /// The height up to which every block is in the index.
+    package var appliedHeight: UInt64? { get throws { try ask { try $0.appliedHeight } } }
+
+    /// Whether this version of the program made all of it.
+    package var isCurrent: Bool { get throws { try ask { try $0.isCurrent } } }
+
+    /// Gives the database back. Nothing is called after it.
+    package func close() throws { try index.close() }
+
+    /// The newest version of a resource, deleted or not.
+    package func current(type: String, fhirID: String) throws -> VersionRow? {
+        try ask { try $0.resource(type: type, fhirId: fhirID) }.map(row)
+    }
+
+    /// The newest version of a record, deleted or not.
+    package func current(record: Identifier) throws -> VersionRow? {
+        try ask { try $0.resource(record: record) }.map(row)
+    }
+
+    /// The version that a record's next one follows: the newest that the ledger has, also where its
+    /// content is lost.
+    package func newest(_ row: VersionRow) -> UInt32 {
+        max(row.version, lost.newest(row.record) ?? 0)
+    }
+
+    /// One version of a record.
+    package func version(record: Identifier, _ number: UInt32) throws -> VersionRow? {
+        try ask { try $0.version(record, UInt64(number)) }.map(row)
+    }
+
+    /// Newest first.
+    package func history(record: Identifier) throws -> [VersionRow] {
+        try ask { try $0.history(record) }.map(row).sorted { $0.version > $1.version }
+    }
+
+    /// The id of the transaction that wrote a version.
+    package func transaction(of row: VersionRow) throws -> Digest? {
+        try ask { try $0.version(row.record, UInt64(row.version)) }?.transaction
+    }
+
+    /// The patient in whose compartment a record is: that patient's record.
+    package func subject(of record: Identifier) throws -> Identifier? {
+        try ask { try $0.resource(record: record) }?.subject
+    }
+
+    /// The versions of a record with their places on the ledger, newest first.
+    package func places(of record: Identifier) throws -> [(row: VersionRow, place: Records.Place)] {
+        try ask { try $0.history(record) }.map {
+            (row($0), Records.Place(transaction: $0.transaction, height: $0.height))
+        }.sorted { $0.row.version > $1.row.version }
+    }
+
+    /// Lets the key of its pages follow from another storage root key. Blocking.
+    package func renew(storageRootKey: SymmetricKey) throws {
+        try ask { try $0.renew(storageRootKey: storageRootKey) }
+    }
+
+    /// Forgets records and everything that searches found them by.
+    package func erase(_ records: [Identifier]) throws { try ask { try $0.erase(records) } }
+
+    /// All records of a patient, or those of a type, deleted ones too.
+    package func records(ofSubject subject: Identifier, type: String? = nil) throws -> [VersionRow]
+    {
+        try ask { try $0.records(ofSubject: subject, type: type) }.map(row)
+    }
+
+    /// How many these are.
+    package func count(ofSubject subject: Identifier) throws -> Int {
+        try ask { try $0.count(ofSubject: subject) }
+    }
+
+    /// All that a query finds within a scope, page by page, up to its limit.
+    ///
+    /// - Parameter isBrief: whether a page that ended early, for it took too long, will do.
+    package func rows(
+        _ query: IndexQuery, in scope: IndexScope, isBrief: Bool = false
+    ) throws -> [FoundRecord] {
+        var query = query
+        var rows = [FoundRecord]()
+        let limit = query.limit
+        repeat {
+            query.limit = min(limit - rows.count, IndexLimits.pageRowsMax)
+            let page = try ask { try $0.find(query, in: scope) }
+            rows += try page.rows.map(found)
+            query.cursor = page.next
+        } while !isBrief && query.cursor != nil && rows.count < limit
+        return rows
+    }
+
+    /// The first few matches of a query among this member's own records, whatever its page size. Of
+    /// somebody who was registered twice it is the Patient that goes on, where that one alone is.
+    func matches(
+        _ query: SearchQuery, atMost limit: Int, in scope: IndexScope
+    ) throws -> [VersionRow] {
+        var plan = try SearchPlan.query(query)
+        plan.clauses.append(CopyMark.absent)
+        plan.limit = limit
+        plan.wantsTotal = false
+        plan.countOnly = false
+        // A page that ended early would say that nothing matches, or only one.
+        let found = try rows(plan, in: scope).map(\.row)
+        guard found.count > 1 else { return found }
+        plan.clauses.append(ReplacedMark.absent)
+        let inUse = try rows(plan, in: scope).map(\.row)
+        return inUse.count == 1 ? inUse : found
+    }
+
+    /// One page of a query, as if what the scope does not admit were not there.
+    ///
+    /// - Parameters:
+    ///   - more: what must hold beside the query's own conditions.
+    ///   - limit: the most records, where that is fewer than the query asks for.
+    package func search(
+        _ query: SearchQuery, in scope: IndexScope, and more: [IndexClause] = [],
+        atMost limit: Int = .max
+    ) throws -> Page {
+        let result: IndexPage
+        let sealed: Int
+        do {
+            var plan = try SearchPlan.query(query)
+            plan.clauses += more
+            plan.limit = min(plan.limit, limit)
+            result = try ask { try $0.find(plan, in: scope) }
+            sealed = try sealedDocuments(plan, in: scope)
+        } catch IndexError.cursorUnusable {
+            throw NodeError(
+                .badRequest, "the _cursor is not one of this search",
+                hint: "follow the next link of a page as it is")
+        } catch IndexError.queryTooLarge {
+            throw NodeError(
+                .badRequest, "the search has too many values, or counts too much",
+                hint: "split it, or name a patient")
+        }
+        return Page(
+            found: try result.rows.map(found), total: result.total.map(Int.init),
+            nextCursor: result.next, sealedDocuments: sealed)
+    }
+
+    /// What one page has, and how to go on.
+    package struct Page: Sendable {
+        package let found: [FoundRecord]
+        package let total: Int?
+        package let nextCursor: String?
+        /// Documents of the patients that were named whose content nobody here can read: it may
+        /// match, too. On the first page alone.
+        package let sealedDocuments: Int
+    }
+
+    /// Hands over all that patients are found by, and all that is said of them.
+    func forEachPatientEntry(
+        _ visit: (_ patient: Identifier, _ entry: PatientEntry) throws -> Void
+    ) throws { try ask { try $0.forEachPatientEntry(visit) } }
+
+    /// What keys for an index elsewhere follow from.
+    var rootOfOtherIndices: SymmetricKey? { index.rootOfOtherIndices }
+
+    /// Takes published blocks over in one index transaction.
+    func apply(_ blocks: [PublishedBlock]) throws {
+        guard let last = blocks.last else { return }
+        var batch = IndexBatch(appliedHeight: last.height)
+        for block in blocks {
+            for published in block.versions {
+                batch.versions.append(row(published, height: block.height))
+            }
+        }
+        try ask { try $0.apply(batch) }
+    }
+
+    func row(_ published: PublishedVersion, height: UInt64) -> IndexableVersion {
+        let version = published.version
+        let row = version.row
+        var indexed = IndexableVersion(
+            record: row.record, type: row.type, fhirId: row.fhirID, version: UInt64(row.version),
+            method: row.deleted ? .delete : row.version == 1 ? .create : .update,
+            lastUpdatedMs: row.lastUpdatedMs, locator: row.locator, subject: version.patient,
+            height: height, transaction: published.transaction,
+            entries: version.entries.map(SearchPlan.entry))
+        indexed.access = version.access.bytes
+        return indexed
+    }
+
+    func row(_ row: IndexRow) -> VersionRow {
+        VersionRow(
+            record: row.record, type: row.type, fhirID: row.fhirId, version: UInt32(row.version),
+            deleted: row.isDeleted, lastUpdatedMs: row.lastUpdatedMs, locator: row.locator)
+    }
+
+    func row(_ row: IndexVersionRow) -> VersionRow {
+        VersionRow(
+            record: row.record, type: row.type, fhirID: row.fhirId, version: UInt32(row.version),
+            deleted: row.isDeleted, lastUpdatedMs: row.lastUpdatedMs, locator: row.locator)
+    }
+}

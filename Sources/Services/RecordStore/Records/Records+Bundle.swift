@@ -1,0 +1,295 @@
+package import FHIR
+import LedgerCore
+import LedgerRuntime
+package import NodeSupport
+
+/// Bundles of type transaction (one intent, all or none) and batch (one intent per entry).
+extension Records {
+    /// What became of each entry, in the bundle's order.
+    package struct BundleOutcome: Sendable {
+        package let kind: BundleReader.Kind
+        package let entries: [EntryOutcome]
+        /// The transaction that wrote a transaction bundle.
+        package let transaction: String?
+        /// The answer of an earlier request under the same idempotency key, given again; for a
+        /// batch, of every entry that wrote something.
+        package var isReplay = false
+    }
+
+    /// What became of one entry.
+    package enum EntryOutcome: Sendable {
+        case written(WriteOutcome)
+        /// GET of a resource.
+        case read(StoredVersion)
+        /// With the path and the query that were asked, for the page's links.
+        case searched(SearchPage, path: String, query: String)
+        case history(HistoryPage, path: String, query: String)
+        case failed(NodeError)
+    }
+
+    /// Carries out a batch or transaction.
+    package func bundle(
+        _ body: [UInt8], _ request: WriteRequest
+    ) async throws -> BundleOutcome {
+        let root = try parse(body)
+        let bundle: BundleReader
+        do {
+            bundle = try BundleReader(root, base: request.base)
+        } catch {
+            throw NodeError(.badRequest, error.diagnostics, issues: [error])
+        }
+        guard bundle.entries.count <= WireLimit.writesPerIntent else {
+            throw NodeError(
+                .tooLarge, "a bundle has at most \(WireLimit.writesPerIntent) entries",
+                hint: "split it")
+        }
+        switch bundle.kind {
+        case .transaction: return try await transaction(bundle, request)
+        case .batch: return try await batch(bundle, request)
+        default:
+            throw NodeError(
+                .unprocessable, "only bundles of type transaction and batch can be carried out",
+                hint: "PUT or POST the resources of other bundles one by one, or use cairn load")
+        }
+    }
+
+    // MARK: Transaction
+
+    private func transaction(
+        _ bundle: BundleReader, _ request: WriteRequest
+    ) async throws -> BundleOutcome {
+        try validate(bundle, request)
+        let idempotency = try idempotencyClaim(request, entry: 0)
+        let start = ContinuousClock.now
+        let turn = await turns.take(
+            bundle.entries.compactMap { $0.request?.interaction.changedRecord })
+        defer { turn.end() }
+        var attempt = 1
+        while true {
+            if let idempotency,
+                let earlier = try await replayed(bundle, idempotency, request, since: start)
+            {
+                return earlier
+            }
+            try await checkReads(bundle, request, since: start)
+            let plan = try await BundlePlan(bundle, records: self, request)
+            if plan.writes.allSatisfy({ $0.satisfiedBy != nil }) {
+                return await result(bundle, plan, nil, request, since: start)
+            }
+            let intent = committer.intentBytes(plan.writes, request)
+            do {
+                let committed = try await committer.commit(
+                    plan.writes, intentBytes: intent,
+                    stamps: request.stamp?.stamps(intents: [Intent.id(of: intent)]) ?? [],
+                    caller: request.caller, idempotency: idempotency)
+                return await result(bundle, plan, committed, request, since: start)
+            } catch let refusal as LedgerRefusal {
+                try retry(refusal, attempt: &attempt)
+            }
+        }
+    }
+
+    private func validate(_ bundle: BundleReader, _ request: WriteRequest) throws {
+        let planner = try self.planner(request)
+        for entry in bundle.entries {
+            try entry.requireRecord()
+            guard let resource = entry.resource, let interaction = entry.request?.interaction else {
+                continue
+            }
+            do {
+                try planner.validate(resource, type: interaction.type)
+            } catch let error as NodeError {
+                throw NodeError(
+                    error.code, "entry \(entry.index): \(error.message)", hint: error.hint,
+                    issues: error.issues.map { issue in
+                        var issue = issue
+                        issue.expression =
+                            "Bundle.entry[\(entry.index)].resource"
+                            + (issue.expression.map { "/" + $0 } ?? "")
+                        return issue
+                    })
+            }
+        }
+    }
+
+    private func result(
+        _ bundle: BundleReader, _ plan: BundlePlan, _ committed: CommittedTransaction?,
+        _ request: WriteRequest, since start: ContinuousClock.Instant
+    ) async -> BundleOutcome {
+        // The transaction is written: a failure is the entry's own, such as the read of what the
+        // transaction deleted.
+        var others = await answers(
+            to: bundle.entries.filter { plan.position[$0.index] == nil }, request, since: start)
+        for (index, position) in plan.position {
+            others[index] = .written(outcome(plan.writes[position], committed))
+        }
+        return BundleOutcome(
+            kind: .transaction, entries: bundle.entries.compactMap { others[$0.index] },
+            transaction: committed?.receipt.transaction.description)
+    }
+
+    /// Answers the entries that only read before anything is written: one that cannot be answered
+    /// refuses the transaction. Whatever reads what the transaction itself writes comes later.
+    private func checkReads(
+        _ bundle: BundleReader, _ request: WriteRequest, since start: ContinuousClock.Instant
+    ) async throws {
+        let written = Set(
+            bundle.entries.compactMap { entry in
+                switch entry.request?.interaction {
+                case .update(let type, let id), .delete(let type, let id): "\(type)/\(id)"
+                default: nil
+                }
+            })
+        let asked = bundle.entries.filter { entry in
+            switch entry.request?.interaction {
+            case .create, .update, .delete: false
+            case .read(let type, let id), .vread(let type, let id, _),
+                .historyInstance(let type, let id, _):
+                !written.contains("\(type)/\(id)")
+            default: true
+            }
+        }
+        let found = await answers(to: asked, request, since: start)
+        for entry in asked {
+            if case .failed(let error) = found[entry.index] { throw error }
+        }
+    }
+
+    /// The answer of an earlier transaction under the same idempotency key.
+    private func replayed(
+        _ bundle: BundleReader, _ claim: IdempotencyClaim, _ request: WriteRequest,
+        since start: ContinuousClock.Instant
+    ) async throws -> BundleOutcome? {
+        let earlier = try await replay(claim)
+        guard !earlier.isEmpty else { return nil }
+        let others = await answers(
+            to: bundle.entries.filter { $0.repeated == nil }, request, since: start)
+        var rest = earlier[...]
+        var entries = [EntryOutcome]()
+        // Those ahead that wrote something: of deletions, not all did.
+        var ahead = bundle.entries.count { $0.repeated.map { !$0.deletes } ?? false }
+        for entry in bundle.entries {
+            switch entry.request?.interaction {
+            case .create, .update:
+                ahead -= 1
+                guard let next = rest.popFirst(), let repeated = entry.repeated else {
+                    throw NodeError(
+                        .unprocessable, "the Idempotency-Key was used for another request",
+                        hint: "use a new key for a new request")
+                }
+                try await check(next, repeats: repeated)
+                // What made the write needless then may be hidden by now.
+                if next.effect == .unchanged, let row = next.row {
+                    try request.reader?.requireKnown(row)
+                }
+                entries.append(.written(next))
+            case .delete(let type, let id):
+                // Of one that was erased since, nobody can say what it was called.
+                if let next = rest.first,
+                    next.row.map({ $0.reference == "\(type)/\(id)" }) ?? (rest.count > ahead)
+                {
+                    rest.removeFirst()
+                    entries.append(.written(next))
+                } else {
+                    entries.append(
+                        .written(WriteOutcome(effect: .unchanged, row: nil, receipt: nil)))
+                }
+            default: if let answer = others[entry.index] { entries.append(answer) }
+            }
+        }
+        return BundleOutcome(
+            kind: .transaction, entries: entries, transaction: nil, isReplay: true)
+    }
+
+    // MARK: Batch
+
+    /// Entries stand alone; they are committed side by side, each under its own intent.
+    private func batch(
+        _ bundle: BundleReader, _ request: WriteRequest
+    ) async throws -> BundleOutcome {
+        let start = ContinuousClock.now
+        let request = request.together()
+        let batch = try BatchPlan(bundle, records: self, request)
+        let entries = await sideBySide(bundle.entries, request, since: start) {
+            await self.entry($0, batch, request)
+        }
+        let written = entries.compactMap { entry in
+            if case .written(let outcome) = entry { outcome } else { nil as WriteOutcome? }
+        }
+        return BundleOutcome(
+            kind: .batch, entries: entries, transaction: nil,
+            isReplay: written.contains(where: \.isReplay)
+                && written.allSatisfy { $0.isReplay || $0.effect == .unchanged })
+    }
+
+    private func entry(
+        _ entry: BundleEntry, _ batch: BatchPlan, _ request: WriteRequest
+    ) async -> EntryOutcome {
+        await outcome {
+            if let problem = entry.problem {
+                throw NodeError(.badRequest, problem.diagnostics, issues: [problem])
+            }
+            try entry.requireRecord()
+            guard let position = batch.position[entry.index] else {
+                return try await answer(to: entry, request)
+            }
+            return .written(try await write(entry, position, batch, request))
+        }
+    }
+
+    private func write(
+        _ entry: BundleEntry, _ position: Int, _ batch: BatchPlan, _ request: WriteRequest
+    ) async throws -> WriteOutcome {
+        let idempotency = try idempotencyClaim(request, entry: entry.index)
+        let turn = await turns.take(entry.request?.interaction.changedRecord.map { [$0] } ?? [])
+        defer { turn.end() }
+        var attempt = 1
+        while true {
+            if let idempotency, let repeated = entry.repeated,
+                let earlier = try await replay(idempotency, of: repeated)
+            {
+                return earlier
+            }
+            var planner = try self.planner(request)
+            planner.commitments = batch.commitments
+            let resolver = ReferenceResolver(index: index, request, isTransaction: false)
+            guard
+                let write = try await BundlePlan.write(
+                    entry, position: position, planner: planner, resolver: resolver,
+                    records: self)
+            else { return WriteOutcome(effect: .unchanged, row: nil, receipt: nil) }
+            if write.satisfiedBy != nil { return outcome(write, nil) }
+            let intent = committer.intentBytes([write], request, first: position)
+            do {
+                let committed = try await committer.commit(
+                    [write], intentBytes: intent, stamps: batch.stamps(position),
+                    caller: request.caller, idempotency: idempotency)
+                return outcome(write, committed)
+            } catch let refusal as LedgerRefusal {
+                try retry(refusal, attempt: &attempt)
+            }
+        }
+    }
+}
+
+extension BundleEntry {
+    /// Refuses Subscriptions: among the records there seem to be none, and one that is deleted
+    /// there goes on.
+    fileprivate func requireRecord() throws {
+        guard request?.interaction.type == "Subscription" else { return }
+        throw NodeError(
+            .unprocessable, "entry \(index) is about a Subscription, which is no record",
+            hint: "send it by itself, to /fhir/Subscription")
+    }
+
+    /// What a repetition of the entry must ask for; `nil` for one that writes nothing.
+    fileprivate var repeated: RepeatedWrite? {
+        switch request?.interaction {
+        case .create(let type): RepeatedWrite(type: type, content: resource?.rawBytes)
+        case .update(let type, let id):
+            RepeatedWrite(type: type, id: id, content: resource?.rawBytes)
+        case .delete(let type, let id): RepeatedWrite(type: type, id: id, deletes: true)
+        default: nil
+        }
+    }
+}

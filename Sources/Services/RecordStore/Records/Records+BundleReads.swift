@@ -1,0 +1,129 @@
+import Contracts
+import FHIR
+import NodeSupport
+
+/// What bundles ask for and do not write, and how entries come about side by side.
+extension Records {
+    /// Entries of one bundle under way at once.
+    private static let width = 128
+
+    /// What became of entries that stand alone, in their order.
+    ///
+    /// Each could tell of something hidden by how long it takes, and a thousand questions about one
+    /// record would add that up. So each waits for a full step of time, unless it names its record.
+    /// They wait together.
+    ///
+    /// - Parameter start: when the bundle was there.
+    func sideBySide(
+        _ entries: [BundleEntry], _ request: WriteRequest, since start: ContinuousClock.Instant,
+        _ carryOut: @escaping @Sendable (BundleEntry) async -> EntryOutcome
+    ) async -> [EntryOutcome] {
+        await withTaskGroup(of: (Int, EntryOutcome).self) { group in
+            var running = 0
+            var results = [EntryOutcome?](repeating: nil, count: entries.count)
+            for (index, entry) in entries.enumerated() {
+                if running == Records.width, let (done, outcome) = await group.next() {
+                    results[done] = outcome
+                    running -= 1
+                }
+                group.addTask {
+                    let outcome = await carryOut(entry)
+                    if !outcome.namesRecord { await request.reader?.waitForStep(since: start) }
+                    return (index, outcome)
+                }
+                running += 1
+            }
+            for await (done, outcome) in group { results[done] = outcome }
+            return results.compactMap { $0 }
+        }
+    }
+
+    /// What became of entries that write nothing, by their index in the bundle.
+    func answers(
+        to entries: [BundleEntry], _ request: WriteRequest, since start: ContinuousClock.Instant
+    ) async -> [Int: EntryOutcome] {
+        let request = request.together()
+        let outcomes = await sideBySide(entries, request, since: start) { entry in
+            await self.outcome { try await self.answer(to: entry, request) }
+        }
+        return Dictionary(uniqueKeysWithValues: zip(entries.map(\.index), outcomes))
+    }
+
+    /// What became of an entry whose failure is its own.
+    func outcome(of body: () async throws -> EntryOutcome) async -> EntryOutcome {
+        do {
+            return try await body()
+        } catch let error as NodeError {
+            return .failed(error)
+        } catch {
+            return .failed(NodeError(.damaged, "the entry could not be carried out"))
+        }
+    }
+
+    /// An entry that writes nothing: a read, a search, or a deletion of what is not there.
+    func answer(to entry: BundleEntry, _ request: WriteRequest) async throws -> EntryOutcome {
+        switch entry.request?.interaction {
+        case .read(let type, let id): .read(try await read(type, id, nil, request.reader))
+        case .vread(let type, let id, let version):
+            .read(try await read(type, id, version, request.reader))
+        case .historyInstance(let type, let id, let query):
+            .history(
+                try await history(type, id, query, request.reader),
+                path: "\(type)/\(id)/_history", query: query ?? "")
+        case .search(let type, let query):
+            .searched(try await search(type, query, request), path: type, query: query ?? "")
+        case .delete: .written(WriteOutcome(effect: .unchanged, row: nil, receipt: nil))
+        default:
+            throw NodeError(
+                .unprocessable, "entry \(entry.index) asks for what this version does not do",
+                hint: "POST, PUT, DELETE and GET by id, and searches, are carried out")
+        }
+    }
+
+    private func read(
+        _ type: String, _ id: String, _ version: String?, _ reader: (any WriteAuthorizer)?
+    ) async throws -> StoredVersion {
+        if let reader {
+            return try await reader.read(type: type, id: id, version: version, to: .read)
+        }
+        guard let version else { return try await read(type: type, id: id) }
+        return try await read(type: type, id: id, version: version)
+    }
+
+    private func history(
+        _ type: String, _ id: String, _ query: String?, _ reader: (any WriteAuthorizer)?
+    ) async throws -> HistoryPage {
+        let asked = try HistoryQuery(query: query)
+        if let reader {
+            return try await reader.history(
+                type: type, id: id, count: asked.count, before: asked.before)
+        }
+        return try await history(type: type, id: id, count: asked.count, before: asked.before)
+    }
+
+    private func search(
+        _ type: String, _ query: String?, _ request: WriteRequest
+    ) async throws -> SearchPage {
+        do {
+            let parameters = try QueryString.pairs(query ?? "")
+            let asked = try SearchQuery(type: type, parameters: parameters, base: request.base)
+            if let reader = request.reader { return try await reader.search(asked) }
+            return try await search(asked)
+        } catch let error as SearchError {
+            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
+        } catch let error as QueryString.Failure {
+            throw NodeError(.badRequest, error.description)
+        }
+    }
+}
+
+extension Records.EntryOutcome {
+    /// Whether it says which record it is about: then nothing hidden had a part in it.
+    fileprivate var namesRecord: Bool {
+        switch self {
+        case .read: true
+        case .written(let outcome): outcome.row != nil
+        case .searched, .history, .failed: false
+        }
+    }
+}

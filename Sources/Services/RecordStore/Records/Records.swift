@@ -1,0 +1,280 @@
+package import FHIR
+package import LedgerRuntime
+package import NodeSupport
+package import Replication
+package import Vault
+
+/// FHIR's interactions over sealed records: what a request becomes before it is a transaction, and
+/// how it is read back.
+///
+/// Writes return when they are durable in chain and vault and visible in state and index. Every
+/// failure is a `NodeError`.
+package final class Records: Sendable {
+    package let committer: Committer
+    package let index: RecordIndex
+    package let vault: Vault
+    package let state: LedgerState
+    package let claimKeys: ReservationKeys
+    package let reader: LedgerReader
+    package let clock: @Sendable () -> UInt64
+    package let hearing: QuorumLease
+
+    /// Bounds of files.
+    package let files: FileLimits
+    let uploads: UploadTable
+
+    /// Which codes say that data are sensitive.
+    package let sensitivity: SensitivityTable
+
+    /// Writes of one resource go one after another.
+    package let turns = KeyedMutex()
+
+    /// How often a write is planned anew when another one came between. Those of the same resource
+    /// wait for each other; what is left are claims, files and intents that authors built.
+    static let attemptsMax = 16
+
+    package init(
+        _ committer: Committer, _ index: RecordIndex, _ reader: LedgerReader,
+        _ hearing: QuorumLease,
+        _ configuration: NodeConfiguration
+    ) throws {
+        self.committer = committer
+        self.index = index
+        self.reader = reader
+        vault = committer.vault
+        state = committer.engine.state
+        claimKeys = committer.claimKeys
+        clock = committer.clock
+        self.hearing = hearing
+        files = configuration.files
+        sensitivity = try SensitivityFile.read(configuration.directory)
+        uploads = try UploadTable(committer.vault)
+    }
+
+    // MARK: Reading
+
+    /// The newest version of a resource.
+    ///
+    /// - Throws: `notFound`, or `gone` where it was deleted.
+    package func read(type: String, id: String) async throws -> StoredVersion {
+        guard let row = try index.current(type: type, fhirID: id) else {
+            throw try state.missing(type, id)
+        }
+        guard !row.deleted else { throw NodeError(deleted: row) }
+        return try await open(row)
+    }
+
+    /// One version of a resource.
+    package func read(
+        type: String, id: String, version: String
+    ) async throws -> StoredVersion {
+        guard let current = try index.current(type: type, fhirID: id) else {
+            throw try state.missing(type, id)
+        }
+        let row = try self.row(current, version: version)
+        guard !row.deleted else { throw NodeError(.gone, "this version is the deletion") }
+        return try await open(row)
+    }
+
+    /// The versions of a resource, newest first, from below `before` on.
+    package func history(
+        type: String, id: String, count: Int, before: UInt32? = nil
+    ) async throws -> HistoryPage {
+        guard let current = try index.current(type: type, fhirID: id) else {
+            return HistoryPage(erased: try state.erased(type, id))
+        }
+        return try await history(of: current, count: count, before: before)
+    }
+
+    /// The same of a record that was found.
+    package func history(
+        of current: VersionRow, count: Int, before: UInt32?, isDecided: Bool = false,
+        room: AnswerMemoryBudget? = nil
+    ) async throws -> HistoryPage {
+        let rows = try index.history(record: current.record)
+        let asked = rows.filter { $0.version < before ?? .max }.prefix(max(1, count))
+        let page = asked.prefix(try await fitting(Array(asked), room))
+        let next = page.last.flatMap { last in
+            rows.contains { $0.version < last.version } ? last.version : nil
+        }
+        await bring(page.filter { !$0.deleted })
+        var versions = [HistoryEntry]()
+        for row in page {
+            let stored =
+                row.deleted ? nil : try await open(row, isDecided: isDecided, room: room)
+            versions.append(HistoryEntry(row: row, stored: stored))
+        }
+        return HistoryPage(
+            versions: versions, total: rows.count, nextBefore: next)
+    }
+
+    /// A page of what matches.
+    package func search(_ query: SearchQuery) async throws -> SearchPage {
+        let page = try index.search(query, in: RecordIndex.everything)
+        return SearchPage(
+            versions: try await open(page.found.map(\.row)), total: page.total,
+            nextCursor: page.nextCursor, sealedDocuments: page.sealedDocuments)
+    }
+
+    /// Opens what a search found, without what was erased since the index was asked.
+    package func open(
+        _ rows: [VersionRow], isDecided: Bool = false, room: AnswerMemoryBudget? = nil
+    ) async throws -> [StoredVersion] {
+        await bring(rows)
+        var versions = [StoredVersion]()
+        for row in rows {
+            do {
+                versions.append(try await open(row, isDecided: isDecided, room: room))
+            } catch let error as NodeError where error.code == .gone { continue }
+        }
+        return versions
+    }
+
+    /// The row of a version by its text form.
+    package func row(_ current: VersionRow, version: String) throws -> VersionRow {
+        guard let number = UInt32(version), String(number) == version,
+            let row = try index.version(record: current.record, number)
+        else { throw NodeError.noVersion(of: current.type) }
+        return row
+    }
+
+    /// Fetches side by side what is not on this machine of versions that will be opened. That is
+    /// quicker than one after the other; a failure shows when they are opened.
+    package func bring(_ rows: [VersionRow]) async {
+        if rows.count > 1 { await vault.bring(rows.map(\.locator)) }
+    }
+
+    /// Opens one version: sidecar, and the content unless it is a file, which is streamed.
+    ///
+    /// - Parameters:
+    ///   - isDecided: whether it was decided that a copy may be read, also where no other member
+    ///     was heard.
+    ///   - room: of the answer that it is for.
+    package func open(
+        _ row: VersionRow, isDecided: Bool = false, room: AnswerMemoryBudget? = nil
+    ) async throws -> StoredVersion {
+        do {
+            if row.type == "Binary" {
+                let sidecar = try Sidecar(bytes: try await vault.openSidecar(row.locator))
+                try requireShared(sidecar, isDecided: isDecided)
+                if sidecar.form.isFile {
+                    return StoredVersion(row: row, sidecar: sidecar, content: [])
+                }
+            }
+            let opened = try await content(of: row, room)
+            let sidecar = try Sidecar(bytes: opened.sidecar)
+            try requireShared(sidecar, isDecided: isDecided)
+            return StoredVersion(row: row, sidecar: sidecar, content: opened.content)
+        } catch {
+            // Its keys go a moment before its row.
+            if let erasure = try state.erasure(of: row.record) { throw NodeError(erased: erasure) }
+            throw VaultProblem.error(error)
+        }
+    }
+
+    /// What is large is read once there is room for it.
+    private func content(of row: VersionRow, _ room: AnswerMemoryBudget?) async throws
+        -> OpenedVersion
+    {
+        if let make = room?.make {
+            let small = try await vault.open(row.locator, atMost: AnswerMemoryBudget.smallBytes)
+            if let small { return small }
+            try await make(try vault.contentSize(row.locator))
+        }
+        return try await vault.open(row.locator)
+    }
+
+    /// Refuses to read a copy that is not shared any more, as far as this node can know.
+    package func requireShared(_ sidecar: Sidecar, isDecided: Bool) throws {
+        try state.requireShared(sidecar, nowMs: clock())
+        // An emergency is not kept waiting for the others.
+        if !isDecided, let origin = sidecar.origin, let silence = hearing.silence,
+            try state.share(origin.share)?.isByEmergency != true
+        {
+            throw silence
+        }
+    }
+}
+
+extension NodeError {
+    /// A deletion has nothing to serve.
+    package init(deleted row: VersionRow) {
+        self.init(
+            .gone, "this \(row.type) was deleted",
+            hint: "its earlier versions are in \(row.reference)/_history")
+    }
+
+    /// There is no version with this number.
+    package static func noVersion(of type: String) -> NodeError {
+        NodeError(.notFound, "there is no such version of this \(type)")
+    }
+}
+
+/// A version as the vault gave it back.
+package struct StoredVersion: Sendable {
+    package let row: VersionRow
+    package let sidecar: Sidecar
+    /// As the author sent it; empty for a file, which `Records.stream` gives in pieces.
+    package let content: [UInt8]
+
+    package init(row: VersionRow, sidecar: Sidecar, content: [UInt8]) {
+        self.row = row
+        self.sidecar = sidecar
+        self.content = content
+    }
+
+    /// The resource as it is served, with the server's id, version, time and resolved references.
+    package func served() throws -> [UInt8] { try sidecar.served(content) }
+}
+
+/// A page of search results.
+package struct SearchPage: Sendable {
+    package let versions: [StoredVersion]
+    package let total: Int?
+    package let nextCursor: String?
+    /// Why copies of others' records are missing from it; `nil` where none are.
+    package var withheld: NodeError?
+    /// As the index says.
+    package let sealedDocuments: Int
+    /// What matches, and cannot be read at the moment.
+    package var unread: [VersionRow] = []
+
+    package init(
+        versions: [StoredVersion], total: Int?, nextCursor: String?, withheld: NodeError? = nil,
+        sealedDocuments: Int, unread: [VersionRow] = []
+    ) {
+        self.versions = versions
+        self.total = total
+        self.nextCursor = nextCursor
+        self.withheld = withheld
+        self.sealedDocuments = sealedDocuments
+        self.unread = unread
+    }
+
+}
+
+/// One line of a resource's history; a deletion has no content.
+package struct HistoryEntry: Sendable {
+    package let row: VersionRow
+    package let stored: StoredVersion?
+}
+
+/// A page of a resource's history.
+package struct HistoryPage: Sendable {
+    package let versions: [HistoryEntry]
+    package let total: Int
+    /// Continue with versions below this one.
+    package let nextBefore: UInt32?
+    /// What ended the record for good, and all its versions with it.
+    package var erasure: ErasedRecord?
+
+    package init(
+        versions: [HistoryEntry], total: Int, nextBefore: UInt32?, erasure: ErasedRecord? = nil
+    ) {
+        self.versions = versions
+        self.total = total
+        self.nextBefore = nextBefore
+        self.erasure = erasure
+    }
+
+}

@@ -1,0 +1,261 @@
+import FHIR
+import NodeSupport
+import SearchIndex
+
+/// Resolves what the references of a request point to: entries of the same bundle, resources of
+/// this server that are named by their whole URL, and conditional references by a search. The text
+/// as sent stays; replacements become edits applied on read.
+final class ReferenceResolver {
+    private let index: RecordIndex
+    private let scope: IndexScope
+    private let reader: (any WriteAuthorizer)?
+    private let base: ServerBase?
+    private let isTransaction: Bool
+    /// By the `fullUrl` of the entry.
+    private var targets: [String: Target] = [:]
+    /// What entries without a `fullUrl` will be, by the `Type/id` that they have in the bundle.
+    private var unnamed: [String: Set<String>] = [:]
+    /// Whether a `fullUrl` is more than a URN: only those are found by relative references.
+    private var hasURLs = false
+    /// Conditional references already looked up: a bundle repeats the same few hundreds of times.
+    private var found: [String: String] = [:]
+    /// What the transaction writes and deletes.
+    private var written: [(entry: BundleEntry, target: Planner.Target)] = []
+    /// The same by type, once a conditional reference asked for it.
+    private var changed: [String: Changes] = [:]
+
+    /// What an entry's resource will be.
+    private struct Target {
+        /// `Type/id`.
+        let reference: String
+        /// The version that is written; `nil` where an existing resource stands for the entry.
+        let version: UInt32?
+        /// The version that the entry gives itself.
+        let sentVersion: String?
+    }
+
+    /// A resource as the transaction leaves it.
+    private struct Change {
+        /// `Type/id`.
+        let reference: String
+        /// What searches will find it by; `nil` where it is deleted.
+        let entries: [FHIR.SearchEntry]?
+        /// Whether another Patient goes on in its place.
+        let isReplaced: Bool
+    }
+
+    /// All of one type.
+    private struct Changes {
+        private var all: [Change] = []
+        /// `Type/id` of each.
+        private(set) var references: Set<String> = []
+        /// Where those stand that have a code or identifier: thousands may be asked for one by one.
+        private var places: [String: [Int]] = [:]
+
+        mutating func add(_ change: Change) {
+            references.insert(change.reference)
+            for case .token(_, let code) in (change.entries ?? []).map(\.value) {
+                places[code, default: []].append(all.count)
+            }
+            all.append(change)
+        }
+
+        func found(by search: SearchQuery) -> [Change] {
+            candidates(search).filter { change in
+                guard let entries = change.entries else { return false }
+                return search.criteria.allSatisfy { $0.matches(entries) }
+            }
+        }
+
+        /// Those that have a code which the search names; all where it names none.
+        private func candidates(_ search: SearchQuery) -> [Change] {
+            for criterion in search.criteria where criterion.modifier == .none {
+                let codes = criterion.terms.compactMap { term -> String? in
+                    switch term {
+                    case .code(let code), .id(let code), .codeWithoutSystem(let code): code
+                    case .systemAndCode(_, let code): code
+                    default: nil
+                    }
+                }
+                guard codes.count == criterion.terms.count else { continue }
+                return Set(codes.flatMap { places[$0] ?? [] }).sorted().map { all[$0] }
+            }
+            return all
+        }
+    }
+
+    /// - Parameter request: names the server's own address, and finds what its author may know of.
+    init(index: RecordIndex, _ request: WriteRequest, isTransaction: Bool) {
+        self.index = index
+        scope = request.reader?.scope ?? .whole
+        reader = request.reader
+        base = request.base
+        self.isTransaction = isTransaction
+    }
+
+    /// The resource of `entry` will be `target`.
+    func add(_ entry: BundleEntry, _ target: Planner.Target) {
+        if target.satisfiedBy == nil { written.append((entry, target)) }
+        guard let fullURL = entry.fullUrl else {
+            if let id = entry.resource?["id"]?.string {
+                unnamed["\(target.type)/\(id)", default: []].insert(target.reference)
+            }
+            return
+        }
+        targets[fullURL] = Target(
+            reference: target.reference,
+            version: target.satisfiedBy == nil ? target.previous + 1 : nil,
+            sentVersion: entry.resource?["meta"]?["versionId"]?.string)
+        hasURLs = hasURLs || !fullURL.hasPrefix("urn:")
+    }
+
+    /// The replacements for one resource.
+    ///
+    /// - Parameter fullURL: of the entry that it stands in: relative references count from there.
+    /// - Throws: `NodeError` for a conditional reference that matches none or several, for one that
+    ///   may mean several entries, and for a `urn:uuid:` reference in a transaction that no entry
+    ///   has.
+    func replacements(
+        in resource: JSONView, fullURL: String? = nil
+    ) throws -> [(occurrence: ReferenceOccurrence, replacement: String)] {
+        // A document keeps its own names: inside of a Bundle, references are its entries' affair.
+        let isBundle = resource["resourceType"]?.isString("Bundle") ?? false
+        let inner = isBundle ? ReferenceResolver.fullURLs(resource) : []
+        let root = isBundle ? nil : fullURL.flatMap { RESTfulURL($0)?.root } ?? base?.url
+        var result: [(occurrence: ReferenceOccurrence, replacement: String)] = []
+        for occurrence in ReferenceFinder.references(in: resource) {
+            guard !inner.contains(occurrence.text) else { continue }
+            let named = entry(occurrence, root: root)
+            if let text = try named ?? (isBundle ? nil : unnamedEntry(occurrence)) {
+                if text != occurrence.text { result.append((occurrence, text)) }
+                continue
+            }
+            // Later nobody could tell a file of this server from one elsewhere.
+            if occurrence.kind == .url, !isBundle, let own = base?.resource(occurrence.text),
+                own.hasPrefix("Binary/")
+            {
+                result.append((occurrence, own))
+            }
+            guard occurrence.kind == .reference else { continue }
+            switch occurrence.target {
+            case .conditional(let type, let query):
+                let target = try lookUp(type: type, query: query, text: occurrence.text)
+                result.append((occurrence, target))
+            case .absolute(let url, _, _):
+                if !isBundle, let own = base?.resource(url) { result.append((occurrence, own)) }
+            case .urn where isTransaction && occurrence.text.hasPrefix("urn:uuid:"):
+                throw NodeError(
+                    .badRequest, "a urn:uuid reference names no entry of the transaction",
+                    hint: "give the entry it means that fullUrl")
+            default: continue
+            }
+        }
+        return result
+    }
+
+    /// The new text of a reference that names an entry of the bundle.
+    private func entry(_ occurrence: ReferenceOccurrence, root: String?) -> String? {
+        if hasURLs, occurrence.kind == .uri, case .absolute = occurrence.target { return nil }
+        if let exact = targets[occurrence.text] { return exact.reference }
+        guard hasURLs else { return nil }
+        switch occurrence.target {
+        case .relative(let type, let id, let version):
+            guard let root else { return nil }
+            return entry("\(root)/\(type)/\(id)", version, text: occurrence.text)
+        case .absolute(let url, _, _):
+            guard let parts = RESTfulURL(url), let version = parts.version else { return nil }
+            return entry(parts.unversioned, version, text: occurrence.text)
+        default: return nil
+        }
+    }
+
+    /// The same of an entry without a `fullUrl`: many clients mean it by the id that it has in the
+    /// bundle, and somebody else may have that id here.
+    private func unnamedEntry(_ occurrence: ReferenceOccurrence) throws -> String? {
+        guard occurrence.kind != .uri, let meant = unnamed[occurrence.text] else { return nil }
+        guard meant.count == 1 else {
+            throw NodeError(
+                .badRequest, "a reference may mean several entries of the transaction",
+                hint: "give each of them a fullUrl")
+        }
+        return meant.first
+    }
+
+    /// A reference to one version stays one where the entry is that version. Where it is not, the
+    /// named version is not in the bundle: of a resource that gets another id here, the resource
+    /// itself is the nearest.
+    private func entry(_ fullURL: String, _ version: String?, text: String) -> String? {
+        guard let target = targets[fullURL] else { return nil }
+        guard let version else { return target.reference }
+        let keepsID = fullURL.hasSuffix("/" + target.reference)
+        if let written = target.version, target.sentVersion ?? (keepsID ? nil : version) == version
+        {
+            return "\(target.reference)/_history/\(written)"
+        }
+        return keepsID ? text : target.reference
+    }
+
+    private static func fullURLs(_ bundle: JSONView) -> Set<String> {
+        Set(bundle["entry"]?.elementsOrSelf.compactMap { $0["fullUrl"]?.string } ?? [])
+    }
+
+    private func lookUp(type: String, query: String, text: String) throws -> String {
+        if let known = found[text] { return known }
+        let search: SearchQuery
+        do {
+            search = try SearchQuery(
+                type: type, parameters: try QueryString.pairs(query), base: base)
+        } catch let error as SearchError {
+            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
+        } catch {
+            throw NodeError(.badRequest, "a conditional reference does not parse: \(error)")
+        }
+        let matches = try matches(search)
+        guard matches.count == 1 else {
+            throw NodeError(
+                .preconditionFailed,
+                "a conditional reference to \(type) matches "
+                    + (matches.isEmpty ? "nothing" : "more than one resource"),
+                hint: "load the resources it names first, and make its criteria precise")
+        }
+        found[text] = matches[0]
+        return matches[0]
+    }
+
+    /// The first few resources that a search will find once the transaction is carried out:
+    /// conditional references come last in it (http://hl7.org/fhir/R4/http.html#trules).
+    private func matches(_ search: SearchQuery) throws -> [String] {
+        let changes = changes(of: search.type)
+        var rows = try index.matches(search, atMost: 2, in: scope)
+        let former = changes.references
+        if rows.contains(where: { former.contains($0.reference) }) {
+            rows = try index.matches(search, atMost: 2 + former.count, in: scope)
+                .filter { !former.contains($0.reference) }
+        }
+        try reader?.noteNamed(rows)
+        let made = changes.found(by: search)
+        let found = rows.map(\.reference) + made.map(\.reference)
+        guard found.count > 1 else { return found }
+        // Of somebody who was registered twice, the one that goes on is meant.
+        let inUse =
+            try rows.filter { try !index.isReplaced($0) }.map(\.reference)
+            + made.filter { !$0.isReplaced }.map(\.reference)
+        return inUse.count == 1 ? inUse : found
+    }
+
+    private func changes(of type: String) -> Changes {
+        if let known = changed[type] { return known }
+        var changes = Changes()
+        for (entry, target) in written where target.type == type {
+            let resource = entry.request?.method == .delete ? nil : entry.resource
+            let entries = resource.map {
+                SearchIndexer.entries(of: $0, id: target.fhirID, timeMs: target.lastUpdatedMs)
+            }
+            let isReplaced = resource.map { !ReplacedMark.entries(of: $0).isEmpty } ?? false
+            changes.add(
+                Change(reference: target.reference, entries: entries, isReplaced: isReplaced))
+        }
+        changed[type] = changes
+        return changes
+    }
+}

@@ -1,0 +1,40 @@
+import FHIR
+package import SearchIndex
+
+/// What tells in the index that somebody was registered twice, and that another Patient goes on in
+/// the place of this one: a search row that no search parameter reaches.
+package enum ReplacedMark {
+    private static let parameter = "cairn-replaced"
+    static let type = "Patient"
+
+    static func entries(of resource: JSONView) -> [FHIR.SearchEntry] {
+        let links = resource["link"]?.elements.map { $0["type"]?.string } ?? []
+        guard resource["resourceType"]?.string == type, links.contains("replaced-by") else {
+            return []
+        }
+        return [FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: type))]
+    }
+
+    package static func isIn(_ entries: [SearchIndex.SearchEntry]) -> Bool {
+        entries.contains { $0.parameter == parameter }
+    }
+
+    /// Holds for all that no other one replaced.
+    package static var absent: IndexClause { .missing(parameter: parameter, true) }
+}
+
+extension RecordIndex {
+    /// Whether a record is a Patient in whose place another one goes on.
+    func isReplaced(_ row: VersionRow) throws -> Bool {
+        guard row.type == ReplacedMark.type else { return false }
+        return ReplacedMark.isIn(try ask { try $0.entries(row.record) })
+    }
+
+    /// Whether a Patient of this member that none replaced has an identifier with this value.
+    package func isInUse(identifier value: String) throws -> Bool {
+        let named = IndexClause.token(parameter: "identifier", anyOf: [.anySystem(code: value)])
+        let query = IndexQuery(
+            type: "Patient", clauses: [named, CopyMark.absent, ReplacedMark.absent], limit: 1)
+        return try !rows(query, in: .whole).isEmpty
+    }
+}

@@ -1,0 +1,122 @@
+package import FHIR
+package import LedgerCore
+
+/// One version as the query index knows it.
+package struct VersionRow: Hashable, Sendable {
+    package let record: Identifier
+    package let type: String
+    package let fhirID: String
+    package let version: UInt32
+    package let deleted: Bool
+    package let lastUpdatedMs: Int64
+    package let locator: Identifier
+
+    package init(
+        record: Identifier, type: String, fhirID: String, version: UInt32, deleted: Bool,
+        lastUpdatedMs: Int64, locator: Identifier
+    ) {
+        self.record = record
+        self.type = type
+        self.fhirID = fhirID
+        self.version = version
+        self.deleted = deleted
+        self.lastUpdatedMs = lastUpdatedMs
+        self.locator = locator
+    }
+
+    /// `Type/id`.
+    package var reference: String { "\(type)/\(fhirID)" }
+
+    /// The version as a weak entity tag, FHIR's form.
+    package var etag: String { "W/\"\(version)\"" }
+}
+
+/// A version with what searches find it by: what the index takes over when its block is published.
+package struct IndexedVersion: Sendable {
+    package let row: VersionRow
+    package let patient: Identifier?
+    package let entries: [SearchEntry]
+    /// What the decision has to know of it.
+    package var access: AccessedData
+    /// `Sidecar.awaited`.
+    let awaited: [String]
+
+    /// Reads from content and sidecar what the index holds of a version; also how the index is
+    /// rebuilt.
+    package init(
+        sidecar: Sidecar, content: [UInt8], locator: Identifier,
+        contributors: [any IndexContributor.Type]
+    ) throws {
+        row = VersionRow(
+            record: sidecar.record, type: sidecar.type, fhirID: sidecar.fhirID,
+            version: sidecar.version, deleted: sidecar.form == .tombstone,
+            lastUpdatedMs: sidecar.lastUpdatedMs, locator: locator)
+        patient = sidecar.patient
+        access = AccessedData(
+            record: row.record, type: row.type, subject: patient, dataMs: row.lastUpdatedMs)
+        access.share = sidecar.origin?.share
+        access.sensitivity = sidecar.sensitivity
+        access.judgedIn = sidecar.judgedIn
+        awaited = sidecar.awaited
+        let contributed = { [row] (resource: JSONView?) in
+            contributors.flatMap {
+                $0.indexEntries(of: resource, row, isCopy: sidecar.origin != nil)
+            }
+        }
+        guard sidecar.form == .fhirJSON else {
+            entries = row.deleted ? contributed(nil) : FileMark.author(of: sidecar)
+            return
+        }
+        let served = try JSONDocument(parsing: try sidecar.served(content)).root
+        let people =
+            LeavingMark.entries(of: served) + HolderMark.entries(of: served)
+            + ReplacedMark.entries(of: served)
+        let marks =
+            sidecar.origin.map { [CopyMark.entry($0)] }
+            ?? TreatmentMark.entries(of: served, about: patient, writtenMs: row.lastUpdatedMs)
+            + GuardianMark.entries(of: served, about: patient)
+            + people
+        let more =
+            FileMark.author(of: sidecar) + FileMark.names(in: served, sidecar)
+            + EssentialMark.entries(of: served)
+        entries =
+            SearchIndexer.entries(of: served) + marks + more
+            + ContextMark.entries(of: served, sidecar) + SealedMark.entries(of: served)
+            + AwaitedMark.entries(awaited) + contributed(served)
+        access.dataMs = IndexedVersion.timeMs(entries, served) ?? row.lastUpdatedMs
+    }
+
+    /// When what a version says was so, in ms since 1970.
+    package static func dataMs(of stored: StoredVersion) throws -> Int64 {
+        try IndexedVersion(
+            sidecar: stored.sidecar, content: stored.content, locator: stored.row.locator,
+            contributors: []
+        ).access.dataMs
+    }
+
+    /// Where resources say when what they say was so that have no search parameter `date`: a
+    /// diagnosis, a prescription, an order.
+    private static let timeElements = [
+        "authored", "authoredOn", "billablePeriod", "created", "createdDateTime", "createdPeriod",
+        "dateTime", "effectiveDateTime", "effectivePeriod", "identifiedDateTime",
+        "identifiedPeriod", "issued", "occurrenceDateTime", "occurrencePeriod", "onsetDateTime",
+        "onsetPeriod", "receivedTime", "recordedDate", "recordedOn", "sent", "startDate",
+        "started", "whenHandedOver", "whenPrepared",
+    ]
+
+    /// When what a resource says was so, where it says when.
+    private static func timeMs(_ entries: [SearchEntry], _ resource: JSONView) -> Int64? {
+        let dates = entries.compactMap { entry -> Int64? in
+            guard entry.parameter == "date", case .date(let low, let high) = entry.value else {
+                return nil
+            }
+            return low == .min ? high : low
+        }
+        if let first = dates.min() { return first }
+        return timeElements.compactMap { element -> Int64? in
+            let value = resource[element]
+            let time = value?["start"] ?? value?["end"] ?? value
+            return time?.string.flatMap { FHIRTime.range($0)?.lowMs }
+        }.min()
+    }
+}

@@ -1,0 +1,185 @@
+package import ChainStore
+package import Contracts
+import LedgerCore
+package import LedgerRuntime
+package import NodeSupport
+import Replication
+import Vault
+
+/// Brings state and index up to the chain at start-up.
+package struct Recovery {
+    let identity: NodeIdentity
+    package let chain: ChainLog
+    package let state: LedgerState
+    let execution: Execution
+    /// Transactions whose stamps are known to hold. A start knows of none, and checks them all.
+    var verified: [Digest: VerifiedTransaction]?
+    /// Reads an entry of a batch; `nil` where it is no submission.
+    var submission: ([UInt8]) -> Submission? = { try? Submission(bytes: $0) }
+    /// For how many blocks back the state can be proved.
+    var stateHistoryBlocks = NodeConfiguration.stateHistoryBlocksDefault
+
+    /// Applies blocks that the chain has and the state has not; writes block 0 into an empty chain.
+    ///
+    /// - Returns: where the channel stands, its newest header, and how many blocks were applied
+    ///   again.
+    /// - Throws: `NodeError.damaged` where a block does not follow from the one before and the
+    ///   state.
+    package func applyChain() async throws -> (tip: LedgerTip, headerBytes: [UInt8], replayed: Int)
+    {
+        var tip = try LedgerTip(readFrom: state.store)
+        if chain.last == nil { return try foundChain() }
+        var headerBytes = [UInt8]()
+        if let tip {
+            guard let place = try state.store.block(tip.height) else {
+                throw damaged(tip.height, "the applied state does not know its own block")
+            }
+            let block = try Block(bytes: try chain.read(place.position).payload)
+            guard block.hash == tip.hash else {
+                throw damaged(tip.height, "the applied state is of another chain")
+            }
+            headerBytes = block.headerBytes
+        }
+        var replayed = 0
+        let next = tip.map { $0.height + 1 } ?? 0
+        guard let last = chain.last, next <= last else {
+            return (try unwrap(tip), headerBytes, 0)
+        }
+        var records = try chain.records(from: next)
+        while let blocks = try await ReplayBatch(
+            &records, state: state, submission: submission, verified: verified)
+        {
+            for entry in blocks.entries {
+                let executed = try apply(entry, of: blocks, after: tip)
+                try state.store.commit(executed.commit(at: entry.record.position))
+                try BlockWriter.prune(
+                    state.store, at: executed.tip.height, keeping: stateHistoryBlocks)
+                tip = executed.tip
+                headerBytes = executed.block.headerBytes
+                replayed += 1
+            }
+        }
+        return (try unwrap(tip), headerBytes, replayed)
+    }
+
+    private func unwrap(_ tip: LedgerTip?) throws -> LedgerTip {
+        guard let tip else { throw damaged(0, "the chain has no block") }
+        return tip
+    }
+
+    private func foundChain() throws -> (tip: LedgerTip, headerBytes: [UInt8], replayed: Int) {
+        let executed = try founded()
+        let position = try chain.append(height: 0, payload: executed.block.bytes)
+        try chain.sync()
+        try state.store.commit(executed.commit(at: position))
+        return (executed.tip, executed.block.headerBytes, 0)
+    }
+
+    private func founded() throws -> ExecutedBlock {
+        do {
+            return try execution.genesis(identity.genesis)
+        } catch let lacked as LackedVersion {
+            throw lacked.halt(before: 0)
+        }
+    }
+
+    private func apply(
+        _ entry: ReplayBatch.Entry, of blocks: ReplayBatch, after tip: LedgerTip?
+    ) throws -> ExecutedBlock {
+        let height = entry.record.height
+        let executed: ExecutedBlock
+        if let tip {
+            do {
+                executed = try execution.apply(
+                    entry.batch, submissions: entry.submissions, verified: blocks.verified,
+                    refused: blocks.refused, after: tip)
+            } catch let lacked as LackedVersion {
+                throw lacked.halt(before: height)
+            }
+        } else {
+            executed = try founded()
+        }
+        guard executed.block.headerBytes == entry.block.headerBytes else {
+            throw damaged(
+                height, "the block in the chain is not what its batch and the state lead to")
+        }
+        return executed
+    }
+
+    /// Adds to the index what it lacks of the applied blocks.
+    package func applyIndex(
+        tip: LedgerTip, index: RecordIndex, indexer: Indexer, reader: LedgerReader
+    ) async throws {
+        let applied = try index.appliedHeight
+        // A block is on the disk before the index has it. To order from an older one would make a
+        // second history.
+        if let applied, applied > tip.height {
+            throw NodeError(
+                .damaged,
+                "chain and state end at block \(tip.height), and the index had block \(applied): "
+                    + "older ones lie in their place",
+                hint: "put the newest ones back; where there are none, restore the whole folder "
+                    + "from your backup")
+        }
+        // What lies before a snapshot is with other nodes, and none of it is this member's.
+        let next = max(applied.map { $0 + 1 } ?? 0, reader.firstBody ?? 0)
+        guard next <= tip.height else { return }
+        if applied == nil || index.lost.mayGrow, tip.height > 0 {
+            // Everything is read now, as after a restore: the backup may name packs that were
+            // merged since. What cannot be found shows when it is read; then a later start looks
+            // again.
+            try? await indexer.vault.catchUp()
+        }
+        var waiting = [PublishedBlock]()
+        for height in next...tip.height {
+            guard let block = try reader.block(height) else {
+                throw damaged(height, "the chain lacks a block that the state has")
+            }
+            var versions = [PublishedVersion]()
+            for transaction in try accepted(block) {
+                versions += try await indexer.versions(of: transaction)
+            }
+            waiting.append(PublishedBlock(height: height, versions: versions))
+            if waiting.count == Recovery.indexBatch {
+                try index.apply(waiting)
+                waiting.removeAll()
+            }
+        }
+        try index.apply(waiting)
+    }
+
+    /// Blocks in one index transaction while catching up.
+    private static let indexBatch = 64
+
+    private func accepted(_ block: Block) throws -> [UnverifiedTransaction] {
+        let refused = Set(block.refusals.map(\.index))
+        let all = try Batch(bytes: block.batchBytes).submissions
+            .compactMap { try? Submission(bytes: $0) }.flatMap(\.transactions)
+        return all.indices.filter { !refused.contains($0) }.map { all[$0] }
+    }
+
+    private func damaged(_ height: UInt64, _ what: String) -> NodeError {
+        NodeError(
+            .damaged, "height \(height): \(what)",
+            hint: "run cairn verify on the data directory; it names what is damaged")
+    }
+}
+
+extension Recovery {
+    /// Opens chain and state; an empty state of a node that began with a snapshot is built from it.
+    package init(_ configuration: NodeConfiguration, _ identity: NodeIdentity, channel: String)
+        throws
+    {
+        let (directory, network) = (configuration.directory, identity.genesis.digest)
+        stateHistoryBlocks = configuration.stateHistoryBlocks
+        let store = try RocksLedgerStore(directory: directory.state)
+        self.identity = identity
+        state = LedgerState(store: store)
+        chain = try ChainLog.open(
+            directory: directory.chain, network: network, channel: channel,
+            knownDurable: try store.head()?.height)
+        try SnapshotBeginning(directory: directory, genesis: identity.genesis, channel: channel)
+            .load(into: store, chain: chain)
+        execution = state.execution(network: network, channel: channel)
+    }
+}

@@ -1,0 +1,244 @@
+package import FHIR
+package import LedgerCore
+import NodeSupport
+import SearchIndex
+
+/// What tells in the index who treats whom: visits, episodes, appointments, care teams and orders
+/// of this member. For each who is named there is a search row that no search parameter reaches; it
+/// has the patient, when it ends and begins, and the name (`CareParticipant`).
+package enum TreatmentMark {
+    fileprivate static let parameter = "cairn-treats"
+    fileprivate static let types = CareParticipant.places.keys.sorted()
+
+    /// By these nobody treats anybody.
+    private static let void: Set<String> = [
+        "cancelled", "draft", "entered-in-error", "noshow", "option", "plan", "proposal",
+        "proposed", "revoked",
+    ]
+    private static let over: Set<String> = ["completed", "finished", "fulfilled", "inactive"]
+    /// Who waits for an appointment has none yet.
+    private static let unbooked: Set<String> = ["pending", "waitlist"]
+
+    /// Of a resource that says so.
+    ///
+    /// - Parameter writtenMs: when it ended, where it is over and does not say since when.
+    static func entries(
+        of resource: JSONView, about patient: Identifier?, writtenMs: Int64
+    ) -> [FHIR.SearchEntry] {
+        guard let patient, let type = resource["resourceType"]?.string,
+            let places = CareParticipant.places[type]
+        else { return [] }
+        let status = resource["status"]?.string ?? ""
+        guard !void.contains(status), !void.contains(resource["intent"]?.string ?? ""),
+            type != "Appointment" || !unbooked.contains(status),
+            resource["doNotPerform"]?.bool != true
+        else { return [] }
+        let period = resource["period"] ?? resource
+        // An order is a moment; who has an appointment is expected before it begins.
+        let start = type == "Appointment" ? nil : period["start"]
+        let end = period["end"] ?? resource["authoredOn"]
+        let due = resource["occurrenceDateTime"] ?? resource["occurrencePeriod"]?["end"]
+        let startMs = start?.string.flatMap { FHIRTime.range($0)?.lowMs } ?? 0
+        let isOver = type.hasSuffix("Request") || over.contains(status)
+        let endMs = max(
+            end?.string.flatMap { FHIRTime.range($0)?.highMs } ?? (isOver ? writtenMs : .max),
+            due?.string.flatMap { FHIRTime.range($0)?.highMs } ?? 0)
+        let all = CareParticipant.all(in: resource, places).map { (name: $0.text, untilMs: $1) }
+        return all.sorted { $0.name < $1.name }.map { name, untilMs in
+            let end = TimeText.text(min(endMs, untilMs))
+            let code = "\(patient)/\(end)/\(TimeText.text(startMs))/\(name)"
+            return FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: code))
+        }
+    }
+
+    /// Whom a resource names as treating a patient at a moment or later.
+    package static func treating(
+        by resource: JSONView, _ patient: Identifier, writtenMs: Int64, fromMs: Int64
+    ) -> [CareParticipant] {
+        entries(of: resource, about: patient, writtenMs: writtenMs).compactMap { entry in
+            guard case .token(_, let code) = entry.value, let row = read(code), row.endMs >= fromMs
+            else { return nil }
+            return row.who
+        }
+    }
+
+    /// Reads a row back: from when until when, and who.
+    fileprivate static func read(
+        _ code: String
+    ) -> (startMs: Int64, endMs: Int64, who: CareParticipant)? {
+        let parts = code.split(separator: "/", maxSplits: 3)
+        guard parts.count == 4, let endMs = Int64(parts[1], radix: 16),
+            let startMs = Int64(parts[2], radix: 16)
+        else { return nil }
+        return (startMs, endMs, CareParticipant(text: String(parts[3])))
+    }
+}
+
+/// What tells in the index that a PractitionerRole is somebody's, also where no reference leads to
+/// them: a search row that no search parameter reaches. Else it would mean all who have that role.
+enum HolderMark {
+    private static let parameter = "cairn-holder"
+
+    static func entries(of resource: JSONView) -> [FHIR.SearchEntry] {
+        guard resource["resourceType"]?.string == "PractitionerRole",
+            resource["practitioner"] != nil
+        else { return [] }
+        return [FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: "named"))]
+    }
+
+    /// Whether there is one. What was indexed earlier has the reference alone.
+    fileprivate static func isNamed(in entries: [SearchIndex.SearchEntry]) -> Bool {
+        entries.contains { $0.parameter == parameter || $0.parameter == "practitioner" }
+    }
+}
+
+extension RecordIndex {
+    /// The transaction by which one of the staff treats a patient at a moment; `nil` where none
+    /// does.
+    ///
+    /// - Parameters:
+    ///   - roles: what they hold, where a role alone is named.
+    ///   - afterMs: how long it counts after its end.
+    ///   - isNamed: whether what is about all staff, or those of a ward, does not count.
+    package func treatment(
+        of patient: Identifier, by person: Identifier, holding roles: [String] = [], atMs ms: Int64,
+        afterMs: Int64, isNamed: Bool = false
+    ) throws -> Digest? {
+        let rows = try ask {
+            // A slash comes just before a zero.
+            try $0.codes(
+                from: "\(patient)/\(TimeText.text(ms - afterMs))", below: "\(patient)0",
+                of: TreatmentMark.parameter, types: TreatmentMark.types)
+        }
+        for (code, record) in rows {
+            guard let (startMs, _, who) = TreatmentMark.read(code), startMs <= ms,
+                !isNamed || who.isNamed,
+                try isMeant(person, holding: roles, by: who, atMs: ms, afterMs: afterMs)
+            else { continue }
+            return try places(of: record).first?.place.transaction
+        }
+        return nil
+    }
+
+    /// Who treats a patient at a moment or later, with the end of that and the record that says so.
+    /// By a prescription nobody does elsewhere: a pharmacy gets that, and needs no history.
+    package func treating(
+        _ patient: Identifier, fromMs ms: Int64
+    ) throws -> [(who: CareParticipant, endMs: Int64, record: Identifier)] {
+        let rows = try ask {
+            try $0.codes(
+                from: "\(patient)/\(TimeText.text(ms))", below: "\(patient)0",
+                of: TreatmentMark.parameter,
+                types: TreatmentMark.types.filter { $0 != "MedicationRequest" })
+        }
+        return rows.compactMap { code, record in
+            guard let read = TreatmentMark.read(code) else { return nil }
+            return (read.who, read.endMs, record)
+        }
+    }
+
+    /// Whether it is somebody who is named so.
+    ///
+    /// - Parameter afterMs: how long a PractitionerRole counts after its end.
+    package func isMeant(
+        _ person: Identifier, holding roles: [String] = [], by who: CareParticipant, atMs ms: Int64,
+        afterMs: Int64 = 0
+    ) throws -> Bool {
+        switch who {
+        case .anybody: return true
+        case .person(let named): return named == "\(person)"
+        case .role(let role, let place):
+            guard roles.contains(role) else { return false }
+            let organization = try place.flatMap { try current(type: "Organization", fhirID: $0) }
+            return try organization.map(isHere) ?? true
+        case .record(let type, let id):
+            // Another member says nothing of who works here.
+            guard let found = try found(type: type, fhirID: id), !found.row.deleted,
+                found.data.share == nil
+            else { return false }
+            let row = found.row
+            switch type {
+            case "CareTeam": return try isMember(person, ofTeam: row.record, atMs: ms)
+            case "Organization": return try isHere(row)
+            default:
+                guard try roleEndMs(row) >= ms - afterMs else { return false }
+                let people = try people(behind: row.reference)
+                guard people.isEmpty, type == "PractitionerRole" else {
+                    return people.contains(person)
+                }
+                let alone = try rolesAlone(of: row)
+                return alone.place == member && alone.roles.contains(where: roles.contains)
+            }
+        }
+    }
+
+    /// Whether an organisation is a ward, or this member. Who is to carry out an order elsewhere is
+    /// nobody here.
+    private func isHere(_ organization: VersionRow) throws -> Bool {
+        try self.member(behind: organization).map { $0 == member } ?? true
+    }
+
+    /// The roles of a PractitionerRole that names nobody, and the member where they are held.
+    package func rolesAlone(of row: VersionRow) throws -> (roles: [String], place: Identifier) {
+        let entries = try ask { try $0.entries(row.record) }
+        guard !HolderMark.isNamed(in: entries) else { return ([], member) }
+        var place: Identifier = member
+        for entry in entries where entry.parameter == "organization" {
+            guard case .reference("Organization"?, let id) = entry.value,
+                let organization = try current(type: "Organization", fhirID: id)
+            else { continue }
+            place = try self.member(behind: organization) ?? place
+        }
+        let roles = entries.compactMap { entry -> String? in
+            guard entry.parameter == "role", case .token(let system, let code) = entry.value else {
+                return nil
+            }
+            return CareParticipant.ledgerRole(system, code)
+        }
+        return (roles, place)
+    }
+
+    /// Until when a PractitionerRole is held; `.max`: it does not say, or it is another record.
+    /// Whoever moves to another ward stays named by the role that they had.
+    package func roleEndMs(_ row: VersionRow) throws -> Int64 {
+        guard row.type == "PractitionerRole" else { return .max }
+        var endMs = Int64.max
+        for entry in try ask({ try $0.entries(row.record) }) {
+            switch (entry.parameter, entry.value) {
+            case ("date", .date(_, let highMs)): endMs = min(endMs, highMs)
+            // It does not say since when.
+            case ("active", .token(_, "false")): endMs = min(endMs, row.lastUpdatedMs)
+            default: continue
+            }
+        }
+        return endMs
+    }
+
+    /// Those behind a reference at a moment: by a role that is over nobody is meant.
+    package func people(behind reference: String, atMs ms: Int64) throws -> [Identifier] {
+        guard case .relative(let type, let id, _) = ReferenceTarget(reference),
+            let row = try current(type: type, fhirID: id), try roleEndMs(row) >= ms
+        else { return [] }
+        return try people(behind: reference)
+    }
+
+    /// The people on the ledger that a Practitioner is, or whose a PractitionerRole is: one, where
+    /// it says so at all. Of another member's copy nobody: it could name anybody who works here.
+    package func people(behind reference: String) throws -> [Identifier] {
+        guard case .relative(let type, let id, _) = ReferenceTarget(reference),
+            ["Practitioner", "PractitionerRole"].contains(type),
+            let found = try found(type: type, fhirID: id), !found.row.deleted,
+            found.data.share == nil
+        else { return [] }
+        return try ask { try $0.entries(found.row.record) }.flatMap { entry -> [Identifier] in
+            switch (entry.parameter, entry.value) {
+            case ("identifier", .token(let system, let code))
+            where system == Records.personSystem && type == "Practitioner":
+                return Identifier(hex: code).map { [$0] } ?? []
+            case ("practitioner", .reference("Practitioner"?, let id)):
+                return try people(behind: "Practitioner/\(id)")
+            default: return []
+            }
+        }
+    }
+}

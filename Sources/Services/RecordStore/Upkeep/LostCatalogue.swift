@@ -1,0 +1,59 @@
+import ChainStore
+import Identity
+package import LedgerRuntime
+package import NodeSupport
+import Vault
+
+/// Makes the catalogue of a node anew that has lost it, from the fragments, while the node does not
+/// run.
+package struct LostCatalogue: Sendable {
+    private let directory: DataDirectory
+    private let peers: FragmentPeers
+
+    /// What came of it.
+    package struct Outcome: Sendable {
+        /// Packs that are in the catalogue again.
+        package let packs: Int
+        /// Packs of which something is left and too little, and why.
+        package let lost: [String]
+    }
+
+    /// - Parameter peers: how other members' nodes are reached that keep fragments.
+    package init(_ directory: DataDirectory, peers: FragmentPeers) {
+        self.directory = directory
+        self.peers = peers
+    }
+
+    /// Reads all packs, which takes as long as reading all that is stored.
+    ///
+    /// - Throws: `NodeError`: `conflict` while a node holds the folder, and where it has a
+    ///   catalogue; `notFound` where there is no network in it.
+    package func rebuild() async throws -> Outcome {
+        let lock = try directory.lock()
+        defer { lock.release() }
+        guard FileSystem.exists(directory.genesis) else {
+            throw NodeError(
+                .notFound, "\(directory.path) holds no network: there is no genesis.cairn",
+                hint: "name the data directory of a node with --data DIR")
+        }
+        let isThere =
+            try FileSystem.exists(directory.catalogue)
+            && !FileSystem.names(in: directory.catalogue).isEmpty
+        guard !isThere else {
+            throw NodeError(
+                .conflict, "\(directory.catalogue) holds a catalogue",
+                hint: "where cairn verify --data says that it is damaged, move it away, and keep it"
+            )
+        }
+        let identity = try NodeIdentity.open(directory)
+        let state = try RocksLedgerStore(directory: directory.state, readOnly: true)
+        defer { state.close() }
+        let ties = ProviderTies(directory, identity, LedgerState(store: state), peers)
+        let outcome = try await CatalogueRebuild.run(
+            try ties.connect(try ProvidersFile.configuration(directory)),
+            storageRootKey: identity.keys.storageRoot,
+            earlierRootKeys: identity.keys.earlierStorageRoots,
+            signer: CatalogueSigning.signer(identity.keys))
+        return Outcome(packs: outcome.packs, lost: outcome.lost.map { "\($0)" })
+    }
+}

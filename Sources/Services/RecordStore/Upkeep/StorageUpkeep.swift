@@ -1,0 +1,97 @@
+package import NodeSupport
+import Synchronization
+package import Vault
+
+/// Looks after what lies at a node's providers: has all fragments looked over and moved where that
+/// is wanted, and takes `DIR/providers.json` in when somebody has changed it.
+package final class StorageUpkeep: Sendable {
+    private let vault: Vault
+    private let ties: ProviderTies
+    private let directory: DataDirectory
+    private let scrubber: Scrubber
+
+    private struct File {
+        /// What the file said last; `nil` where there was none.
+        var text: [UInt8]?
+        var problem: String?
+        var changes = 0
+    }
+
+    private let file: Mutex<File>
+    private static let pauseMilliseconds = 1_000
+    /// Pause before it is tried again to remove something while a backup copies it.
+    private static let retryMilliseconds = 100
+
+    /// - Parameter clock: milliseconds since 1970.
+    package init(
+        _ vault: Vault, _ ties: ProviderTies, _ directory: DataDirectory,
+        clock: @escaping @Sendable () -> UInt64
+    ) {
+        self.vault = vault
+        self.ties = ties
+        self.directory = directory
+        file = Mutex(File(text: StorageUpkeep.read(directory)))
+        scrubber = Scrubber(vault, clock: clock) { remove in
+            while !Task.isCancelled {
+                if let held = CollectionHold.forRound(directory) {
+                    await remove()
+                    return held.release()
+                }
+                try? await Task.sleep(for: .milliseconds(StorageUpkeep.retryMilliseconds))
+            }
+        }
+    }
+
+    /// Works until its task is cancelled.
+    package func run() async {
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { [scrubber] in await scrubber.run() }
+            group.addTask { await self.follow() }
+        }
+    }
+
+    /// Has all fragments looked over now. Returns when that began, milliseconds since 1970.
+    package func scrub() -> UInt64 { scrubber.ask() }
+
+    /// How far it is.
+    package var report: ScrubReport {
+        let (problem, changes) = file.withLock { ($0.problem, $0.changes) }
+        return ScrubReport(
+            scrubber.state, problem: scrubber.problem, fileProblem: problem, fileChanges: changes)
+    }
+
+    private func follow() async {
+        while !Task.isCancelled {
+            takeFile()
+            try? await Task.sleep(for: .milliseconds(StorageUpkeep.pauseMilliseconds))
+        }
+    }
+
+    /// Goes on as the file says, where it has changed and can be used.
+    private func takeFile() {
+        // One that is gone says nothing: a node does not leave its providers for that.
+        guard let text = StorageUpkeep.read(directory), text != file.withLock({ $0.text }) else {
+            return
+        }
+        var problem: String?
+        do {
+            let configuration = try ties.connect(
+                try ProvidersFile.configuration(directory, reading: text))
+            _ = try ProvidersFile.allowedTokenHolder(directory, among: configuration)
+            try vault.take(configuration)
+        } catch {
+            problem = (error as? NodeError)?.message ?? "\(error)"
+        }
+        file.withLock { file in
+            file.text = text
+            file.problem = problem
+            file.changes += problem == nil ? 1 : 0
+        }
+    }
+
+    private static func read(_ directory: DataDirectory) -> [UInt8]? {
+        guard FileSystem.exists(directory.providersFile) else { return nil }
+        return try? FileSystem.read(
+            directory.providersFile, limitBytes: ProvidersFile.bytesMax)
+    }
+}

@@ -1,0 +1,170 @@
+import Contracts
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Ordering
+import Vault
+
+/// The end of an upload: its content becomes a version of a Binary.
+///
+/// The transaction carries a claim that the upload's id makes, as an idempotency key does. So a
+/// client that did not get the answer gets it again, and after a crash the ledger says how it went.
+/// The intent is kept before it is handed in: as long as a block may accept it, no other is made.
+extension Records {
+    /// After an intent's window has ended, clocks of nodes may still differ by this much.
+    private static var driftMs: UInt64 { 60_000 }
+
+    /// Commits the file.
+    func finish(_ draft: inout UploadDraft, _ request: WriteRequest) async throws -> WriteOutcome {
+        let claim = uploadClaim(draft.upload.locator, request)
+        if let earlier = try await replay(claim).first { return try await release(&draft, earlier) }
+        try committer.requireOpen()
+        try await takeStamp(&draft, request)
+        do {
+            let (write, intent) = try await named(&draft, request)
+            let stamps = draft.stamp?.stamps(intents: [intent.id]) ?? []
+            let committed = try await committer.commit(
+                [write], intentBytes: intent.bytes, stamps: stamps, caller: request.caller,
+                idempotency: claim)
+            return try await release(&draft, outcome(write, committed))
+        } catch let refusal as LedgerRefusal {
+            if let earlier = try await replay(claim).first {
+                return try await release(&draft, earlier)
+            }
+            guard refusal.reason != RefusalReason.outsideWindow.rawValue else {
+                throw NodeError(
+                    .unavailable, "the transaction's window does not cover this moment",
+                    hint: "send the end again in a minute or two")
+            }
+            // What a block refused stays so.
+            if refusal.receipt != nil { try await end(&draft) }
+            throw LedgerProblem.error(refusal.reason)
+        }
+    }
+
+    /// What a finished upload came to.
+    ///
+    /// - Throws: `notFound` where the person finished none of this id.
+    func finished(_ id: Identifier, _ request: WriteRequest) async throws -> WriteOutcome {
+        guard let earlier = try await replay(uploadClaim(id, request)).first else {
+            throw Self.noUpload
+        }
+        return earlier
+    }
+
+    private func uploadClaim(_ id: Identifier, _ request: WriteRequest) -> IdempotencyClaim {
+        claimKeys.idempotency(author: request.caller.person, key: "upload-\(id)", entry: 0)
+    }
+
+    private func release(
+        _ draft: inout UploadDraft, _ outcome: WriteOutcome
+    ) async throws -> WriteOutcome {
+        draft.hasEnded = true
+        // What stays of its folder after a crash here goes when somebody asks, or by age.
+        try? await draft.upload.release()
+        return outcome
+    }
+
+    /// The last request may bring a fresh stamp: the first one's window is shorter than an upload.
+    /// Record and commitment secret come from the seed, so that must be the same.
+    private func takeStamp(_ draft: inout UploadDraft, _ request: WriteRequest) async throws {
+        if let stamp = request.stamp {
+            guard let first = draft.stamp, stamp.seed == first.seed, stamp.follows == first.follows
+            else {
+                throw NodeError(
+                    .badRequest, "the stamp is not of the seed with which the upload began",
+                    hint: "HEAD gives that stamp; sign it anew with a later window")
+            }
+            if !draft.upload.isWhole { try await draft.setStamp(stamp) }
+        }
+        guard let stamp = draft.upload.isWhole ? request.stamp : draft.stamp else { return }
+        guard stamp.notAfterMs > clock() else { throw Self.staleStamp }
+    }
+
+    private static var staleStamp: NodeError {
+        NodeError(
+            .conflict, "the stamp's window ended while the file came",
+            hint: "send the end again with a new Cairn-Stamp of the same seed")
+    }
+
+    /// The write and its intent: those that were handed in before, as long as they may be accepted.
+    private func named(
+        _ draft: inout UploadDraft, _ request: WriteRequest
+    ) async throws -> (PlannedWrite, ReceivedIntent) {
+        let earlier = try await draft.intent()
+        guard draft.upload.isWhole, let earlier,
+            let commitment = try RecordsCommand.writes(earlier.intent.command).first?.commitment
+        else { return try await seal(&draft, request) }
+        let sidecar = try Sidecar(bytes: try await vault.openSidecar(draft.upload.locator))
+        let write = write(draft, sidecar, draft.upload.sealed(commitment))
+        guard try isOver(earlier) else {
+            // A crash may have come before the version was named by it.
+            try await draft.upload.finish(naming: try committer.naming(earlier))
+            return (write, earlier)
+        }
+        if let stamp = request.stamp {
+            try await draft.setStamp(stamp)
+        } else if draft.stamp != nil {
+            throw Self.staleStamp
+        }
+        let intent = try intent(of: write, draft, request)
+        let naming = try committer.naming(intent)
+        try await draft.setIntent(intent)
+        try await draft.upload.finish(naming: naming)
+        return (write, intent)
+    }
+
+    /// Whether no block has accepted an intent, and none will: the collector judges a version by
+    /// one transaction, so that another takes its place only then.
+    private func isOver(_ earlier: ReceivedIntent) throws -> Bool {
+        let (endMs, engine) = (earlier.intent.notAfterMs, committer.engine)
+        // Where another node orders, the block that accepted it may still be on its way here.
+        let isPast =
+            engine.ordering.decidesElsewhere
+            ? endMs < engine.head.tip.timeMs : endMs + Records.driftMs < clock()
+        return try isPast && reader.leaf(of: earlier.id) == nil
+    }
+
+    private func seal(
+        _ draft: inout UploadDraft, _ request: WriteRequest
+    ) async throws -> (PlannedWrite, ReceivedIntent) {
+        var sidecar = draft.sidecar
+        sidecar.contentBytes = draft.sizeBytes
+        sidecar.lastUpdatedMs = max(sidecar.lastUpdatedMs, Int64(clamping: clock()))
+        let sealed = try await draft.upload.seal(sidecar: sidecar.bytes)
+        do {
+            let write = write(draft, sidecar, sealed)
+            let intent = try intent(of: write, draft, request)
+            let naming = try committer.naming(intent)
+            try await draft.setIntent(intent)
+            try await draft.upload.finish(naming: naming)
+            return (write, intent)
+        } catch {
+            await draft.upload.revert()
+            throw error
+        }
+    }
+
+    private func intent(
+        of write: PlannedWrite, _ draft: UploadDraft, _ request: WriteRequest
+    ) throws -> ReceivedIntent {
+        let stamped = WriteRequest(caller: request.caller, stamp: draft.stamp, base: request.base)
+        return try ReceivedIntent(bytes: committer.intentBytes([write], stamped))
+    }
+
+    private func write(
+        _ draft: UploadDraft, _ sidecar: Sidecar, _ sealed: SealedVersion
+    ) -> PlannedWrite {
+        var write = PlannedWrite(
+            record: sidecar.record, previous: sidecar.version - 1, content: [],
+            secret: draft.upload.secret, commitment: sealed.commitment, sidecar: sidecar,
+            locator: sealed.locator)
+        if write.previous == 0, sidecar.fhirID != sidecar.record.description {
+            write.claims = claimKeys.name(type: sidecar.type, id: sidecar.fhirID)
+                .map { ($0, .name) }
+        }
+        write.uploaded = sealed
+        return write
+    }
+}

@@ -1,0 +1,255 @@
+import Identity
+package import LedgerCore
+package import NodeSupport
+import Vault
+
+/// Files that come in several requests, or that go on after a connection or this process broke off.
+///
+/// What an answer acknowledged is durable. A part whose bytes a signature covers counts when it was
+/// whole; of others counts what came.
+extension Records {
+    /// Begins an upload; `id` replaces or creates a Binary under the client's id.
+    package func beginUpload(
+        id: String?, mediaType: String, ifMatch: String?, lengthBytes: UInt64?,
+        _ request: WriteRequest
+    ) async throws -> UploadStatus {
+        try committer.requireOpen()
+        try checkLength(lengthBytes ?? 0)
+        try uploads.requireRoom(for: request.caller.person)
+        let (_, sidecar, secret) = try planFile(
+            id: id, mediaType: mediaType, ifMatch: ifMatch, request)
+        var random = SystemRandomNumberGenerator()
+        do {
+            var upload = try await vault.beginResumable(
+                locator: Identifier(using: &random),
+                compartment: try vault.keystore.compartment(patient: nil, sensitivityClass: 0),
+                secret: secret)
+            do {
+                let draft = try await UploadDraft(
+                    upload, sidecar: sidecar, stamp: request.stamp, lengthBytes: lengthBytes)
+                try uploads.add(draft)
+                return status(draft)
+            } catch {
+                try? await upload.abandon()
+                throw error
+            }
+        } catch {
+            throw VaultProblem.error(error)
+        }
+    }
+
+    /// How an upload stands. One that was finished is complete for as long as its answer may be
+    /// asked for again.
+    ///
+    /// - Parameter interrupt: ends the request if another one comes for the same upload.
+    /// - Throws: `notFound` also for other people's.
+    package func upload(
+        _ id: Identifier, _ request: WriteRequest, interrupt: @escaping @Sendable () -> Void
+    ) async throws -> UploadStatus {
+        let found = try await uploads.with(id, interrupt: interrupt) { draft in
+            try requireOwn(draft, request)
+            return status(draft)
+        }
+        if let found { return found }
+        guard let row = try await finished(id, request).row else { throw Self.noUpload }
+        let file = try await file(id: row.fhirID, version: String(row.version))
+        return UploadStatus(id: id, sizeBytes: file.sidecar.contentBytes, isComplete: true)
+    }
+
+    /// Takes the next part of an upload; with the last one the file is committed.
+    ///
+    /// - Parameters:
+    ///   - receive: hands the part's bytes over in pieces. Returns where it was whole and as
+    ///     signed.
+    ///   - interrupt: makes `receive` fail soon.
+    /// - Throws: `UploadProblem`, and what `receive` throws.
+    package func append(
+        _ part: UploadPart, to id: Identifier, _ request: WriteRequest,
+        interrupt: @escaping @Sendable () -> Void,
+        _ receive: (_ take: ([UInt8]) async throws -> Void) async throws -> Void
+    ) async throws -> UploadAnswer {
+        let answer = try await uploads.with(id, interrupt: interrupt) { draft in
+            try requireOwn(draft, request)
+            try await check(part, &draft)
+            do {
+                try await receive { try await take($0, of: part, into: &draft) }
+                try await draft.upload.keep()
+            } catch {
+                // What was kept stays, whatever becomes of the rest.
+                if part.isSigned { await draft.upload.revert() }
+                try? await draft.upload.keep()
+                throw problem(VaultProblem.error(error), draft)
+            }
+            guard part.isLast else { return UploadAnswer.more(status(draft)) }
+            guard draft.lengthBytes ?? draft.sizeBytes == draft.sizeBytes else {
+                throw problem(
+                    NodeError(.badRequest, "less came than the length that was told before"), draft)
+            }
+            do { return .finished(try await finish(&draft, request)) } catch {
+                throw problem(VaultProblem.error(error), draft)
+            }
+        }
+        if let answer { return answer }
+        let earlier = try await finished(id, request)
+        guard part.isLast else {
+            throw UploadProblem(
+                error: NodeError(.conflict, "this upload is complete"), isOver: true, sizeBytes: nil
+            )
+        }
+        return .finished(earlier)
+    }
+
+    /// Gives an upload up.
+    package func cancelUpload(
+        _ id: Identifier, _ request: WriteRequest, interrupt: @escaping @Sendable () -> Void
+    ) async throws {
+        let found: Void? = try await uploads.with(id, interrupt: interrupt) { draft in
+            try requireOwn(draft, request)
+            try await end(&draft)
+        }
+        if found == nil { throw Self.noUpload }
+    }
+
+    /// Gives up uploads that are unfinished for too long.
+    package func cancelOldUploads() async throws {
+        var failure: (any Error)?
+        for id in uploads.ids where !uploads.isServing(id) {
+            do {
+                _ = try await uploads.with(id, interrupt: {}) { draft in
+                    if secondsLeft(draft) == 0 { try await end(&draft) }
+                }
+            } catch { failure = error }
+        }
+        if let failure { throw failure }
+    }
+
+    /// Looks for these now and then, until it is cancelled.
+    package func tendUploads() async {
+        while !Task.isCancelled {
+            // What fails is tried again.
+            try? await cancelOldUploads()
+            try? await Task.sleep(for: .seconds(60))
+        }
+    }
+
+    // MARK: Checks
+
+    static var noUpload: NodeError {
+        NodeError(
+            .notFound, "there is no such upload, or no longer",
+            hint: "an unfinished one ends after some days; begin a new one")
+    }
+
+    private func requireOwn(_ draft: UploadDraft, _ request: WriteRequest) throws {
+        guard draft.sidecar.author == request.caller.person else { throw Self.noUpload }
+    }
+
+    func checkLength(_ bytes: UInt64) throws {
+        guard bytes <= files.bytesMax else {
+            throw NodeError(.tooLarge, "a file has at most \(files.bytesMax) bytes")
+        }
+    }
+
+    private func check(_ part: UploadPart, _ draft: inout UploadDraft) async throws {
+        guard part.offset == draft.sizeBytes else {
+            throw problem(
+                NodeError(
+                    .conflict, "the upload stands at byte \(draft.sizeBytes), not \(part.offset)",
+                    hint: "go on from there"), draft)
+        }
+        guard let length = part.lengthBytes else { return }
+        guard length >= part.offset, draft.lengthBytes.map({ $0 == length }) ?? true else {
+            throw problem(
+                NodeError(.badRequest, "the file's length is not the one that was told before"),
+                draft)
+        }
+        do {
+            try checkLength(length)
+            try await draft.setLength(length)
+        } catch { throw problem(VaultProblem.error(error), draft) }
+    }
+
+    private func take(
+        _ bytes: [UInt8], of part: UploadPart, into draft: inout UploadDraft
+    ) async throws {
+        let size = draft.sizeBytes + UInt64(bytes.count)
+        try checkLength(size)
+        guard size <= draft.lengthBytes ?? .max else {
+            // Nobody knows which bytes are the file's.
+            try await end(&draft)
+            throw NodeError(.badRequest, "more came than the length that was told before")
+        }
+        try committer.space.check(forBytes: UInt64(bytes.count))
+        try await draft.upload.append(bytes, isProvisional: part.isSigned)
+    }
+
+    /// Gives up what is stored.
+    func end(_ draft: inout UploadDraft) async throws {
+        try await draft.upload.abandon()
+        draft.hasEnded = true
+    }
+
+    private func problem(_ error: any Error, _ draft: UploadDraft) -> any Error {
+        guard let error = error as? NodeError else { return error }
+        return UploadProblem(
+            error: error, isOver: draft.hasEnded,
+            sizeBytes: draft.hasEnded ? nil : draft.sizeBytes)
+    }
+
+    private func secondsLeft(_ draft: UploadDraft) -> UInt64 {
+        let age = clock() > draft.beganMs ? (clock() - draft.beganMs) / 1_000 : 0
+        return age < files.uploadSeconds ? files.uploadSeconds - age : 0
+    }
+
+    private func status(_ draft: UploadDraft) -> UploadStatus {
+        UploadStatus(
+            id: draft.upload.locator, sizeBytes: draft.sizeBytes, isComplete: false,
+            lengthBytes: draft.lengthBytes, secondsLeft: secondsLeft(draft),
+            stamp: draft.stamp?.header)
+    }
+}
+
+/// How an upload stands.
+package struct UploadStatus: Sendable {
+    package let id: Identifier
+    /// Bytes that are durable.
+    package let sizeBytes: UInt64
+    package let isComplete: Bool
+    package var lengthBytes: UInt64?
+    /// Until it is given up.
+    package var secondsLeft: UInt64 = 0
+    /// The value of `Cairn-Stamp` that it was begun with: its author may have lost the seed.
+    package var stamp: String?
+}
+
+/// What a request says of the part that it brings.
+package struct UploadPart: Sendable {
+    package let offset: UInt64
+    package let isLast: Bool
+    /// Of the whole file, where it is known.
+    package let lengthBytes: UInt64?
+    /// A signature covers the part's bytes: they count all together, or not at all.
+    package let isSigned: Bool
+
+    package init(offset: UInt64, isLast: Bool, lengthBytes: UInt64?, isSigned: Bool) {
+        self.offset = offset
+        self.isLast = isLast
+        self.lengthBytes = lengthBytes
+        self.isSigned = isSigned
+    }
+}
+
+/// What came of a part.
+package enum UploadAnswer: Sendable {
+    case more(UploadStatus)
+    case finished(WriteOutcome)
+}
+
+/// Why a part was not taken, and how the upload stands.
+package struct UploadProblem: Error {
+    package let error: NodeError
+    /// It cannot be gone on with.
+    package let isOver: Bool
+    /// From where it can be.
+    package let sizeBytes: UInt64?
+}

@@ -1,0 +1,111 @@
+import Crypto
+import FoundationEssentials
+package import Identity
+package import LedgerCore
+import LedgerRuntime
+package import NodeSupport
+package import struct LedgerCore.Digest
+
+/// A member on its way into a network: its keys are made, and it waits to be admitted.
+///
+/// `DIR/keys/membership` is written before anybody is asked, `DIR/genesis.cairn` last: where the
+/// one is there and the other is not, the next start goes on waiting.
+package struct Joining: Sendable {
+    package let directory: DataDirectory
+    package let membership: Membership
+    package let keys: NodeKeys
+
+    /// Goes on where an earlier start left off; `nil` where none began, or where it was admitted.
+    package static func pending(_ directory: DataDirectory) throws -> Joining? {
+        guard FileSystem.exists(directory.membership), !FileSystem.exists(directory.genesis) else {
+            return nil
+        }
+        return Joining(
+            directory: directory, membership: try Membership.read(directory),
+            keys: try directory.openKeys().keys)
+    }
+
+    /// Makes keys, authority and administrator's wallet of a new member.
+    package static func begin(
+        _ directory: DataDirectory, url: String, invitation: Invitation, member name: String,
+        jurisdiction: String = "", passphrase: String?, nowMs: UInt64
+    ) throws -> Joining {
+        try directory.requireNothingCommitted()
+        try directory.create()
+        let keys = try NodeKeys.generate()
+        var random = SystemRandomNumberGenerator()
+        let member = Identifier(using: &random)
+        let person = Identifier(using: &random)
+        let walletKey = WalletKey.generate()
+        let authority = try CertificateAuthority.create(
+            memberName: name, key: keys.authority,
+            now: Date(timeIntervalSince1970: Double(nowMs) / 1000))
+        var admit = WireAdmitMember()
+        admit.member = try Founding.describe(member, name, keys, authority, jurisdiction)
+        admit.nodes = [try Founding.describe(Identifier(using: &random), of: member, keys)]
+        admit.people = [try Founding.administrator(person, member, walletKey)]
+        let wallet = try Wallet(
+            network: invitation.network, person: person, member: member, label: "administrator",
+            server: nil, keys: [walletKey])
+        let membership = Membership(
+            url: url, network: invitation.network, leaderKey: invitation.transportKey,
+            secret: invitation.secret, admitBytes: Wire.encode(admit), admit: admit)
+        try keys.write(to: directory.nodeKeys, overwrite: true)
+        try wallet.write(
+            to: directory.administratorWallet, passphrase: passphrase, overwrite: true)
+        // The knock needs the wallet's key, which may be locked later: it is signed now.
+        let knock = try JoinRequest.bytes(
+            secret: invitation.secret, network: invitation.network, admit: membership.admitBytes,
+            keys: keys, administrator: walletKey.signingKey)
+        try FileSystem.write(knock, to: directory.knock, mode: 0o600)
+        try membership.write(directory)
+        return Joining(directory: directory, membership: membership, keys: keys)
+    }
+
+    /// The same member with a newer invitation to the same network.
+    package func with(_ invitation: Invitation, url: String) throws -> Joining {
+        guard invitation.network == membership.network else {
+            throw NodeError(
+                .conflict, "the invitation is to another network than this directory waits for",
+                hint: "use an empty data directory for another network")
+        }
+        var changed = membership
+        changed.url = url
+        changed.leaderKey = invitation.transportKey
+        changed.secret = invitation.secret
+        try changed.write(directory)
+        return Joining(directory: directory, membership: changed, keys: keys)
+    }
+
+    /// What is said at the door: the description under the signatures made at the beginning, with
+    /// the secret of the newest invitation.
+    package func knock() throws -> [UInt8] {
+        let bytes = try FileSystem.read(directory.knock, limitBytes: JoinRequest.bytesMax)
+        var wire = try Wire.decode(
+            WireKnock.self, from: bytes, what: "knock", limitBytes: JoinRequest.bytesMax)
+        wire.secret = membership.secret.bytes.field
+        return Wire.encode(wire)
+    }
+
+    /// The member's id, its name, and what its administrator compares with the other one's screen.
+    package var member: Identifier? { Identifier(membership.admit.member.id) }
+    package var name: String { membership.admit.member.name }
+    package var authorityFingerprint: Digest {
+        Digest.sha256([UInt8](membership.admit.member.authority))
+    }
+
+    /// Refuses a genesis that is not the invitation's.
+    package func check(genesis bytes: [UInt8]) throws {
+        guard let genesis = try? Genesis(bytes: bytes), genesis.digest == membership.network else {
+            throw NodeError(
+                .conflict, "genesis mismatch: that node serves another network than the invitation",
+                hint: "ask the member that invited for a new invitation")
+        }
+    }
+
+    /// The network has admitted this member: from now on the directory is a node's.
+    package func finish(genesis bytes: [UInt8]) throws {
+        try check(genesis: bytes)
+        try FileSystem.write(bytes, to: directory.genesis, mode: 0o644)
+    }
+}

@@ -1,0 +1,66 @@
+package import Identity
+package import NodeSupport
+import Synchronization
+
+/// Public keys that applications publish at addresses which the operator registered (RFC 7517).
+///
+/// What came counts as long as its `Cache-Control` says, and an hour at most. Where the key that is
+/// looked for is not among them they are read again, but not on and on: strangers can name any.
+package final class PublishedKeys: Sendable {
+    private struct Known {
+        var keys: [JWK]
+        var untilMs: UInt64
+        /// When they were asked for last, whatever came of it.
+        let askedMs: UInt64
+    }
+
+    private static let keptSecondsMax: UInt64 = 3_600
+    private static let pauseMs: UInt64 = 10_000
+    private static let bytesMax = 64 * 1_024
+
+    /// By address.
+    private let known = Mutex<[String: Known]>([:])
+    private let turns = KeyedMutex()
+
+    /// None yet.
+    package init() {}
+
+    /// The keys at an address, none where they cannot be read.
+    ///
+    /// - Parameter id: `kid` of the one that is looked for; `nil`: any.
+    package func keys(
+        at url: String, for id: String?, over transport: OutsideTransport?, nowMs: UInt64
+    ) async -> [JWK] {
+        if let keys = current(url, id, nowMs) { return keys }
+        // Whoever comes meanwhile waits for the same answer.
+        let turn = await turns.take([url])
+        defer { turn.end() }
+        if let keys = current(url, id, nowMs) { return keys }
+        let answer = try? await transport?.read?(url, PublishedKeys.bytesMax)
+        return known.withLock { known in
+            var found = Known(keys: [], untilMs: nowMs, askedMs: nowMs)
+            if let answer, answer.status == 200, let keys = try? JWKSet(json: answer.body).keys {
+                let seconds = min(
+                    answer.keptSeconds ?? PublishedKeys.keptSecondsMax,
+                    PublishedKeys.keptSecondsMax)
+                found.keys = keys.filter { $0.algorithm != nil }
+                found.untilMs += seconds * 1_000
+            } else if let last = known[url], nowMs < last.untilMs {
+                (found.keys, found.untilMs) = (last.keys, last.untilMs)
+            }
+            known[url] = found
+            return found.keys
+        }
+    }
+
+    /// `nil` where they are to be read first.
+    private func current(_ url: String, _ id: String?, _ nowMs: UInt64) -> [JWK]? {
+        // Where the clock was ahead, and is right again, they are asked for anew.
+        guard let found = known.withLock({ $0[url] }),
+            found.askedMs <= nowMs + PublishedKeys.pauseMs
+        else { return nil }
+        let isThere = id == nil || found.keys.contains { $0.kid == id }
+        let isCurrent = nowMs < found.untilMs && isThere
+        return isCurrent || nowMs < found.askedMs + PublishedKeys.pauseMs ? found.keys : nil
+    }
+}

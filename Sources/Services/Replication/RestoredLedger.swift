@@ -1,0 +1,90 @@
+import Glibc
+package import LedgerCore
+package import LedgerRuntime
+package import NodeSupport
+import Synchronization
+
+/// `DIR/restored`: the ledger in this folder came from a backup, and others may be ahead of it.
+///
+/// Where this node orders, it takes nothing in until a node of every other member has said how far
+/// it is: ordering in the place of blocks that others hold would be a second history, under the
+/// same key. A node that follows takes the ledger from another, and reads no records until it has.
+package final class RestoredLedger: Sendable {
+    private let path: String
+    private let missing: Mutex<Set<Identifier>>
+    /// Whether it is known what was erased since the backup was made.
+    private let isCurrent: Atomic<Bool>
+    /// Whether the node may not order yet, as of the start.
+    package let isHeld: Bool
+
+    package init(
+        _ directory: DataDirectory, _ identity: NodeIdentity, _ members: PeerDirectory
+    ) throws {
+        path = directory.restored
+        var others = Set<Identifier>()
+        if FileSystem.exists(path), identity.membership == nil {
+            // Only those who can be ahead and say so: who takes part, with a node in service.
+            let active = try members.members().filter { $0.until == nil }.map(\.id)
+            for node in try members.nodes() where !node.isRetired && node.member != identity.member
+            {
+                if active.contains(node.member) { others.insert(node.member) }
+            }
+        }
+        missing = Mutex(others)
+        isHeld = !others.isEmpty
+        // Nobody else can say more than what lies here.
+        let isAlone = !isHeld && identity.membership == nil
+        if isAlone, FileSystem.exists(path) { unlink(path) }
+        isCurrent = Atomic(!FileSystem.exists(path))
+    }
+
+    /// Why records are not read yet; `nil` where they are. Something in them may have been erased
+    /// since the backup was made, and must not come back.
+    ///
+    /// - Parameter follows: whether this node has caught up with the one that orders and carried
+    ///   out all that was decided; `nil` where it orders itself.
+    package func sealed(follows: () -> Bool?) -> NodeError? {
+        if isCurrent.load(ordering: .acquiring) { return nil }
+        if let problem { return problem }
+        guard follows() ?? true else {
+            return NodeError(
+                .unavailable,
+                "this node was restored from a backup, and does not know yet what was erased since",
+                hint: "it goes on by itself once it has caught up with the ordering node")
+        }
+        unlink(path)
+        isCurrent.store(true, ordering: .releasing)
+        return nil
+    }
+
+    /// Why nothing is taken in; `nil` where the node may order.
+    package var problem: NodeError? {
+        let missing = missing.withLock { $0.sorted() }
+        guard !missing.isEmpty else { return nil }
+        let names = missing.map(\.description).joined(separator: ", ")
+        return NodeError(
+            .unavailable,
+            "this ledger was restored from a backup, and it is not known yet whether a member is "
+                + "ahead of it: \(names)",
+            hint: "it goes on by itself once a node of each has connected; where one never will, "
+                + "stop this node, remove \(path) and start it again")
+    }
+
+    /// A node of that member is not ahead. Returns whether that was the last one.
+    package func heard(_ member: Identifier) -> Bool {
+        missing.withLock { missing in
+            guard missing.remove(member) != nil, missing.isEmpty else { return false }
+            unlink(path)
+            return true
+        }
+    }
+
+    /// What stops a node that has lost blocks.
+    package static func lost(_ node: Identifier, from height: UInt64, head: UInt64) -> NodeError {
+        NodeError(
+            .halted,
+            "halted at height \(head): node \(node) holds blocks up to \(height - 1) that this "
+                + "node ordered and has lost; its folder is older than what members hold",
+            hint: "restore a newer backup; ordering from here would be a second history")
+    }
+}

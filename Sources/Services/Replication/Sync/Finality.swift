@@ -1,0 +1,307 @@
+import Contracts
+package import LedgerCore
+package import LedgerRuntime
+import NodeSupport
+import Synchronization
+
+/// Checkpoints with the members' cosignatures on them: which is the newest, and which the newest
+/// that is final, cosigned by more than half of the members that the log up to it names.
+///
+/// Nothing of it is kept over a restart: cosignatures are made anew.
+package final class Finality: Sendable {
+    private let signer: CheckpointSigner
+    private let reader: LedgerReader
+    private let engine: LedgerEngine
+    /// Whether this node orders, and so makes the log's checkpoints.
+    private let orders: Bool
+    /// When the members were heard last.
+    package let hearing: QuorumLease
+    private let shared = Mutex(Shared())
+
+    private struct Shared {
+        /// By size of the log, the newest few.
+        var checkpoints: [UInt64: Checkpoint] = [:]
+        var newest: Checkpoint?
+        var final: Checkpoint?
+        /// Where the seals of blocks lie in the log that admitted members or changed their keys.
+        var seals: [UInt64: UInt64] = [:]
+        /// The largest checkpoint that each key cosigned, by the key's name.
+        var cosigned: [String: UInt64] = [:]
+        /// When each key signed last, in seconds since 1970, and the largest checkpoint with these
+        /// lines.
+        var heard: [String: UInt64] = [:]
+        var youngest: Checkpoint?
+        /// The size of the one that nodes that follow are shown, and since when.
+        var shown: (size: UInt64, since: ContinuousClock.Instant)?
+    }
+
+    /// A signature that holds, and its time in seconds since 1970.
+    private typealias Line = (signature: NoteSignature, seconds: UInt64)
+
+    /// Checkpoints kept that are not yet final: at ten a second, some seconds of them.
+    private static let kept = 64
+    /// How long all are shown the same one, until it is final: nodes far away need a second.
+    private static let shownFor = Duration.seconds(5)
+    private static let pollMs = 10
+
+    package init(
+        signer: CheckpointSigner, reader: LedgerReader, engine: LedgerEngine, orders: Bool,
+        hearing: QuorumLease
+    ) {
+        self.hearing = hearing
+        self.signer = signer
+        self.reader = reader
+        self.engine = engine
+        self.orders = orders
+    }
+
+    /// The newest checkpoint with all cosignatures that this node knows. Where this node orders, it
+    /// is signed anew once the log has grown.
+    package func newest() throws -> Checkpoint {
+        let tip = engine.head.tip
+        let tree = tip.log
+        let drift = try engine.state.parameters().driftMaxMs
+        let isTimely = signer.isTimely(tip.timeMs, driftMaxMs: drift)
+        if orders {
+            let own = try signer.checkpoint(
+                of: tree, height: tip.height, isTimely: isTimely)
+            let known = shared.withLock { $0.checkpoints[own.size] }
+            // Its signatures are checked once, not for everybody who asks.
+            if let known, own.signatures.allSatisfy(known.signatures.contains) { return known }
+            try add(own)
+            return shared.withLock { $0.checkpoints[own.size] ?? $0.final } ?? own
+        }
+        if let known = shared.withLock({ $0.newest }) { return known }
+        var own = Checkpoint(origin: signer.origin, size: tree.size, root: tree.root)
+        if isTimely { own.signatures = [try signer.cosign(own, height: tip.height)] }
+        return own
+    }
+
+    /// What nodes that follow are to cosign: the newest checkpoint with each member's youngest
+    /// signature. A block is proved by the first ones; these say that the others are still there
+    /// when nothing is written.
+    ///
+    /// Until it is final, it stays the same while the log grows: each node asks at another moment,
+    /// and of many that are far away too few would cosign the same one.
+    package func toCosign() throws -> Checkpoint {
+        let newest = try newest()
+        let name = signer.memberKey.name
+        let tip = engine.head.tip
+        // Where the clock was set back, this node vouches for nothing new; while the log grows, the
+        // next checkpoint says it.
+        if orders, newest.size == tip.log.size,
+            newest.signatures.contains(where: { $0.name == name })
+        {
+            try add(newest.with(try signer.cosign(newest, height: tip.height)))
+        }
+        return shared.withLock { shared in
+            if let (size, since) = shared.shown, size < newest.size,
+                size > shared.final?.size ?? 0, since + Finality.shownFor > .now,
+                let known = shared.checkpoints[size]
+            {
+                return known
+            }
+            if shared.shown?.size != newest.size { shared.shown = (newest.size, .now) }
+            // A member may have cosigned leaves of which the log itself has signed nothing yet.
+            return shared.youngest.flatMap { $0.size == newest.size ? $0 : nil } ?? newest
+        }
+    }
+
+    /// The size of the newest final checkpoint, and when it was cosigned: the median of its
+    /// members' times, in seconds since 1970, which no single clock decides. `nil` where none is
+    /// known.
+    package func cosignedTime() throws -> (size: UInt64, seconds: UInt64)? {
+        guard let final = try final() else { return nil }
+        let times = try voters(size: final.size).compactMap { $0.verify(final) }
+        return CosignedTime.median(times).map { (final.size, $0) }
+    }
+
+    /// The newest checkpoint that a quorum cosigned; `nil` where none is known.
+    package func final() throws -> Checkpoint? {
+        if orders { _ = try newest() }
+        return shared.withLock { $0.final }
+    }
+
+    /// How far the newest block is dated ahead of this node's clock, in ms, where that is too far
+    /// for this member to vouch for it; `nil` where it is not.
+    package var aheadMs: UInt64? {
+        get throws {
+            let timeMs = engine.head.tip.timeMs
+            let drift = try engine.state.parameters().driftMaxMs
+            return signer.isTimely(timeMs, driftMaxMs: drift) ? nil : signer.aheadMs(timeMs)
+        }
+    }
+
+    /// How many blocks the newest one is ahead of what each member has cosigned; a member of whom
+    /// no cosignature has come since the start is missing.
+    package func blocksBehind() throws -> [Identifier: UInt64] {
+        if orders { _ = try newest() }
+        let head = engine.head.tip.height
+        let cosigned = shared.withLock { $0.cosigned }
+        var behind = [Identifier: UInt64]()
+        for member in try PeerDirectory(state: engine.state).members() where member.until == nil {
+            guard let size = cosigned["\(signer.origin)/\(member.id)"],
+                let height = try reader.height(sealedBySize: size)
+            else { continue }
+            behind[member.id] = head - min(height, head)
+        }
+        return behind
+    }
+
+    /// Waits for a final checkpoint over more than `leaf` leaves; `nil` when none came in time.
+    package func wait(covering leaf: UInt64, atMostMs ms: Int) async throws -> Checkpoint? {
+        let end = ContinuousClock.now + .milliseconds(ms)
+        while true {
+            if let final = try final(), final.size > leaf { return final }
+            guard ContinuousClock.now < end else { return nil }
+            try await Task.sleep(for: .milliseconds(Finality.pollMs))
+        }
+    }
+
+    /// The root of this node's log when it had so many leaves; `nil` where it never had.
+    package func root(size: UInt64) throws -> Digest? {
+        let tip = engine.head.tip
+        guard size <= tip.log.size else { return nil }
+        if size == tip.log.size { return tip.log.root }
+        let store = engine.state.store
+        return try LogTree(size: size, tile: { try Tiles.read($0, $1, from: store) })?.root
+    }
+
+    /// Takes the members' signatures that hold from a checkpoint of this node's own log. One that
+    /// is dated further ahead of this node's clock than the network's bound counts for nothing: its
+    /// signer's clock is wrong, or its signer is.
+    ///
+    /// - Throws: ``PeerRefusal``, where it is of another log.
+    package func add(_ checkpoint: Checkpoint) throws {
+        guard checkpoint.origin == signer.origin, try root(size: checkpoint.size) == checkpoint.root
+        else {
+            throw PeerRefusal(
+                .otherLog, "the checkpoint of \(checkpoint.size) leaves is not of this node's log")
+        }
+        let voters = try self.voters(size: checkpoint.size)
+        // An old checkpoint is of fewer members than there are.
+        let members = try self.voters(size: .max)
+        let logKeys = try logKeys(size: checkpoint.size)
+        let drift = try engine.state.parameters().driftMaxMs
+        let lines = (logKeys + voters).compactMap { key -> Line? in
+            // Whoever signs again adds a line. Only the last is checked: there may be hundreds.
+            let last = checkpoint.signatures.last { $0.name == key.name && $0.keyHash == key.hash }
+            guard let signature = last, let seconds = key.verify(checkpoint.with(signature)),
+                signer.isTimely(CosignedTime.milliseconds(seconds), driftMaxMs: drift)
+            else { return nil }
+            return (signature, seconds)
+        }
+        let signatures = lines.map(\.signature)
+        let seconds = shared.withLock { shared -> UInt64? in
+            var merged =
+                shared.checkpoints[checkpoint.size]
+                ?? Checkpoint(
+                    origin: checkpoint.origin, size: checkpoint.size, root: checkpoint.root)
+            for key in voters where signatures.contains(where: { $0.name == key.name }) {
+                shared.cosigned[key.name] = max(
+                    shared.cosigned[key.name] ?? 0, checkpoint.size)
+            }
+            for signature in signatures
+            where !merged.signatures.contains(where: { $0.name == signature.name }) {
+                merged.signatures.append(signature)
+            }
+            keep(merged, voters: voters, &shared)
+            refresh(checkpoint, lines, &shared)
+            return majorityHeard(members, shared)
+        }
+        if let seconds { hearing.note(atMs: CosignedTime.milliseconds(seconds)) }
+    }
+
+    /// Puts younger signatures in the place of older ones.
+    private func refresh(_ checkpoint: Checkpoint, _ lines: [Line], _ shared: inout Shared) {
+        if checkpoint.size > shared.youngest?.size ?? 0 {
+            shared.youngest = Checkpoint(
+                origin: checkpoint.origin, size: checkpoint.size, root: checkpoint.root)
+        }
+        for (signature, seconds) in lines {
+            let isYoungest = seconds >= shared.heard[signature.name] ?? 0
+            if isYoungest { shared.heard[signature.name] = seconds }
+            guard checkpoint.size == shared.youngest?.size else { continue }
+            let isThere = shared.youngest?.signatures.contains { $0.name == signature.name }
+            guard isYoungest || isThere == false else { continue }
+            shared.youngest?.signatures.removeAll { $0.name == signature.name }
+            shared.youngest?.signatures.append(signature)
+        }
+    }
+
+    /// The newest moment at which so many others had signed that they are a majority together with
+    /// this node's member, in seconds since 1970.
+    private func majorityHeard(_ voters: [NoteKey], _ shared: Shared) -> UInt64? {
+        let others = voters.filter { $0.name != signer.memberKey.name }
+        let times = others.compactMap { shared.heard[$0.name] }.sorted(by: >)
+        // A member that is alone is the majority; one that was struck is no part of it.
+        let isStruck = others.count == voters.count
+        let needed = voters.count / 2 + (isStruck ? 1 : 0)
+        guard needed > 0 else { return shared.heard[signer.memberKey.name] }
+        return times.count >= needed ? times.prefix(needed).last : nil
+    }
+
+    private func keep(_ merged: Checkpoint, voters: [NoteKey], _ shared: inout Shared) {
+        shared.checkpoints[merged.size] = merged
+        if merged.size >= shared.newest?.size ?? 0 { shared.newest = merged }
+        let signed = voters.count { key in merged.signatures.contains { $0.name == key.name } }
+        if signed * 2 > voters.count, merged.size >= shared.final?.size ?? 0 {
+            shared.final = merged
+        }
+        let oldest = shared.final?.size ?? 0
+        shared.checkpoints = shared.checkpoints.filter { $0.key >= oldest }
+        while shared.checkpoints.count > Finality.kept, let first = shared.checkpoints.keys.min() {
+            shared.checkpoints[first] = nil
+        }
+    }
+
+    /// The keys with which this log's newest checkpoints are checked: the log's own, of the node
+    /// that orders, and every member's.
+    package func keys() throws -> [NoteKey] {
+        let members = try voters(size: .max)
+        if orders { return [signer.logKey] + members }
+        let newest = shared.withLock { $0.newest }
+        let log = try logKeys(size: .max).first { key in newest.flatMap { key.verify($0) } != nil }
+        return (log.map { [$0] } ?? []) + members
+    }
+
+    /// The cosignature keys of the members that the first `size` leaves admit.
+    private func voters(size: UInt64) throws -> [NoteKey] {
+        try members(size: size).map { member, key in
+            NoteKey(
+                name: "\(signer.origin)/\(member)", algorithm: .cosignature, publicKey: key)
+        }
+    }
+
+    /// The log's own line is made by the member whose node orders. With another one's in its place
+    /// nobody would cosign.
+    private func logKeys(size: UInt64) throws -> [NoteKey] {
+        let leader = try engine.keys.identity.leader.flatMap { try engine.state.node($0) }
+        let member = leader.flatMap { Identifier($0.description_p.member) }
+        return try members(size: size).filter { $0.id == member }.map {
+            NoteKey(name: signer.origin, algorithm: .ed25519, publicKey: $0.key)
+        }
+    }
+
+    /// The members that the first `size` leaves admit and do not strike, each with the checkpoint
+    /// key that it had then.
+    private func members(size: UInt64) throws -> [(id: Identifier, key: [UInt8])] {
+        try PeerDirectory(state: engine.state).members().compactMap { member in
+            guard try seal(ofBlock: member.since) < size else { return nil }
+            if let until = member.until, try seal(ofBlock: until) < size { return nil }
+            let former = try member.formerCheckpointKeys.first {
+                try seal(ofBlock: $0.until) >= size
+            }
+            return (member.id, former?.key ?? member.checkpointKey)
+        }
+    }
+
+    private func seal(ofBlock height: UInt64) throws -> UInt64 {
+        if let known = shared.withLock({ $0.seals[height] }) { return known }
+        guard let leaf = try reader.header(height)?.logSize else {
+            throw NodeError(.damaged, "the chain lacks block \(height)")
+        }
+        shared.withLock { $0.seals[height] = leaf }
+        return leaf
+    }
+}

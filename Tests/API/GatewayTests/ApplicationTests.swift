@@ -1,0 +1,399 @@
+import Crypto
+import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import TestSupport
+import Testing
+
+/// Applications that a nurse lets in, and one that acts by itself, over a live socket.
+@Suite(.serialized, .sharedServer) struct ApplicationTests {
+    static let verifier = String(repeating: "v", count: 43)
+    static let redirect = "https://app.example/back?from=here"
+
+    /// A nurse, an application, and two patients of whom one has an observation.
+    struct Stage {
+        let server: TestServer
+        let nurse: WalletKey
+        let person: Identifier
+        let patient: String
+        let other: String
+        let observation: String
+
+        var base: String { "http://127.0.0.1:\(server.port)" }
+
+        static func make() async throws -> Stage {
+            let server = try SharedServer.server
+            let nurse = WalletKey.generate()
+            let person = try await server.enrol(nurse, roles: [.nurse])
+            let patients = [
+                try await create(server, "Patient", ""), try await create(server, "Patient", ""),
+            ]
+            return Stage(
+                server: server, nurse: nurse, person: person, patient: patients[0],
+                other: patients[1],
+                observation: try await create(
+                    server, "Observation",
+                    #","status":"final","code":{"text":"x"},"#
+                        + #""subject":{"reference":"Patient/\#(patients[0])"}"#))
+        }
+
+        static func create(
+            _ server: TestServer, _ type: String, _ rest: String
+        ) async throws -> String {
+            let made = try await server.send(
+                "POST", "/fhir/\(type)", json: #"{"resourceType":"\#(type)"\#(rest)}"#)
+            return try #require(made.json["id"] as? String, "\(made.text)")
+        }
+
+        func register(_ clients: [OAuthClient]) throws {
+            var registry = ClientRegistry()
+            registry.clients = clients
+            try Data(try registry.json()).write(
+                to: URL(filePath: server.node.configuration.directory.clientsFile))
+        }
+
+        /// The query with which an application sends people.
+        func question(_ changes: [String: String] = [:]) throws -> String {
+            ApplicationTests.form(
+                [
+                    "client_id": "app", "redirect_uri": ApplicationTests.redirect,
+                    "response_type": "code", "scope": "user/*.read", "aud": "\(base)/fhir",
+                    "state": "a b",
+                    "code_challenge": try #require(PKCE.challenge(ApplicationTests.verifier)),
+                    "code_challenge_method": "S256",
+                ].merging(changes) { $1 })
+        }
+
+        /// The nurse says yes; gives the application's code.
+        func code(_ changes: [String: String] = [:]) async throws -> String {
+            let answer = try await server.send(
+                "POST", "/oauth/request?\(try question(changes))", as: .wallet(nurse),
+                body: Array(#"{"answer":"allow"}"#.utf8))
+            let location = try #require(answer.json["location"] as? String, "\(answer.text)")
+            #expect(location.hasPrefix("\(ApplicationTests.redirect)&code="))
+            #expect(location.hasSuffix("&state=a%20b"))
+            let code = location.dropFirst("\(ApplicationTests.redirect)&code=".count)
+            return String(code.prefix { $0 != "&" })
+        }
+
+        func ask(
+            _ path: String, _ fields: [String: String], proof: String? = nil
+        ) async throws -> TestResponse {
+            try await server.send(
+                "POST", path, as: TestServer.Credential.none,
+                headers: [("content-type", "application/x-www-form-urlencoded")]
+                    + (proof.map { [("dpop", $0)] } ?? []),
+                body: Array(ApplicationTests.form(fields).utf8))
+        }
+
+        func exchange(_ code: String, proof: String? = nil) async throws -> TestResponse {
+            try await ask(
+                "/oauth/token",
+                [
+                    "grant_type": "authorization_code", "client_id": "app", "code": code,
+                    "redirect_uri": ApplicationTests.redirect,
+                    "code_verifier": ApplicationTests.verifier,
+                ], proof: proof)
+        }
+
+        func get(_ path: String, _ token: String) async throws -> Int {
+            try await server.send("GET", path, as: .token(token)).status
+        }
+
+        func proof(
+            _ method: String, _ path: String, _ token: String?, _ key: P256.Signing.PrivateKey
+        ) throws -> String {
+            try SignedJWT.proof(
+                method, base + path, token: token, id: UUID().uuidString,
+                createdSeconds: Int64(server.clock() / 1_000), key: key)
+        }
+    }
+
+    private static func form(_ fields: [String: String]) -> String {
+        fields.map { name, value in
+            "\(name)=\(value.addingPercentEncoding(withAllowedCharacters: .alphanumerics) ?? "")"
+        }.joined(separator: "&")
+    }
+
+    static let application = OAuthClient(
+        id: "app", name: "Charts", redirects: [redirect], launch: nil, person: nil, keys: [])
+
+    @Test func anApplicationReadsWhatItWasLetAndNoMore() async throws {
+        let stage = try await Stage.make()
+        try stage.register([Self.application])
+        let answer = try await stage.exchange(
+            try await stage.code(["scope": "user/Patient.read fhirUser online_access"]))
+        #expect(answer.status == 200 && answer.headers["cache-control"] == "no-store")
+        #expect(answer.headers["pragma"] == "no-cache")
+        #expect(answer.json["scope"] as? String == "user/Patient.read online_access")
+        let token = try #require(answer.json["access_token"] as? String)
+        #expect(try await stage.get("/fhir/Patient/\(stage.patient)", token) == 200)
+        #expect(try await stage.get("/fhir/Observation/\(stage.observation)", token) == 404)
+        let listed = try await stage.server.send(
+            "GET", "/fhir/Observation?_summary=count", as: .token(token))
+        #expect(listed.json["total"] as? Int == 0)
+        for (method, path, rest) in [
+            ("POST", "Patient", ""), ("POST", "Basic", #","code":{"text":"x"}"#),
+            ("PUT", "Patient/\(stage.patient)", #","id":"\#(stage.patient)""#),
+        ] {
+            let type = path.prefix { $0 != "/" }
+            let written = try await stage.server.send(
+                method, "/fhir/\(path)", as: .token(token),
+                json: #"{"resourceType":"\#(type)"\#(rest)}"#)
+            #expect(written.status == 403, "\(method) \(path)")
+        }
+        for path in ["/api/v1/people/me", "/patients", "/api/v1/genesis"] {
+            #expect(try await stage.get(path, token) == 403, "\(path)")
+        }
+
+        let refresh = try #require(answer.json["refresh_token"] as? String)
+        let again = ["grant_type": "refresh_token", "client_id": "app", "refresh_token": refresh]
+        let second = try await stage.ask("/oauth/token", again)
+        let newer = try #require(second.json["access_token"] as? String)
+        #expect(try await stage.get("/fhir/Patient", token) == 401)
+        #expect(try await stage.get("/fhir/Patient", newer) == 200)
+        let own = ["client_id": "app", "token": newer]
+        let shown = try await stage.ask("/oauth/introspect", own)
+        #expect(shown.json["active"] as? Bool == true)
+        #expect(try await stage.ask("/oauth/revoke", own).status == 200)
+        #expect(try await stage.get("/fhir/Patient", newer) == 401)
+        let gone = try await stage.ask("/oauth/introspect", own)
+        #expect(gone.json["active"] as? Bool == false)
+    }
+
+    /// A search in a scope limits reads and searches; and the nurse says who she is.
+    @Test func anApplicationReadsWhatMatchesAndLearnsWhoLetItIn() async throws {
+        let stage = try await Stage.make()
+        try stage.register([Self.application])
+        let profile = try await Stage.create(
+            stage.server, "Practitioner",
+            #","identifier":[{"system":"urn:cairn:person","value":"\#(stage.person)"}]"#)
+        let result = try await Stage.create(
+            stage.server, "Observation",
+            #","status":"final","code":{"text":"x"},"#
+                + #""category":[{"coding":[{"code":"laboratory"}]}]"#)
+        let scope = "openid fhirUser user/Observation.rs?category=laboratory"
+        let answer = try await stage.exchange(
+            try await stage.code(["scope": scope, "nonce": "n-1"]))
+        #expect(answer.json["scope"] as? String == scope, "\(answer.text)")
+        let parts = (answer.json["id_token"] as? String ?? "").split(separator: ".")
+        let claims = try #require(parts.count == 3 ? Base64.decodeURL(String(parts[1])) : nil)
+        let said = try #require(
+            try JSONSerialization.jsonObject(with: Data(claims)) as? [String: Any])
+        for (name, value) in [
+            ("iss", stage.base), ("aud", "app"), ("nonce", "n-1"), ("sub", "\(stage.person)"),
+            ("fhirUser", "\(stage.base)/fhir/Practitioner/\(profile)"),
+        ] { #expect(said[name] as? String == value) }
+
+        let token = try #require(answer.json["access_token"] as? String)
+        #expect(try await stage.get("/fhir/Observation/\(result)", token) == 200)
+        #expect(try await stage.get("/fhir/Observation/\(stage.observation)", token) == 404)
+        let both = "\(result),\(stage.observation)"
+        let listed = try await stage.server.send(
+            "GET", "/fhir/Observation?_id=\(both)&_summary=count", as: .token(token))
+        #expect(listed.json["total"] as? Int == 1, "\(listed.text)")
+        for place in ["/.well-known/openid-configuration", "/fhir/.well-known/smart-configuration"]
+        {
+            let read = try await stage.server.send("GET", place, as: TestServer.Credential.none)
+            #expect(read.json["issuer"] as? String == stage.base, "\(read.text)")
+        }
+    }
+
+    /// Whoever opens an application by itself says for whom.
+    @Test func staffChooseThePatientOfAnApplication() async throws {
+        let stage = try await Stage.make()
+        try stage.register([Self.application])
+        // Many are patients here as well.
+        var command = WirePeopleCommand()
+        command.grantRole.person = stage.person.bytes.field
+        command.grantRole.role = Role.patient.rawValue
+        try await stage.server.govern(command)
+        let question = try stage.question(["scope": "launch/patient patient/*.read"])
+        let asked = try await stage.server.send(
+            "GET", "/oauth/request?\(question)", as: .wallet(stage.nurse))
+        #expect(asked.text.contains("&amp;launch=\(stage.patient)\""), "\(asked.text)")
+        let next = try await stage.server.send(
+            "GET", "/oauth/request?\(question)&launch=\(stage.patient)", as: .wallet(stage.nurse))
+        #expect(next.text.contains(#"data-do="allow""#), "\(next.text)")
+    }
+
+    /// Parents use applications for their children, and find no other patient.
+    @Test func aGuardianChoosesForWhom() async throws {
+        let stage = try await Stage.make()
+        try stage.register([Self.application])
+        let guardian = WalletKey.generate()
+        let person = try await stage.server.enrol(guardian, roles: [.guardian])
+        _ = try await Stage.create(
+            stage.server, "RelatedPerson",
+            #","patient":{"reference":"Patient/\#(stage.patient)"},"period":{"end":"2099"},"#
+                + #""relationship":[{"coding":[{"code":"GUARD"}]}],"#
+                + #""identifier":[{"system":"urn:cairn:person","value":"\#(person)"}]"#)
+        let question = try stage.question(["scope": "launch/patient patient/*.read"])
+        let asked = try await stage.server.send(
+            "GET", "/oauth/request?\(question)", as: .wallet(guardian))
+        #expect(asked.text.contains("&amp;launch=\(stage.patient)\""), "\(asked.text)")
+        #expect(!asked.text.contains("launch=\(stage.other)"), "\(asked.text)")
+    }
+
+    /// Opened from a patient's page it has that patient, and writes of nobody else.
+    @Test func aLaunchReachesOnePatient() async throws {
+        let stage = try await Stage.make()
+        try stage.register([Self.application])
+        let answer = try await stage.exchange(
+            try await stage.code(["scope": "launch patient/*.cruds", "launch": stage.patient]))
+        #expect(answer.json["patient"] as? String == stage.patient)
+        let token = try #require(answer.json["access_token"] as? String)
+        #expect(try await stage.get("/fhir/Patient/\(stage.patient)", token) == 200)
+        #expect(try await stage.get("/fhir/Observation/\(stage.observation)", token) == 200)
+        #expect(try await stage.get("/fhir/Patient/\(stage.other)", token) == 404)
+        for (patient, status) in [(stage.patient, 201), (stage.other, 403)] {
+            let written = try await stage.server.send(
+                "POST", "/fhir/Observation", as: .token(token),
+                json: #"{"resourceType":"Observation","status":"final","code":{"text":"x"},"#
+                    + #""subject":{"reference":"Patient/\#(patient)"}}"#)
+            #expect(written.status == status, "\(written.text)")
+        }
+    }
+
+    @Test func aStolenTokenIsNothingWithoutItsKey() async throws {
+        let stage = try await Stage.make()
+        try stage.register([Self.application])
+        let (key, thief) = (P256.Signing.PrivateKey(), P256.Signing.PrivateKey())
+        let answer = try await stage.exchange(
+            try await stage.code(), proof: try stage.proof("POST", "/oauth/token", nil, key))
+        #expect(answer.json["token_type"] as? String == "DPoP", "\(answer.text)")
+        let token = try #require(answer.json["access_token"] as? String)
+        let shown = try await stage.ask("/oauth/introspect", ["client_id": "app", "token": token])
+        let thumbprint = (shown.json["cnf"] as? [String: String])?["jkt"]
+        #expect(thumbprint?.utf8.count == 43, "\(shown.text)")
+        let target = "/fhir/Patient"
+        func get(_ proof: String?) async throws -> Int {
+            try await stage.server.send(
+                "GET", target, as: TestServer.Credential.none,
+                headers: [("authorization", "DPoP \(token)")]
+                    + (proof.map { [("dpop", $0)] } ?? [])
+            ).status
+        }
+        let proof = try stage.proof("GET", target, token, key)
+        #expect(try await get(proof) == 200)
+        #expect(try await get(proof) == 401, "a proof that was seen")
+        #expect(try await get(nil) == 401, "no proof")
+        #expect(try await get(try stage.proof("GET", target, token, thief)) == 401)
+        #expect(try await get(try stage.proof("GET", "/fhir/Observation", token, key)) == 401)
+        #expect(try await stage.get(target, token) == 401, "as a bearer token")
+
+        // Nor do a stranger's proofs take the room in which used signatures are remembered.
+        let count = stage.server.node.replays.count
+        for place in ["/oauth/token", target] {
+            let strange = try stage.proof("POST", place, nil, thief)
+            #expect(try await stage.exchange("x", proof: strange).status == 400)
+        }
+        #expect(try await get(try stage.proof("GET", target, token, thief)) == 401)
+        #expect(stage.server.node.replays.count == count)
+    }
+
+    @Test func anApplicationProvesWhoItIsAndActsAsItsPerson() async throws {
+        let stage = try await Stage.make()
+        let (key, nurse) = (P384.Signing.PrivateKey(), WalletKey.generate())
+        let person = try await stage.server.enrol(nurse, roles: [.nurse])
+        let own = SignedJWT.jwk(key.publicKey.x963Representation, "P-384")
+        let keys = try JWKSet(json: Array(#"{"keys":[\#(own)]}"#.utf8)).keys
+        try stage.register([
+            Self.application,
+            OAuthClient(
+                id: "export", name: "Export", redirects: [], launch: nil, person: "\(person)",
+                keys: keys),
+        ])
+        func proving(_ id: String, _ fields: [String: String]) throws -> [String: String] {
+            var fields = fields
+            fields["client_assertion_type"] = ClientAssertion.type
+            fields["client_assertion"] = try SignedJWT.assertion(
+                of: "export", for: "\(stage.base)/oauth/token", id: id,
+                expiresSeconds: Int64(stage.server.clock() / 1_000) + 240, key: key)
+            return fields
+        }
+        func ask(_ id: String) async throws -> TestResponse {
+            let asked = ["grant_type": "client_credentials", "scope": "system/*.read user/*.read"]
+            return try await stage.ask("/oauth/token", try proving(id, asked))
+        }
+        let answer = try await ask("1")
+        #expect(answer.json["scope"] as? String == "system/*.read", "\(answer.text)")
+        let token = try #require(answer.json["access_token"] as? String)
+        #expect(try await stage.get("/directory/PractitionerRole", token) == 200)
+        #expect(try await stage.get("/fhir/Observation/\(stage.observation)", token) == 200)
+        #expect(try await ask("1").json["error"] as? String == "invalid_client")
+        let bare = try await stage.ask(
+            "/oauth/token", ["grant_type": "client_credentials", "client_id": "export"])
+        #expect(bare.json["error"] as? String == "invalid_client")
+
+        // It may ask about a token that another application shows it; who proves nothing may not.
+        let other = try await stage.exchange(try await stage.code())
+        let shown = try #require(other.json["access_token"] as? String, "\(other.text)")
+        let worth = try await stage.ask("/oauth/introspect", try proving("2", ["token": shown]))
+        #expect(worth.json["client_id"] as? String == "app", "\(worth.text)")
+        let nothing = try await stage.ask(
+            "/oauth/introspect", ["client_id": "app", "token": token])
+        #expect(nothing.json["active"] as? Bool == false)
+
+        // It is out with its person's last role.
+        var command = WirePeopleCommand()
+        command.revokeRole.person = person.bytes.field
+        command.revokeRole.role = Role.nurse.rawValue
+        try await stage.server.govern(command)
+        #expect(try await stage.get("/fhir/Observation/\(stage.observation)", token) == 401)
+    }
+
+    /// A lost device takes along what was let in with it, whatever other keys there are.
+    @Test func anApplicationIsOutWithTheKeyThatLetItIn() async throws {
+        let stage = try await Stage.make()
+        try stage.register([Self.application])
+        let answer = try await stage.exchange(
+            try await stage.code(["scope": "user/*.read online_access"]))
+        let token = try #require(answer.json["access_token"] as? String, "\(answer.text)")
+        let refresh = try #require(answer.json["refresh_token"] as? String)
+        var command = WirePeopleCommand()
+        command.addKey.person = stage.person.bytes.field
+        command.addKey.key = try WalletKey.generate().signingKey.publicKey().wire
+        try await stage.server.govern(command, with: stage.nurse)
+        #expect(try await stage.get("/fhir/Patient", token) == 200)
+        command.revokeKey.person = stage.person.bytes.field
+        command.revokeKey.key = stage.nurse.id.bytes.field
+        try await stage.server.govern(command)
+        #expect(try await stage.get("/fhir/Patient", token) == 401)
+        let shown = try await stage.ask("/oauth/introspect", ["client_id": "app", "token": token])
+        #expect(shown.json["active"] as? Bool == false)
+        let next = try await stage.ask(
+            "/oauth/token",
+            ["grant_type": "refresh_token", "client_id": "app", "refresh_token": refresh])
+        #expect(next.json["error"] as? String == "invalid_grant", "\(next.text)")
+    }
+
+    /// Nobody is sent to an address that is not registered, and no token lets an application in.
+    @Test func aQuestionMustBeARegisteredApplications() async throws {
+        let stage = try await Stage.make()
+        try stage.register([Self.application])
+        for change in [
+            ["client_id": "other"], ["redirect_uri": "https://evil.example/"], ["client_id": ""],
+        ] {
+            let path = "/oauth/request?\(try stage.question(change))"
+            let answer = try await stage.server.send("GET", path, as: .wallet(stage.nurse))
+            #expect(answer.status == 400, "\(change)")
+        }
+        let path = "/oauth/request?\(try stage.question())"
+        let shown = try await stage.server.send("GET", path, as: .wallet(stage.nurse))
+        #expect(shown.status == 200 && shown.text.contains("Let Charts in?"))
+        let yes = Array(#"{"answer":"allow"}"#.utf8)
+        let byToken = try await stage.server.send(
+            "POST", path, as: .token(try await stage.server.token()), body: yes)
+        #expect(byToken.status == 403)
+        let no = try await stage.server.send(
+            "POST", path, as: .wallet(stage.nurse), body: Array(#"{"answer":"deny"}"#.utf8))
+        let location = no.json["location"] as? String
+        let issuer = "http%3A%2F%2F127.0.0.1%3A\(stage.server.port)"
+        #expect(
+            location == "\(Self.redirect)&error=access_denied&iss=\(issuer)&state=a%20b")
+    }
+}

@@ -1,0 +1,151 @@
+import Crypto
+import FeatureKit
+@testable import HTTPKit
+import HTTPTypes
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NIOCore
+import NodeSupport
+import TestSupport
+import Testing
+
+extension AuthenticationTests {
+    /// Another member's node gets requests that were signed for it, and could send them on.
+    @Test func aSignatureCountsAtTheNodeForWhichItWasMade() async throws {
+        let server = try SharedServer.server
+        for (authority, status) in [
+            ("localhost:\(server.port)", 200), ("127.0.0.1:\(server.port ^ 1)", 401),
+            ("clinic.example:\(server.port)", 401), ("127.0.0.1", 401),
+        ] {
+            let head = try server.head(
+                "GET", "/api/v1/people/me", server.own, authority: authority)
+            let answer = try await server.exchange(head)
+            #expect(answer.status == status, "\(authority)")
+            #expect(answer.text.contains("--public-url") == (status == 401), "\(authority)")
+        }
+    }
+
+    @Test func aNodeKnowsItsOwnAddresses() throws {
+        let node = PublicURL(said: "https://records.example.org", host: "node.lan")
+        let near = try SocketAddress(ipAddress: "127.0.0.1", port: 8080)
+        let far = try SocketAddress(ipAddress: "::ffff:10.0.0.5", port: 8080)
+        let web = try SocketAddress(ipAddress: "fd00::5", port: 80)
+        for (authority, local) in [
+            ("records.example.org", nil), ("Records.Example.org:443", far),
+            ("node.lan:8080", far), ("10.0.0.5:8080", far), ("[fd00::5]", web),
+            ("[fd00::5]:80", web), ("localhost:8080", near), ("[::1]:8080", near),
+        ] as [(String, SocketAddress?)] {
+            #expect(node.isOwn(authority, at: local), "\(authority)")
+        }
+        for (authority, local) in [
+            ("records.example.org:8443", far), ("node.lan", far), ("node.lan:8081", far),
+            ("localhost:8080", far), ("127.0.0.1:8080", far), ("10.0.0.6:8080", far),
+            ("127.evil.example:8080", near), ("localhost:8080", nil),
+        ] as [(String, SocketAddress?)] {
+            #expect(!node.isOwn(authority, at: local), "\(authority)")
+        }
+    }
+
+    /// Receipts say where somebody read, and not that a proxy handed it on.
+    @Test func aProxyOnTheSameMachineNamesTheClient() throws {
+        func client(_ said: String?, at address: String) throws -> String {
+            var head = HTTPRequest(method: .get, scheme: "http", authority: "a", path: "/")
+            if let said { head.headerFields[.own("X-Forwarded-For")] = said }
+            return Origin.client(head, at: try SocketAddress(ipAddress: address, port: 1))
+        }
+        #expect(try client("10.1.1.1, 10.2.2.2", at: "127.0.0.1") == "10.2.2.2")
+        #expect(try client("fd00::5", at: "::ffff:127.0.0.1") == "fd00::5")
+        #expect(try client(nil, at: "127.0.0.1") == "127.0.0.1")
+        #expect(try client("<script>", at: "127.0.0.1") == "127.0.0.1")
+        #expect(try client("10.2.2.2", at: "10.0.0.9") == "10.0.0.9")
+    }
+
+    /// Links and cookies are for https where the operator said so, whatever the proxy says.
+    @Test func whatWasSaidToBeSecureStaysSo() {
+        let node = PublicURL(said: "https://records.example.org", host: "node.lan")
+        for (authority, url) in [
+            ("records.example.org", "https://records.example.org"),
+            ("Records.Example.org", "https://records.example.org"),
+            ("node.lan:8080", "http://node.lan:8080"),
+        ] {
+            let head = HTTPRequest(method: .get, scheme: "http", authority: authority, path: "/")
+            #expect(node.seen(head) == url)
+        }
+    }
+
+    /// Applications draw their keys themselves: with new ones they get no more room in the memory
+    /// of what was used than the person who let them in has.
+    @Test func anApplicationsKeysShareThePersonsRoom() throws {
+        let server = try SharedServer.server
+        let authenticator = Authenticator(
+            routes: .standard, people: server.node.people, home: server.node.identity.member,
+            tokens: server.node.secrets.verifier,
+            replays: ReplayGuard(startSeconds: 0, capacity: 4), sessions: Sessions(),
+            cookie: SessionCookie(node: server.node.identity.node), audience: "",
+            address: PublicURL(said: nil, host: "localhost"))
+        let now = server.clock()
+        func read() throws {
+            let key = P256.Signing.PrivateKey()
+            let url = "http://localhost:1/fhir/Patient"
+            func proof(_ token: String?) throws -> String {
+                try SignedJWT.proof(
+                    "GET", url, token: token, id: "1", createdSeconds: Int64(now / 1_000), key: key)
+            }
+            let thumbprint = try DPoPProof(try proof(nil), method: "GET", url: url, token: nil).key
+            let grant = ApplicationGrant(
+                person: server.wallet.person,
+                scope: TokenScope(client: "app", grants: [], patient: nil), words: [],
+                key: thumbprint)
+            let token = try authenticator.applications.issue(grant, nowMs: now).access
+            var head = HTTPRequest(
+                method: .get, scheme: "http", authority: "localhost:1", path: "/fhir/Patient")
+            head.headerFields[.authorization] = "DPoP \(token)"
+            head.headerFields[.dpop] = try proof(token)
+            _ = try authenticator.authenticate(head, at: nil, nowMs: now)
+        }
+        try read()
+        let refused = #expect(throws: NodeError.self) { try read() }
+        #expect(refused?.code == .busy)
+    }
+
+    /// Another member enrols as many people as it likes, and keeps nobody here from signing.
+    @Test func anotherMembersPeopleShareOnesRoom() async throws {
+        let server = try SharedServer.server
+        let keys = [WalletKey.generate(), WalletKey.generate()]
+        for key in keys { _ = try await server.enrol(key, roles: [.nurse]) }
+        let local = try SocketAddress(ipAddress: "127.0.0.1", port: 1)
+        let (authority, path, now) = ("127.0.0.1:1", "/api/v1/people/me", server.clock())
+        let identity = server.node.identity
+        for home in [identity.member, identity.node] {
+            let authenticator = Authenticator(
+                routes: .standard, people: server.node.people, home: home,
+                tokens: server.node.secrets.verifier,
+                replays: ReplayGuard(startSeconds: 0, capacity: 4), sessions: Sessions(),
+                cookie: SessionCookie(node: identity.node), audience: "",
+                address: PublicURL(said: nil, host: "localhost"))
+            func ask(_ key: WalletKey) throws {
+                var random = SystemRandomNumberGenerator()
+                let signed = try RequestSigner.sign(
+                    SignedRequestParts(
+                        method: "GET", authority: authority, path: path, query: nil, headers: []),
+                    contentDigest: nil, key: key, createdSeconds: Int64(now / 1_000),
+                    nonce: Identifier(using: &random))
+                var head = HTTPRequest(
+                    method: .get, scheme: "http", authority: authority, path: path)
+                for (name, value) in signed {
+                    let field = try #require(HTTPField.Name(name))
+                    head.headerFields[field] = value
+                }
+                _ = try authenticator.authenticate(head, at: local, nowMs: now)
+            }
+            try ask(keys[0])
+            if home == identity.member {
+                try ask(keys[1])
+            } else {
+                let refused = #expect(throws: NodeError.self) { try ask(keys[1]) }
+                #expect(refused?.code == .busy)
+            }
+        }
+    }
+}

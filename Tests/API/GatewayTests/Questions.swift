@@ -1,0 +1,193 @@
+/// What a nurse asks who may not know of all that is there.
+struct Question: Sendable {
+    let method: String
+    /// What stands in braces is another one at each server: `InferenceStage.Side.names`.
+    let path: String
+    var headers: [(String, String)] = []
+    var body: String?
+    var type = "application/fhir+json"
+    var tells = Telling.nurse
+    /// A write that succeeds tells the place of its block, too.
+    var isByStatus = false
+
+    /// Who is answered otherwise where nothing is hidden: by that a question finds a leak.
+    enum Telling: Hashable, Sendable {
+        case nurse
+        /// The nurse, once others have records as well, or these are filed wrongly.
+        case nurseLater
+        /// The patient whose records are hidden. To the nurse's role it is refused, or nobody asks
+        /// her.
+        case patient
+        /// Nobody, and why.
+        case nobody(String)
+    }
+
+    /// Whether it is answered for as long as something happens.
+    var isStream: Bool { path.hasPrefix("/api/v1/inbox/events") }
+
+    var name: String { "\(method) \(path) \(headers.map { $0.0 }.joined()) \(body ?? "")" }
+
+    init(
+        _ method: String, _ path: String, _ headers: [(String, String)] = [], body: String? = nil
+    ) {
+        self.method = method
+        self.path = path
+        self.headers = headers
+        self.body = body
+    }
+
+    /// All ways to records but searches (`Probes`), in the order in which they are asked: what
+    /// would destroy something if it were not hidden comes last.
+    static let all: [Question] = reads + silent + writes
+
+    /// A record of somebody of whom the nurse may know nothing.
+    private static let sugar = "Observation/parent-sugar"
+
+    private static let reads: [Question] =
+        paths.map { Question("GET", $0) } + [
+            Question("HEAD", "/fhir/\(sugar)"),
+            Question("GET", "/fhir/\(sugar)", [("if-none-match", "*")]),
+            Question("GET", "/fhir/Binary/parent-scan", [("range", "bytes=0-0")]),
+            Question("POST", "/fhir/Subscription/{subscription}/$status"),
+            Question("POST", "/fhir/Subscription/{subscription}/$events"),
+            // The page has a form for emergencies.
+            Question("GET", "/patients/parent", [("accept", "text/html")]),
+        ]
+
+    private static let paths: [String] = [
+        "/fhir/\(sugar)", "/fhir/Binary", "/fhir/Binary/parent-scan",
+        "/fhir/Binary/parent-scan/_history/1", "/fhir/AuditEvent?patient=parent",
+        "/fhir/Subscription/{subscription}/$status",
+        "/fhir/Subscription/{subscription}/$events",
+        "/api/v1/proofs/\(sugar)", "/api/v1/proofs/\(sugar)?opening=true",
+        "/api/v1/proofs/{record}",
+        "/api/v1/erasures/scope?record=\(sugar)", "/api/v1/erasures/scope?subject=parent",
+        "/api/v1/storage/places?record=\(sugar)", "/api/v1/storage/places?subject=parent",
+        "/api/v1/consents?subject=parent",
+        "/patients", "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02",
+        "/patients/parent", "/patients/parent/timeline", "/patients/parent/consents",
+        "/patients/parent/records/\(sugar)", "/patients/parent/records/\(sugar)/proof",
+        "/patients/parent/records/DocumentReference/parent-letter/files/0",
+        "/patients/parent/records/DocumentReference/parent-letter/files/0/proof",
+        "/oauth/request?{application}", "/oauth/request?{application}&launch=parent",
+        // Of somebody whom they may know of, two records are hidden, one of them deleted.
+        "/patients/child", "/patients/child/timeline",
+        "/patients/child/records/\(Family.hiddenPart)",
+        "/patients/child/records/\(Family.hiddenPart)/proof",
+        "/patients/child/records/\(Family.deletedPart)",
+        "/fhir/\(Family.deletedPart)", "/fhir/\(Family.deletedPart)/_history",
+        "/fhir/\(Family.deletedPart)/_history/1",
+    ]
+
+    private static let silent: [Question] = telling.map { path, tells in
+        var question = Question("GET", path)
+        question.tells = tells
+        return question
+    }
+
+    private static let telling: [(path: String, tells: Telling)] = [
+        ("/patients/child/records/\(sugar)", .nurseLater),
+        ("/patients/child/records/\(sugar)/proof", .nurseLater),
+        ("/directory/CareTeam", .nurseLater), ("/directory/CareTeam/{team}", .nurseLater),
+        (shares, .nurseLater),
+        ("/patients/parent/access", .patient), ("/patients/parent/access/list", .patient),
+        ("/releases", .patient), ("/api/v1/releases", .patient), ("/api/v1/inbox", .patient),
+        ("/api/v1/inbox/events?seconds=0", .patient), ("/inbox", .patient),
+    ]
+
+    /// It takes another member.
+    static let shares = "/api/v1/shares"
+
+    private static var writes: [Question] {
+        var search = Question("POST", "/fhir/Observation/_search", body: "subject=Patient/parent")
+        search.type = "application/x-www-form-urlencoded"
+        var looks = Question("POST", "/fhir/AuditEvent/_search", body: "patient=parent")
+        looks.type = search.type
+        var release = Question(
+            "POST", "/api/v1/releases", body: #"{"record":"\#(sugar)","card":"{card}"}"#)
+        release.tells = .nobody("whoever asks for a file learns nothing before others agree")
+        var directory = Question("POST", "/directory/CareTeam/_search", body: "_count=5")
+        directory.type = search.type
+        directory.tells = .nurseLater
+        // Who wants a second one gets it where the first one is hidden.
+        var second = Question(
+            "POST", "/fhir/Condition", [("if-none-exist", "code=86406008")],
+            body: #"{"resourceType":"Condition","subject":{"reference":"Patient/child"}}"#)
+        second.isByStatus = true
+        let first = [("if-match", "W/\"1\"")]
+        return [
+            search, looks, release, directory, second,
+            Question("POST", "/api/v1/shares?subject=parent"),
+            Question("POST", "/api/v1/shares?subject=child"),
+            Question("POST", "/api/v1/consents", body: consent),
+            Question("POST", "/api/v1/consents", body: consentToTeam),
+            Question("POST", "/fhir/Subscription", body: subscription(to: "parent")),
+            Question(
+                "POST", "/oauth/request?{application}&launch=parent", body: #"{"answer":"deny"}"#),
+            Question(
+                "PUT", "/fhir/\(sugar)", first,
+                body: #"{"resourceType":"Observation","id":"parent-sugar","status":"final","#
+                    + #""code":{"text":"sugar"}}"#),
+            Question("DELETE", "/fhir/Condition/parent-virus", first),
+            Question("DELETE", "/fhir/\(sugar)"),
+        ]
+    }
+
+    private static let consent = #"""
+        {"resourceType":"Consent","status":"proposed","patient":{"reference":"Patient/parent"},
+        "scope":{"coding":[{"system":"http://terminology.hl7.org/CodeSystem/consentscope",
+        "code":"patient-privacy"}]},
+        "category":[{"coding":[{"system":"http://loinc.org","code":"59284-0"}]}],
+        "policyRule":{"coding":[{"system":"http://terminology.hl7.org/CodeSystem/v3-ActCode",
+        "code":"OPTOUT"}]},"provision":{"type":"deny"}}
+        """#
+
+    /// Names who treats the hidden patient as whoever may see another one's records.
+    private static let consentToTeam = #"""
+        {"resourceType":"Consent","status":"proposed","patient":{"reference":"Patient/child"},
+        "provision":{"type":"permit",
+        "actor":[{"reference":{"reference":"CareTeam/parent-team"}}]}}
+        """#
+
+    /// A wish to be told what is written about a patient.
+    static func subscription(to patient: String) -> String {
+        let filter =
+            "http://hl7.org/fhir/uv/subscriptions-backport/StructureDefinition/"
+            + "backport-filter-criteria"
+        return #"""
+            {"resourceType":"Subscription","status":"requested","reason":"news",
+            "criteria":"urn:cairn:topic:records","_criteria":{"extension":[
+            {"url":"\#(filter)","valueString":"patient=Patient/\#(patient)"}]},
+            "channel":{"type":"rest-hook","endpoint":"https://a.example/"}}
+            """#
+    }
+
+    /// What no question is about.
+    static let apart: Set<String> = [
+        // A node, its keys, its people, and how they sign in.
+        "livez", "readyz", "metrics", "discovery", "memberDocument", "capabilities", "openAPI",
+        "asset",
+        "home", "people", "person", "oneself", "ownKeys", "issueToken", "makeLink", "openSession",
+        "closeSession", "logInChallenge", "logInByPasskey", "leaveToSignIn", "returnFromSignIn",
+        "smartConfiguration", "fhirSmartConfiguration", "openIDConfiguration", "signingKeys",
+        "authorize", "applicationToken", "introspect", "revoke", "applications", "endApplication",
+        "storage", "scrub",
+        // What the ledger shows every member: docs/design/threat-model.md, "What the metadata
+        // says".
+        "genesis", "head", "contracts", "proposals", "proposal", "submit", "transaction", "blocks",
+        "block",
+        "blockTransactions", "transactionProof", "stateProof", "logCheckpoint", "logTile",
+        "logEntries",
+        "logConsistency", "logInclusion", "logTimestamps", "stampedCheckpoint", "timestamp",
+        "addCheckpoint", "snapshot", "audit", "network", "events", "invite", "joinRequests",
+        "erasures",
+        "erasure", "erasureCertificate", "erasureAbsence", "emergencies",
+        // For officers, from whom nothing is hidden; in emergencies; once others have agreed.
+        "accessReport", "labels", "relabel", "duties", "prepareDuty", "breakGlass",
+        "leaveToConfirm",
+        "openRelease",
+        // What somebody began themselves.
+        "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
+        "cancelUpload", "subscriptions", "subscription", "endSubscription",
+    ]
+}

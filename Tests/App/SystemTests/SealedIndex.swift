@@ -1,0 +1,90 @@
+import Foundation
+import GRDB
+import Identity
+@testable import SearchIndex
+
+/// The query index of a stopped node, opened under the node's own key.
+struct SealedIndex {
+    let path: String
+    private let seal: PageSeal
+
+    /// - Parameter data: the node's folder.
+    init(_ data: String) throws {
+        path = "\(data)/index/\(Index.fileName)"
+        seal = try IndexRenewal(
+            secrets: "\(data)/keys/index.key",
+            storageRootKey: try NodeKeys.read("\(data)/keys/node.keys").storageRoot, isNew: false
+        ).seal
+    }
+
+    private func open<Result>(
+        _ path: String, _ body: (Database) throws -> Result
+    ) throws -> Result {
+        let queue = try DatabaseQueue(path: seal.location(of: path))
+        defer { try? queue.close() }
+        return try queue.writeWithoutTransaction(body)
+    }
+
+    func columns(of table: String) throws -> [String] {
+        try open(path) { try SealedIndex.columns(of: table, $0) }
+    }
+
+    private static func columns(of table: String, _ db: Database) throws -> [String] {
+        try String.fetchAll(db, sql: "SELECT name FROM pragma_table_info('\(table)')")
+    }
+
+    /// The values of each row as literals.
+    func rows(of table: String, where condition: String) throws -> [[String]] {
+        try open(path) { try SealedIndex.rows(of: table, where: condition, $0) }
+    }
+
+    private static func rows(
+        of table: String, where condition: String, _ db: Database
+    ) throws -> [[String]] {
+        let columns = try columns(of: table, db).map { "quote(\($0))" }.joined(separator: ", ")
+        return try Row.fetchAll(db, sql: "SELECT \(columns) FROM \(table) WHERE \(condition)")
+            .map { row in row.databaseValues.map { String.fromDatabaseValue($0) ?? "" } }
+    }
+
+    /// - Returns: whether one row was changed; a table may refuse the change.
+    func execute(_ sql: String) throws -> Bool {
+        try open(path) { db in
+            do {
+                try db.execute(sql: sql)
+            } catch let error as DatabaseError where error.resultCode == .SQLITE_CONSTRAINT {
+                return false
+            }
+            return db.changesCount == 1
+        }
+    }
+
+    /// All rows as text, and what SQLite thinks of its trees, or why it does not get to them. Reads
+    /// a copy: opening a database may write to it.
+    func dump() -> String {
+        do {
+            let folder = try TempFolder("dump")
+            let copy = "\(folder.path)/\(Index.fileName)"
+            try FileManager.default.copyItem(atPath: path, toPath: copy)
+            return try open(copy) { db in
+                var lines = try String.fetchAll(db, sql: "PRAGMA integrity_check")
+                lines += try String.fetchAll(
+                    db, sql: "SELECT sql FROM sqlite_master WHERE sql > ''")
+                let tables = "SELECT name FROM sqlite_master WHERE type = 'table' ORDER BY name"
+                for table in try String.fetchAll(db, sql: tables) {
+                    lines += try SealedIndex.rows(of: table, where: "TRUE", db)
+                        .map { $0.joined(separator: "\t") }
+                }
+                return lines.joined(separator: "\n")
+            }
+        } catch {
+            return "\(error)"
+        }
+    }
+
+    func content() throws -> Data { try Data(contentsOf: URL(filePath: path)) }
+
+    func restore(_ content: Data) throws {
+        try content.write(to: URL(filePath: path))
+        for name in ["-wal", "-shm"] { try? FileManager.default.removeItem(atPath: path + name) }
+    }
+}

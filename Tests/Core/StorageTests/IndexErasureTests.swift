@@ -1,0 +1,187 @@
+import Foundation
+import GRDB
+import LedgerCore
+@testable import SearchIndex
+import TestSupport
+import Testing
+
+/// What is left of an index's rows once their records were erased.
+@Suite struct IndexErasureTests {
+    private static func version(
+        _ number: Int, subject: Identifier, _ random: inout TestSupport.SeededGenerator
+    ) -> IndexableVersion {
+        let record = Identifier(using: &random)
+        return IndexableVersion(
+            record: record, type: "Patient", fhirId: "mrn-\(number)-\(record)", version: 1,
+            method: .create, lastUpdatedMs: 1, locator: Identifier(using: &random),
+            subject: subject, height: 1, transaction: .sha256(record.bytes),
+            entries: [
+                SearchEntry("name", .string("Quetzalcoatl \(number) \(record)")),
+                SearchEntry("identifier", .token(system: "urn:mrn", code: "code-\(record)")),
+            ])
+    }
+
+    /// Of the node's kind: with a secret beside the storage root key.
+    private static func open(_ folder: TestFolder, _ secrets: TestFolder) throws -> Index {
+        try Index.open(
+            directory: folder.path, storageRootKey: Index.testKey,
+            secrets: secrets.path + "/index.key")
+    }
+
+    private static func search(_ index: Index) throws -> UInt64? {
+        try index.find(
+            IndexQuery(
+                type: "Patient",
+                clauses: [.string(parameter: "name", anyOf: [.prefix("quetzal")])], limit: 1,
+                wantsTotal: true)
+        ).total
+    }
+
+    /// A copy of all files from before opens with the keys of before, and with those of after not.
+    @Test func anOlderCopyOpensNoMore() throws {
+        var random = TestSupport.SeededGenerator(announcing: #function)
+        let (folder, secrets) = (TestFolder(), TestFolder())
+        let index = try Self.open(folder, secrets)
+        let subject = Identifier(using: &random)
+        let versions = (0..<300).map { Self.version($0, subject: subject, &random) }
+        for start in stride(from: 0, to: versions.count, by: 100) {
+            var batch = IndexBatch(appliedHeight: UInt64(start / 100 + 1))
+            batch.versions = Array(versions[start..<start + 100])
+            try index.apply(batch)
+        }
+        let (copy, keys) = (TestFolder(), TestFolder())
+        try folder.copy(to: copy)
+        try secrets.copy(to: keys)
+        func total(_ secrets: TestFolder) throws -> UInt64? {
+            let thief = try Index.open(
+                readOnlyCopy: copy.path, storageRootKey: Index.testKey,
+                secrets: secrets.path + "/index.key")
+            return try Self.search(thief.index)
+        }
+        #expect(try total(keys) == 300)
+        try index.erase([versions[7].record])
+        #expect(throws: IndexError.foreign) { try total(secrets) }
+        #expect(try total(keys) == 300, "with the keys of then it opens: so the look is a real one")
+
+        #expect(try Self.search(index) == 299)
+        #expect(try index.resource(type: "Patient", fhirId: versions[7].fhirId) == nil)
+        #expect(try index.records(ofSubject: subject).count == 299)
+        #expect(try index.records(ofSubject: subject, type: "Patient").count == 299)
+        #expect(try index.records(ofSubject: subject, type: "Encounter").isEmpty)
+        #expect(try index.count(ofSubject: subject) == 299)
+        // Again, as after a crash; then a new start finds all under the newest key.
+        try index.erase([versions[7].record])
+        try index.close()
+        let again = try Self.open(folder, secrets)
+        #expect(try Self.search(again) == 299)
+        try again.close()
+    }
+
+    /// The process ended after the new key was noted, and before all was written under it.
+    @Test func aChangeOfKeysThatWasCutOffIsGoneOnFrom() throws {
+        var random = TestSupport.SeededGenerator(announcing: #function)
+        let (folder, secrets) = (TestFolder(), TestFolder())
+        let index = try Self.open(folder, secrets)
+        var batch = IndexBatch(appliedHeight: 1)
+        batch.versions = (0..<50).map {
+            Self.version($0, subject: Identifier(using: &random), &random)
+        }
+        try index.apply(batch)
+        try index.close()
+        _ = try IndexSecrets(path: secrets.path + "/index.key").begin()
+        for erased in [[], [batch.versions[0].record]] {
+            let again = try Self.open(folder, secrets)
+            #expect(try Self.search(again) == 50)
+            if !erased.isEmpty { try again.erase(erased) }
+            try again.close()
+        }
+        let last = try Self.open(folder, secrets)
+        #expect(try Self.search(last) == 49)
+        try last.close()
+    }
+
+    /// SQLite needs room for the whole index twice, and would fill the disk where it has less.
+    @Test func withoutRoomNothingIsWrittenAnew() throws {
+        var random = TestSupport.SeededGenerator(seed: 3)
+        let (folder, secrets) = (TestFolder(), TestFolder())
+        let index = try Self.open(folder, secrets)
+        var batch = IndexBatch(appliedHeight: 1)
+        batch.versions = (0..<50).map {
+            Self.version($0, subject: Identifier(using: &random), &random)
+        }
+        try index.apply(batch)
+        let (record, keys) = (batch.versions[0].record, try secrets.contents())
+        #expect(throws: IndexError.full) {
+            try index.erase([record], freeBytes: { _ in 1 << 20 })
+        }
+        #expect(try Self.search(index) == 49)
+        #expect(try secrets.contents() == keys)
+        try index.erase([record], freeBytes: { _ in 1 << 30 })
+        #expect(try secrets.contents() != keys)
+        try index.close()
+    }
+
+    /// A search without a system looks under each that is listed.
+    @Test func aSystemGoesWithItsLastToken() throws {
+        var random = TestSupport.SeededGenerator(seed: 2)
+        let folder = TestFolder()
+        let index = try Index.open(in: folder)
+        func systems(_ table: String) throws -> [String] {
+            try index.read { db in
+                try String.fetchAll(
+                    db,
+                    sql: """
+                        SELECT text FROM names WHERE kind = 3 AND id IN (SELECT \(table)) ORDER BY text
+                        """)
+            }
+        }
+        let (listed, known) = ("system FROM token_systems", "id FROM names")
+        var height: UInt64 = 0
+        func apply(_ changes: (IndexableVersion, [String])...) throws {
+            height += 1
+            var batch = IndexBatch(appliedHeight: height)
+            for (number, (version, systems)) in changes.enumerated() {
+                var version = version
+                version.version = height + UInt64(number)
+                version.entries = systems.map {
+                    SearchEntry("identifier", .token(system: $0, code: "1"))
+                }
+                batch.versions.append(version)
+            }
+            try index.apply(batch)
+        }
+        let subject = Identifier(using: &random)
+        let (first, second) = (
+            Self.version(1, subject: subject, &random), Self.version(2, subject: subject, &random)
+        )
+        try apply((second, ["c"]), (first, ["a", "b", "c"]))
+        #expect(try systems(listed) == ["a", "b", "c"])
+        #expect(try index.entries(first.record).count == 3)
+        // One goes, and one goes and comes again.
+        try apply((first, []), (first, ["a", "b"]), (first, ["b", "c"]))
+        #expect(try systems(listed) == ["b", "c"])
+        try index.erase([first.record])
+        #expect(try systems(listed) == ["c"])
+        #expect(try systems(known) == ["c"])
+        // The next one gets the number of one that went.
+        let third = Self.version(3, subject: subject, &random)
+        try apply((third, ["d"]))
+        #expect(try index.entries(third.record).map(\.value) == [.token(system: "d", code: "1")])
+        let clause = IndexClause.token(parameter: "identifier", anyOf: [.anySystem(code: "1")])
+        let found = try index.find(IndexQuery(type: "Patient", clauses: [clause])).rows
+        #expect(found.map(\.record) == [second.record, third.record])
+    }
+
+    @Test func anEmptyIndexForgetsToo() throws {
+        var random = TestSupport.SeededGenerator(seed: 1)
+        let (folder, secrets) = (TestFolder(), TestFolder())
+        try Self.open(folder, secrets).erase([Identifier(using: &random)])
+    }
+}
+
+extension TestFolder {
+    fileprivate func copy(to other: TestFolder) throws {
+        try FileManager.default.removeItem(atPath: other.path)
+        try FileManager.default.copyItem(atPath: path, toPath: other.path)
+    }
+}

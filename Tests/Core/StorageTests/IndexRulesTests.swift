@@ -1,0 +1,57 @@
+import GRDB
+import LedgerCore
+@testable import SearchIndex
+import TestSupport
+import Testing
+
+/// Rules about who may see a subject's records.
+@Suite struct IndexRulesTests {
+    /// Whoever was named is gone with the last rule, and not before.
+    @Test func nothingTellsOfASubjectWithoutRules() throws {
+        var random = TestSupport.SeededGenerator(announcing: #function)
+        let folder = TestFolder()
+        let index = try Index.open(directory: folder.path, storageRootKey: Index.testKey)
+        let subject = Identifier(using: &random)
+        let people = (0..<40).map { _ in Identifier(using: &random) }
+        let sources = people.map { Digest.sha256($0.bytes) }
+        try index.setRules(
+            zip(people, sources).map { person, source in
+                SourcedRules(
+                    from: source, about: subject,
+                    [StoredRule(for: person, forbids: false, bytes: person.bytes)])
+            })
+        for (number, source) in sources.enumerated() {
+            for (place, person) in people.enumerated() {
+                let found = try index.rules(of: subject, for: [person])
+                #expect(found.map(\.bytes) == (place < number ? [] : [person.bytes]))
+            }
+            try index.removeRules(from: source)
+        }
+        #expect(try index.read { try Int.fetchOne($0, sql: "SELECT count(*) FROM rules") } == 0)
+    }
+
+    /// Each start puts all rules there: what has not changed is not written again.
+    @Test func whatIsThereIsNotWrittenAgain() throws {
+        var random = TestSupport.SeededGenerator(announcing: #function)
+        let folder = TestFolder()
+        let index = try Index.open(directory: folder.path, storageRootKey: Index.testKey)
+        let (subject, person) = (Identifier(using: &random), Identifier(using: &random))
+        var sourced = SourcedRules(
+            from: .sha256([1]), about: subject,
+            [
+                StoredRule(for: nil, forbids: true, bytes: [1]),
+                StoredRule(for: person, forbids: false, bytes: [2]),
+            ])
+        func written() throws -> Int? {
+            try index.writer?.write { try Int.fetchOne($0, sql: "SELECT total_changes()") }
+        }
+        try index.setRules([sourced])
+        let first = try written()
+        try index.setRules([sourced])
+        #expect(try written() == first)
+        sourced.rules.removeFirst()
+        try index.setRules([sourced])
+        #expect(try written() != first)
+        #expect(try index.rules(of: subject, for: [person]).map(\.bytes) == [[2]])
+    }
+}

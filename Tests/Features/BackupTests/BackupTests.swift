@@ -1,0 +1,371 @@
+@testable import Backup
+import CairnClient
+@testable import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import LedgerRuntime
+@testable import NodeSupport
+@testable import NodeTestSupport
+import RecordStore
+@testable import Replication
+import Testing
+import Vault
+@testable import VaultSharing
+
+/// What a backup does not pass over in silence, and what a node knows after a restore.
+@Suite("Backups that are whole", .timeLimit(.minutes(5)))
+struct BackupTests {
+    private static let passphrase = "a long passphrase"
+
+    private func backup(_ node: TestNode, _ folder: TestFolder) throws {
+        _ = try BackupWriter(
+            of: node.directory, to: folder.path + "/copy", keys: folder.path + "/keys",
+            clock: { TestNode.clock() }
+        ).run(passphrase: Self.passphrase, cost: .minimum)
+    }
+
+    private func restore(_ folder: TestFolder, to name: String) throws -> DataDirectory {
+        let directory = DataDirectory(folder.path + "/" + name)
+        _ = try Restore(from: folder.path + "/copy", keys: folder.path + "/keys", to: directory)
+            .run(passphrase: Self.passphrase)
+        return directory
+    }
+
+    /// Stores a patient and gives its id.
+    private func write(_ node: TestNode, _ name: String) async throws -> String {
+        let written = try await node.node.records.create(
+            type: "Patient", body: TestNode.patient(name), node.request())
+        return try #require(written.row).fhirID
+    }
+
+    /// A name that is there and cannot be opened, whoever asks: a link to itself.
+    private func knot(_ path: String) throws {
+        try FileManager.default.createSymbolicLink(atPath: path, withDestinationPath: path)
+    }
+
+    /// Everything in the backup's folder, with its contents.
+    private func contents(_ folder: TestFolder) throws -> [String: Data] {
+        let root = URL(filePath: folder.path + "/copy")
+        var contents: [String: Data] = [:]
+        for name in try FileManager.default.subpathsOfDirectory(atPath: root.path) {
+            contents[name] = try? Data(contentsOf: root.appending(path: name))
+        }
+        return contents
+    }
+
+    /// A disk may have lost the end of what it had.
+    @Test func whatWasCutShortInItIsCopiedAgain() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path + "/node")
+        let id = try await write(node, "Kept")
+        try backup(node, folder)
+        let objects = folder.path + "/copy/objects"
+        for name in try FileManager.default.subpathsOfDirectory(atPath: objects)
+        where name.contains("/") {
+            try Data().write(to: URL(filePath: "\(objects)/\(name)"))
+        }
+        try backup(node, folder)
+        try await node.stop()
+        let restored = try await TestNode(try restore(folder, to: "restored").path)
+        #expect(try await restored.node.records.read(type: "Patient", id: id).row.version == 1)
+        try await restored.stop()
+    }
+
+    @Test func whatCannotBeCopiedEndsItAndLeavesTheEarlierOne() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path + "/node")
+        let first = try await write(node, "First")
+        try backup(node, folder)
+        let before = try contents(folder)
+        #expect(before["backup"] != nil && before.count > 8)
+        let second = try await write(node, "Second")
+        let path = node.directory.path
+        let fragments = try #require(
+            try FileManager.default.contentsOfDirectory(atPath: path + "/providers/3")
+                .first { $0.utf8.count == 2 })
+        for unreadable in [
+            "chain/~", "catalogue/~", "providers/3/\(fragments)/~", "peer", "timestamps",
+            "evidence",
+        ] {
+            let place = "\(path)/\(unreadable)"
+            try knot(place)
+            let error = #expect(throws: NodeError.self) { try backup(node, folder) }
+            #expect(error?.code == .damaged, "\(unreadable) \(String(describing: error))")
+            try FileManager.default.removeItem(atPath: place)
+        }
+        // A disk that is not mounted leaves an empty folder, and a node that starts then its own.
+        for (gone, left) in [("providers/3", "/tmp"), ("catalogue", "")] {
+            let place = "\(path)/\(gone)"
+            try FileManager.default.moveItem(atPath: place, toPath: folder.path + "/away")
+            let missing = #expect(throws: NodeError.self) { try backup(node, folder) }
+            #expect(missing?.message.hasSuffix("is missing") == true)
+            try FileManager.default.createDirectory(
+                atPath: place + left, withIntermediateDirectories: true)
+            let empty = #expect(throws: NodeError.self) { try backup(node, folder) }
+            #expect(empty?.message.contains("is empty") == true)
+            try FileManager.default.removeItem(atPath: place)
+            try FileManager.default.moveItem(atPath: folder.path + "/away", toPath: place)
+        }
+        let after = try contents(folder)
+        for (name, bytes) in before { #expect(after[name] == bytes, "\(name)") }
+        // A fragment that went meanwhile is none of these.
+        try FileManager.default.createSymbolicLink(
+            atPath: "\(path)/providers/3/\(fragments)/~", withDestinationPath: path + "/nowhere")
+        // Whatever its name is, it does not keep the rest from coming back.
+        let wallet = "/Zoë Müller.wallet"
+        try FileSystem.write([1], to: node.directory.wallets + wallet, mode: 0o600)
+        try backup(node, folder)
+        try await node.stop()
+        let restored = try await TestNode(try restore(folder, to: "restored").path)
+        #expect(FileSystem.exists(restored.directory.wallets + wallet))
+        for id in [first, second] {
+            #expect(
+                try await !restored.node.records.read(type: "Patient", id: id).content.isEmpty)
+        }
+        try await restored.stop()
+    }
+
+    /// At a large member the keys are read for an hour, and a share always ends meanwhile.
+    @Test func keysThatChangeWhileTheyAreReadDoNotEndIt() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path + "/node")
+        _ = try await write(node, "Kept")
+        try backup(node, folder)
+        let keystore = node.node.vault.keystore
+        let grant = try keystore.makeGrant()
+        let next = BackupWriter(
+            of: node.directory, to: folder.path + "/copy", keys: folder.path + "/keys",
+            clock: { TestNode.clock() })
+        let keys = try next.keystoreGeneration()
+        var rows = 0
+        try next.forEachKeyRow(under: keys) { _, _ in
+            if rows == 0 { try keystore.rotate([grant]) }
+            rows += 1
+        }
+        #expect(rows > 1)
+        // These rows are under keys that came later.
+        #expect(throws: (any Error).self) { try next.forEachKeyRow(under: keys) { _, _ in } }
+        try await node.stop()
+    }
+
+    /// Somebody may think that the node's own file is asked for.
+    @Test func theKeysTakeThePlaceOfNothingElse() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path + "/node")
+        let own = URL(filePath: node.directory.nodeKeys)
+        let before = try Data(contentsOf: own)
+        let error = #expect(throws: NodeError.self) {
+            try BackupWriter(
+                of: node.directory, to: folder.path + "/copy", keys: node.directory.nodeKeys,
+                clock: { TestNode.clock() }
+            ).run(passphrase: Self.passphrase, cost: .minimum)
+        }
+        #expect(error?.code == .conflict)
+        #expect(try Data(contentsOf: own) == before)
+        try await node.stop()
+    }
+
+    /// What lies on other disks may be younger than the keys that came back, and belong to a newer
+    /// backup: the first start leaves it there.
+    @Test func aRestoredNodeLeavesWhatIsYoungerThanItsKeys() async throws {
+        let folder = try TestFolder()
+        let (data, disks) = (folder.path + "/node", folder.path + "/disks")
+        let providers = (1...6).map { #"{"name": "\#($0)", "directory": "\#(disks)/\#($0)"}"# }
+        try FileManager.default.createDirectory(
+            atPath: data, withIntermediateDirectories: false)
+        try Data(#"{"providers": [\#(providers.joined(separator: ","))]}"#.utf8)
+            .write(to: URL(filePath: data + "/providers.json"))
+        let node = try await TestNode(data)
+        let first = try await write(node, "First")
+        try backup(node, folder)
+        _ = try await write(node, "Second")
+        try await node.stop()
+        let before = try FileManager.default.subpathsOfDirectory(atPath: disks)
+        let restored = try await TestNode(try restore(folder, to: "restored").path)
+        #expect(try await restored.node.records.read(type: "Patient", id: first).row.version == 1)
+        _ = try await write(restored, "Third")
+        try await restored.stop()
+        let after = try FileManager.default.subpathsOfDirectory(atPath: disks)
+        #expect(Set(after).isSuperset(of: before))
+    }
+
+    /// An empty folder makes room. A link stays, as does a disk that is mounted.
+    @Test func whereNoFolderCanGoIsToldAtOnce() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path + "/node")
+        try backup(node, folder)
+        try await node.stop()
+        let (disk, link) = (folder.path + "/disk", folder.path + "/link")
+        try FileManager.default.createDirectory(
+            atPath: disk, withIntermediateDirectories: false)
+        try FileManager.default.createSymbolicLink(atPath: link, withDestinationPath: disk)
+        let error = #expect(throws: NodeError.self) { try restore(folder, to: "link") }
+        #expect(error?.code == .conflict)
+        let restored = try restore(folder, to: "disk")
+        #expect(FileSystem.exists(restored.genesis))
+    }
+
+    /// Who puts an older catalogue back, with what follows from it, hides records. After a restore
+    /// the one that there is counts.
+    @Test func anOlderCatalogueIsRefusedUnlessItWasRestored() async throws {
+        let folder = try TestFolder()
+        let path = folder.path + "/node"
+        let (parts, manager) = (["catalogue", "index/locations"], FileManager.default)
+        var node = try await TestNode(path)
+        let first = try await write(node, "First")
+        try await node.stop()
+        for (number, part) in parts.enumerated() {
+            try manager.copyItem(
+                atPath: "\(path)/\(part)", toPath: "\(folder.path)/older-\(number)")
+        }
+        node = try await TestNode(path)
+        try backup(node, folder)
+        _ = try await write(node, "Second")
+        // The keys alone are newer.
+        _ = try BackupWriter(
+            of: node.directory, to: folder.path + "/newer", keys: folder.path + "/keys",
+            clock: { TestNode.clock() }
+        ).run(passphrase: Self.passphrase, cost: .minimum)
+        try await node.stop()
+
+        func exchange() throws {
+            for (number, part) in parts.enumerated() {
+                let (here, there) = ("\(path)/\(part)", "\(folder.path)/older-\(number)")
+                try manager.moveItem(atPath: here, toPath: there + "-away")
+                try manager.moveItem(atPath: there, toPath: here)
+                try manager.moveItem(atPath: there + "-away", toPath: there)
+            }
+        }
+        try exchange()
+        let refused = await #expect(throws: NodeError.self) { try await TestNode(path) }
+        #expect(refused?.code == .damaged)
+        #expect(refused?.message.contains("an older one lies in its place") == true)
+        try exchange()
+        try await TestNode(path).stop()
+
+        let restored = try restore(folder, to: "restored").path
+        for _ in 0..<2 {
+            let again = try await TestNode(restored)
+            #expect(
+                try await again.node.records.read(type: "Patient", id: first).row.version == 1)
+            try await again.stop()
+        }
+    }
+
+    /// What a backup left that was cut off has keys that may have been destroyed since.
+    @Test func keysOfABackupThatWasCutOffGoWithTheNext() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path + "/node")
+        let left = folder.path + "/keys.\(String(repeating: "0a", count: 16)).partial"
+        let another = folder.path + "/keys.another.partial"
+        for path in [left, another] { try FileSystem.write([1], to: path, mode: 0o600) }
+        try backup(node, folder)
+        #expect(!FileSystem.exists(left))
+        #expect(FileSystem.exists(another))
+        try await node.stop()
+    }
+
+    /// Stamps come back; what this node cosigned of other logs may have gone on since.
+    @Test func aRestoredWitnessWaitsForItsOperator() async throws {
+        let folder = try TestFolder()
+        var log = try ForeignLog()
+        log.grow(["a", "b", "c"])
+        let key = log.key
+        let node = try await TestNode(
+            folder.path + "/node", configure: { $0.witnessedLogs = [key] })
+        _ = try node.node.witness.add(try log.request(from: 0))
+        let stamps = node.directory.timestamps
+        try FileManager.default.createDirectory(
+            atPath: stamps, withIntermediateDirectories: false)
+        for name in ["1.note", "1.tsr", "2.tsr", "3.note.new"] {
+            try Data(name.utf8).write(to: URL(filePath: "\(stamps)/\(name)"))
+        }
+        try backup(node, folder)
+        log.grow(["d"])
+        _ = try node.node.witness.add(try log.request(from: 3))
+        try await node.stop()
+
+        let directory = try restore(folder, to: "restored")
+        let restored = try await TestNode(directory.path, configure: { $0.witnessedLogs = [key] })
+        // A response without its note is none.
+        #expect(restored.node.timestamps.sizes(below: .max, atMost: 9) == [1])
+        let names = try FileManager.default.contentsOfDirectory(atPath: directory.timestamps)
+        #expect(names.sorted() == ["1.note", "1.tsr", "2.tsr"])
+        var fork = try ForeignLog()
+        fork.grow(["a", "b", "c", "X"])
+        for request in [try fork.request(from: 0), try fork.request(from: 3)] {
+            let error = #expect(throws: NodeError.self) {
+                try restored.node.witness.add(request)
+            }
+            #expect(error?.code == .unavailable)
+        }
+        let hold = try #require(restored.node.holds.first { $0.what == "witnessing" })
+        #expect(hold.reason?.contains("backup") == true)
+        // The operator has looked: it goes on from what the backup had, never from nothing.
+        try FileManager.default.removeItem(atPath: directory.witness + "/restored")
+        #expect(hold.reason == nil)
+        let fromNothing = try log.request(from: 0)
+        #expect(throws: Witness.Refusal.otherSize(3)) {
+            try restored.node.witness.add(fromNothing)
+        }
+        _ = try restored.node.witness.add(try log.request(from: 3))
+        try await restored.stop()
+    }
+
+    /// The nodes of a member that left are turned away, and never say how far they are.
+    @Test func itDoesNotWaitForAMemberThatLeft() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let directory = DataDirectory(nodes.folder.path)
+        func isHeld() throws -> Bool {
+            try FileSystem.write([], to: directory.restored, mode: 0o600)
+            return try RestoredLedger(
+                directory, hospital.node.identity, hospital.node.peers
+            ).isHeld
+        }
+        #expect(try isHeld())
+        _ = try await clinic.stamp("members", Act.strike(clinic.member), version: 3)
+        try await TwoNodes.eventually("the clinic has left") { try !isHeld() }
+        try await nodes.stop()
+    }
+
+    /// They wait while the node does not start, which may be why it is restored.
+    @Test func receiptsThatWaitForTheNodeAreInIt() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path + "/node")
+        let beside = node.directory.accessBeside
+        try FileSystem.makeDirectory(beside, mode: 0o700)
+        // The node leaves what does not open.
+        try FileSystem.write([1], to: beside + "/1", mode: 0o600)
+        try backup(node, folder)
+        try await node.stop()
+        let restored = try restore(folder, to: "restored")
+        #expect(try FileSystem.names(in: restored.accessBeside) == ["1"])
+    }
+
+    /// `providers.json` may name the folders from the root on, and the command the node's own
+    /// another way.
+    @Test func fragmentsAreInItHoweverTheirFolderIsNamed() async throws {
+        let folder = try TestFolder()
+        let data = folder.path + "/node"
+        let providers = (1...6).map {
+            #"{"name": "\#($0)", "directory": "\#(data)/providers/\#($0)"}"#
+        }
+        try FileManager.default.createDirectory(
+            atPath: data, withIntermediateDirectories: false)
+        try Data(#"{"providers": [\#(providers.joined(separator: ","))]}"#.utf8)
+            .write(to: URL(filePath: data + "/providers.json"))
+        let node = try await TestNode(data)
+        let id = try await write(node, "Kept")
+        _ = try BackupWriter(
+            of: DataDirectory(folder.path + "/./node"), to: folder.path + "/copy",
+            keys: folder.path + "/keys", clock: { TestNode.clock() }
+        ).run(passphrase: Self.passphrase, cost: .minimum)
+        try await node.stop()
+        try FileManager.default.removeItem(atPath: data)
+        let restored = try await TestNode(try restore(folder, to: "node").path)
+        #expect(try await !restored.node.records.read(type: "Patient", id: id).content.isEmpty)
+        try await restored.stop()
+    }
+}

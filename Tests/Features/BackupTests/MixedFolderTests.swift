@@ -1,0 +1,72 @@
+import Backup
+import FeatureKit
+import Foundation
+import Glibc
+import Identity
+import LedgerCore
+import NodeSupport
+@testable import NodeTestSupport
+import RecordStore
+import Testing
+
+/// Parts of a node's folder that are missing, older than the others, or another user's.
+@Suite("A folder put together by hand", .timeLimit(.minutes(5)))
+struct MixedFolderTests {
+    private func write(_ node: TestNode) async throws {
+        _ = try await node.node.records.create(
+            type: "Patient", body: TestNode.patient("One"), node.request())
+    }
+
+    /// To order from there on would make a second history.
+    @Test func anOlderChainAndStateAreRefused() async throws {
+        let folder = try TestFolder()
+        let path = folder.path + "/node"
+        var node = try await TestNode(path)
+        try await node.stop()
+        let parts = [node.directory.chain, node.directory.state]
+        for (number, part) in parts.enumerated() {
+            try FileManager.default.copyItem(atPath: part, toPath: "\(folder.path)/\(number)")
+        }
+        node = try await TestNode(path)
+        try await write(node)
+        try await node.stop()
+        for (number, part) in parts.enumerated() {
+            try FileManager.default.removeItem(atPath: part)
+            try FileManager.default.moveItem(atPath: "\(folder.path)/\(number)", toPath: part)
+        }
+        let refused = await #expect(throws: NodeError.self) { try await TestNode(path) }
+        #expect(refused?.message.contains("older ones lie in their place") == true)
+    }
+
+    @Test func missingKeyringsAreNotMadeAnew() async throws {
+        let folder = try TestFolder()
+        let path = folder.path + "/node"
+        let node = try await TestNode(path)
+        try await write(node)
+        try await node.stop()
+        try FileManager.default.removeItem(atPath: node.directory.keyrings)
+        let refused = await #expect(throws: NodeError.self) { try await TestNode(path) }
+        #expect(refused?.message.contains("keyrings is missing") == true)
+        #expect(!FileSystem.exists(node.directory.keyrings))
+    }
+
+    /// Backups are often made by root's timetable, and the node has to tell them what it erases.
+    @Test(.enabled(if: geteuid() == 0)) func theNodeReachesWhatRootBackedUp() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path + "/node")
+        try await node.stop()
+        let user: uid_t = 4_711
+        chown(node.directory.path, user, user)
+        let copy = folder.path + "/copy"
+        _ = try BackupWriter(
+            of: node.directory, to: copy, keys: folder.path + "/keys", clock: { TestNode.clock() }
+        ).run(passphrase: "long", cost: .minimum)
+        // With `--escrow` a backup writes there as well, and the node has to read it.
+        _ = try EscrowFiles(node.directory).plan(["a", "b", "c"], threshold: 2, nowMs: 1)
+        for path in [node.directory.backups, copy + "/erased", node.directory.escrowPlan] {
+            var status = stat()
+            let found = stat(path, &status)
+            #expect(found == 0 && status.st_uid == user, "\(path)")
+        }
+    }
+}

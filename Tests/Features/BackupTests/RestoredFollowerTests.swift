@@ -1,0 +1,142 @@
+import Backup
+import CairnClient
+import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+@testable import NodeTestSupport
+import Proofs
+import RecordStore
+import Synchronization
+import Testing
+
+/// A member's node comes back from a backup that is older than its last writes: the others hold the
+/// ledger, and nobody those records.
+@Suite("A restored node that follows", .timeLimit(.minutes(5)))
+struct RestoredFollowerTests {
+    @Test func itGoesOnWithoutWhatWasWrittenSince() async throws {
+        let nodes = try await TwoNodes()
+        try await nodes.connect()
+        func patient(_ name: String) async throws -> String {
+            try required(
+                try await nodes.node.records.create(
+                    type: "Patient", body: TestNode.patient(name), nodes.request()
+                ).row
+            ).fhirID
+        }
+        func update(_ id: String, _ name: String) async throws {
+            let body = #"{"resourceType":"Patient","id":"\#(id)","name":[{"family":"\#(name)"}]}"#
+            _ = try await nodes.node.records.update(
+                type: "Patient", id: id, body: Array(body.utf8), nodes.request())
+        }
+        let (same, changed) = (try await patient("Same"), try await patient("Before"))
+        let (copy, keys) = (nodes.folder.path + "/copy", nodes.folder.path + "/keys")
+        _ = try BackupWriter(of: nodes.directory, to: copy, keys: keys, clock: { TestNode.clock() })
+            .run(passphrase: "long", cost: .minimum)
+        let lost = try await patient("Lost")
+        try await update(changed, "After")
+        try await nodes.agree()
+        try await nodes.stopSecond()
+
+        let directory = DataDirectory(nodes.folder.path + "/restored")
+        _ = try Restore(from: copy, keys: keys, to: directory).run(passphrase: "long")
+        let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
+        nodes.second.withLock { $0 = restored }
+        try await TwoNodes.eventually("it has caught up") { restored.node.sealedRecords == nil }
+        #expect(try await restored.node.records.read(type: "Patient", id: same).row.version == 1)
+        await #expect { try await restored.node.records.read(type: "Patient", id: lost) } throws: {
+            ($0 as? NodeError)?.code == .notFound
+        }
+        // It is as it was, and the next version follows the one that is lost.
+        let old = try await restored.node.records.read(type: "Patient", id: changed)
+        #expect(old.row.version == 1)
+        try await update(changed, "Again")
+        let new = try await restored.node.records.read(type: "Patient", id: changed)
+        #expect(new.row.version == 3)
+
+        // It stays so when the index is built anew.
+        try await nodes.stopSecond()
+        try FileManager.default.removeItem(atPath: directory.index)
+        try await nodes.startSecond()
+        #expect(try await nodes.node.records.read(type: "Patient", id: changed).row.version == 3)
+        try await nodes.stop()
+        // A backup of it says so, too.
+        _ = try BackupWriter(of: directory, to: copy, keys: keys, clock: { TestNode.clock() })
+            .run(passphrase: "long", cost: .minimum)
+        let again = DataDirectory(nodes.folder.path + "/again")
+        _ = try Restore(from: copy, keys: keys, to: again).run(passphrase: "long")
+        #expect(
+            FileManager.default.contentsEqual(atPath: again.lost, andPath: directory.lost))
+        let report = try await DataVerifier(directory).run()
+        #expect(report.isSound, "\(report.findings)")
+        #expect(report.findings.count { $0.reason.contains("is lost") } == 2)
+    }
+
+    /// A snapshot of a machine says nothing of itself, and neither does a copy that runs as well.
+    @Test func aFolderThatWasPutBackSaysHowItGoesOn() async throws {
+        let nodes = try await TwoNodes()
+        try await nodes.connect()
+        try await nodes.stopSecond()
+        let (data, copy) = (nodes.directory, nodes.folder.path + "/copy")
+        try FileManager.default.copyItem(atPath: data.path, toPath: copy)
+        try await nodes.startSecond()
+        try await nodes.connect()
+        let lost = try required(
+            try await nodes.node.records.create(
+                type: "Patient", body: TestNode.patient("Lost"), nodes.request()
+            ).row
+        ).fhirID
+        try await nodes.stopSecond()
+        try FileManager.default.removeItem(atPath: data.path)
+        try FileManager.default.moveItem(atPath: copy, toPath: data.path)
+
+        try await nodes.startSecond()
+        let work = nodes.second.withLock { $0.work }
+        let ended = await #expect(throws: NodeError.self) { try await work.value }
+        #expect(ended?.hint?.contains("an empty file named restored") == true)
+        try nodes.node.close()
+        try Data().write(to: URL(filePath: data.restored))
+        try await nodes.startSecond()
+        try await TwoNodes.eventually("it has caught up") { nodes.node.sealedRecords == nil }
+        await #expect { try await nodes.node.records.read(type: "Patient", id: lost) } throws: {
+            ($0 as? NodeError)?.code == .notFound
+        }
+        try await nodes.stop()
+    }
+
+    /// Also where the backup was out of reach when something was erased: the ledger knows of it.
+    @Test func whatWasErasedSinceDoesNotComeBack() async throws {
+        let nodes = try await TwoNodes()
+        let clinic = try await nodes.parties().second
+        let patient = try await clinic.create("Patient")
+        let (copy, keys) = (nodes.folder.path + "/copy", nodes.folder.path + "/keys")
+        _ = try BackupWriter(of: nodes.directory, to: copy, keys: keys, clock: { TestNode.clock() })
+            .run(passphrase: "long", cost: .minimum)
+        var grant = WirePeopleCommand()
+        grant.grantRole.person = clinic.wallet.person.bytes.field
+        grant.grantRole.role = Role.privacyOfficer.rawValue
+        _ = try await clinic.stamp("people", Wire.encode(grant))
+        let act = ErasureAct.request(records: [patient], ground: "unlawful", reason: "checked")
+        let id = try await clinic.stamp("erasure", act.bytes)
+        let state = nodes.first.node.engine.state
+        try await TwoNodes.eventually("it is erased") { try state.erasure(id)?.standing == .done }
+        try await nodes.stopSecond()
+        try? FileManager.default.removeItem(atPath: copy + "/erased")
+
+        let directory = DataDirectory(nodes.folder.path + "/restored")
+        _ = try Restore(from: copy, keys: keys, to: directory).run(passphrase: "long")
+        let restored = try await TwoNodes.open(directory, nodes.link, nodes.clocks)
+        nodes.second.withLock { $0 = restored }
+        try await TwoNodes.eventually("it has caught up") { restored.node.sealedRecords == nil }
+        await #expect {
+            try await restored.node.records.read(type: "Patient", id: "\(patient)")
+        } throws: {
+            ($0 as? NodeError)?.code == .gone
+        }
+        try await nodes.stop()
+        let report = try await DataVerifier(directory).run()
+        #expect(report.isSound, "\(report.findings)")
+    }
+}

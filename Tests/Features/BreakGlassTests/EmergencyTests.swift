@@ -1,0 +1,407 @@
+import AccessAudit
+import AccessPolicy
+@testable import BreakGlass
+import Contracts
+@testable import FeatureKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+@testable import NodeSupport
+@testable import NodeTestSupport
+@testable import Notifications
+@testable import RecordStore
+import SearchIndex
+@testable import Sharing
+import Synchronization
+import TestSupport
+import Testing
+@testable import Vault
+@testable import VaultSharing
+import struct LedgerCore.Digest
+
+/// Records that are opened in emergencies, at their own member and at another.
+@Suite("Emergencies", .timeLimit(.minutes(5)))
+struct EmergencyTests {
+    private static let dayMs: Int64 = 86_400_000
+
+    private static func named(_ number: String) -> String {
+        #","identifier":[{"value":"\#(number)"}],"birthDate":"1980-05-17""#
+    }
+
+    private static func wanted(_ number: String) -> WireWantedPatient {
+        var wanted = WireWantedPatient()
+        wanted.value = number
+        wanted.birthDate = "1980-05-17"
+        return wanted
+    }
+
+    /// What the node decides about a patient's record for somebody, where an objection stands and
+    /// the ledger is old.
+    private static func decide(
+        _ party: SharingParty, _ number: String, person: Identifier,
+        roles: Set<Role> = [.practitioner]
+    ) throws -> AccessDecision {
+        let access = party.node.access
+        let row = try required(access.emergencies.find(wanted(number)).first)
+        let data = try required(
+            AccessedData(
+                record: row.record, type: row.type, subject: row.subject, bytes: row.access))
+        let caller = Caller(
+            person: person, member: party.member, roles: roles, tier: .ownKey, key: nil,
+            evidence: .zero)
+        let objection = AccessRule(.objection, source: .zero, .init(.anyone))
+        try access.rules.put([objection], from: .zero, about: try required(row.subject))
+        var house = try access.house()
+        house.isCurrent = false
+        house.restricted = .all
+        return try access.decide(
+            data, .read, for: AccessRequest(caller, purpose: .treat, workstation: ""),
+            try access.caller(caller), at: house)
+    }
+
+    private static func breakGlass(
+        _ party: SharingParty, _ number: String, at custodian: Identifier? = nil
+    ) async throws -> (id: Digest, patients: [String], isProvisional: Bool) {
+        try await party.node.access.emergencies.breakGlass(
+            wanted(number), reason: "unconscious", at: custodian,
+            by: AccessRequest(party.caller, purpose: .etreat, workstation: ""))
+    }
+
+    /// Why somebody writes nothing whose own key stamps it.
+    private static func refusal(ofRecordBy party: SharingParty) async throws -> NodeError.Code? {
+        do {
+            _ = try await party.stamp("records", [], reader: party.reader)
+            return nil
+        } catch let error as NodeError { return error.code }
+    }
+
+    @Test func anotherMembersRecordsOpenForWhoBrokeTheGlassAloneAndForADay() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let patient = try await hospital.create("Patient", Self.named("4711"))
+        let own = try await clinic.create("Patient", Self.named("4712"))
+        let officer = try await Speaking(.privacyOfficer, at: clinic)
+        try await nodes.agree()
+        let opened = try await Self.breakGlass(clinic, "4711", at: hospital.member)
+        #expect(opened.patients == ["Patient/\(patient)"] && !opened.isProvisional)
+        #expect(try await clinic.served("Patient", "\(patient)") != nil)
+        let decided = try Self.decide(clinic, "4711", person: clinic.caller.person)
+        #expect(decided.isPermitted && decided.step == .emergency && decided.source == opened.id)
+        let other = try Self.decide(clinic, "4711", person: hospital.caller.person)
+        #expect(!other.isPermitted)
+        // An emergency set that opens after the custodian has answered changes nothing.
+        let subject = try required(hospital.records.index.subject(of: patient))
+        let made = try await hospital.node.sharing.giver.emergencySet(of: subject)
+        let glass = try required(
+            clinic.node.access.emergencies.asking().first { $0.id == opened.id })
+        try await clinic.node.sharing.taker.take(
+            try required(made).set, for: glass, of: hospital.member)
+        #expect(try clinic.node.records.emergencyNote(of: opened.id) == nil)
+        // There the patient hears of it, and those who look after emergencies.
+        for own in [[subject], []] as [Set<Identifier>] {
+            let roles: Set<Role> = own.isEmpty ? [.privacyOfficer] : [.patient]
+            let caller = Caller(
+                person: patient, member: hospital.member, roles: roles, tier: .ownKey, key: nil,
+                evidence: .zero)
+            var request = AccessRequest(caller, purpose: .patrqt, workstation: "")
+            request.own = own
+            let heard = try await hospital.node.access.notices(for: request, sinceMs: nil)
+                .filter { $0.kind == .emergency }
+            #expect(heard.map(\.about) == ["\(opened.id)"])
+        }
+
+        // Nobody looked at it for days: who broke the glass does nothing else with records.
+        let (access, desk) = (clinic.node.access, clinic.node.access.emergencies)
+        let place = try access.newestPlace()
+        #expect(desk.hold(on: clinic.caller.person) == nil)
+        #expect(try await clinic.served("Patient", "\(own)") != nil)
+        nodes.clocks.set(firstMs: 4 * Self.dayMs, secondMs: 4 * Self.dayMs)
+        #expect(desk.hold(on: clinic.caller.person) != nil)
+        #expect(desk.hold(on: officer.person) == nil)
+        #expect(try await Self.refusal(ofRecordBy: clinic) == .forbidden)
+        for record in [own, patient] {
+            #expect(try await clinic.served("Patient", "\(record)") == nil)
+        }
+        try await TwoNodes.eventually("the copies are purged") {
+            try clinic.node.engine.state.share(opened.id)?.receipt.isEmpty == false
+        }
+        // Another emergency opens the records that it is about, and no others.
+        _ = try await Self.breakGlass(clinic, "nobody")
+        #expect(try await clinic.served("Patient", "\(own)") == nil)
+        _ = try await Self.breakGlass(clinic, "4712")
+        #expect(try await clinic.served("Patient", "\(own)") != nil)
+        let counted = try desk.statistics(sinceMs: 0)
+        #expect(counted.map(\.count) == [3] && counted.map(\.unreviewed) == [3])
+        // Whoever can review it is told once more.
+        let listener = try required(access.listener(officer.person, .hoperat))
+        let told = try await access.news(after: place, for: listener).news.map(\.notice)
+        let overdue = told.filter { $0.kind == .emergencyOverdue }
+        #expect(overdue.map(\.about) == ["\(opened.id)"])
+        // Whoever broke the glass is not, though an administrator as well.
+        let nowMs = nodes.clocks.second()
+        #expect(try access.overdueNotices(to: clinic.caller, upTo: nowMs).isEmpty)
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+
+    /// By ids that the ledger shows, another member could open the records of all who have one.
+    @Test func nobodyIsWantedByTheirIdOnTheLedger() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let ada = try await Speaking(.patient, at: hospital)
+        let patient = try await hospital.create(
+            "Patient", ada.identifier + #","birthDate":"1980-05-17""#)
+        try await nodes.agree()
+        for name in ["\(ada.person)", "\(ada.person)".uppercased(), "Patient/\(patient)"] {
+            let opened = try await Self.breakGlass(clinic, name, at: hospital.member)
+            #expect(opened.patients.isEmpty)
+        }
+        let subject = try required(hospital.records.index.subject(of: patient))
+        let set = try await hospital.node.sharing.giver.emergencySet(of: subject)
+        #expect(try required(set).identifiers.isEmpty)
+        try await nodes.stop()
+    }
+
+    /// Also where another member's patient has the same number, and changed later.
+    @Test func onesOwnPatientComesFirstWhereNobodyElseWasAsked() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let own = try await clinic.create("Patient", Self.named("4716"))
+        let other = try await hospital.create("Patient", Self.named("4716"))
+        try await nodes.agree()
+        _ = try await Self.breakGlass(clinic, "4716", at: hospital.member)
+        let opened = try await Self.breakGlass(clinic, "4716")
+        #expect(opened.patients == ["Patient/\(own)", "Patient/\(other)"])
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+
+    /// Also where the patient was registered here just now, and has scans there.
+    @Test func whatWasAskedForComesFirst() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let patient = try await hospital.create("Patient", Self.named("4715"))
+        let own = try await clinic.create("Patient", Self.named("4715"))
+        try await nodes.agree()
+        let opened = try await Self.breakGlass(clinic, "4715", at: hospital.member)
+        #expect(opened.patients == ["Patient/\(patient)", "Patient/\(own)"])
+        // Nothing comes but by hand.
+        nodes.link.isSilent = true
+        try await TwoNodes.eventually("the clinic asks") { nodes.link.isWaitedFor }
+        let desk = clinic.node.access.emergencies
+        #expect(desk.problem(of: opened.id) == nil)
+        desk.note(given: opened.id, hasMore: true, by: hospital.member, isAsked: true)
+        #expect(desk.problem(of: opened.id) != nil)
+        // The other node may begin to hand something over meanwhile.
+        let beginning = Wire.encode(hospital.node.sharing.giver.nothing(for: clinic.member))
+        let answer: [UInt8] = try await clinic.node.sharing.taker.take(
+            beginning, from: hospital.member)
+        #expect(!answer.isEmpty)
+        #expect(desk.problem(of: opened.id) != nil)
+        var (progress, peer) = try hospital.question(opened.id, by: clinic)
+        progress.shares[0].files = [WireWantedFile()]
+        let batch = try await hospital.node.sharing.giver.answer(Wire.encode(progress), to: peer)
+        #expect(!batch.file && batch.versions.count == 1)
+        // Asked from both sides at once it may get two keys, and each goes with what it opens.
+        let glass = try required(desk.asking().first { $0.id == opened.id })
+        let (keystore, there) = (hospital.records.vault.keystore, hospital.node.access.emergencies)
+        let terms = try required(Digest(glass.event.terms))
+        try keystore.forgetTerms(terms)
+        try await TwoNodes.eventually("it gets another key") {
+            try there.take([glass.signed], from: peer)
+            return try keystore.terms(terms) != nil
+        }
+        let next = try await hospital.node.sharing.giver.answer(Wire.encode(progress), to: peer)
+        #expect(next.versions.count == 1 && next.keyring != batch.keyring)
+        _ = try await clinic.node.sharing.taker.take(next, from: hospital.member)
+        nodes.link.isSilent = false
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+
+    /// However much goes there from here: the other member gives at once, not after ten seconds.
+    @Test func nobodyWaitsForWhatGoesTheOtherWay() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        _ = try await hospital.create("Patient", Self.named("4720"))
+        let own = try await clinic.create("Patient")
+        let share = try await clinic.share("\(own)", with: hospital.member)
+        try await nodes.agree()
+        let (progress, peer) = try clinic.question(share, by: hospital)
+        let (desk, giver) = (clinic.node.access.emergencies, clinic.node.sharing.giver)
+        nodes.link.isSilent = true
+        async let opened = Self.breakGlass(clinic, "4720", at: hospital.member)
+        try await TwoNodes.eventually("somebody waits") { desk.isUrgent }
+        #expect(try await giver.answer(Wire.encode(progress), to: peer).share.isEmpty)
+        nodes.link.isSilent = false
+        _ = try await opened
+        try await TwoNodes.eventually("nobody waits any more") { !desk.isUrgent }
+        #expect(try await giver.answer(Wire.encode(progress), to: peer).versions.count == 1)
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+
+    /// A Medication is about no patient, and does not come along.
+    @Test func prescriptionsSayThereWhatSomebodyTakes() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let patient = try await hospital.create("Patient", Self.named("4717"))
+        let medicine = try await hospital.create(
+            "Medication", #","code":{"text":"Warfarin \"5 mg\""}"#)
+        let prescription = try await hospital.create(
+            "MedicationRequest",
+            #","status":"active","intent":"order","subject":{"reference":"Patient/\#(patient)"},"#
+                + #""medicationReference":{"reference":"Medication/\#(medicine)"}"#)
+        try await nodes.agree()
+        _ = try await Self.breakGlass(clinic, "4717", at: hospital.member)
+        let served = try await clinic.wait(for: "MedicationRequest", prescription)
+        #expect(served.contains(#""display":"Warfarin \"5 mg\"""#), "\(served)")
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+
+    /// What lies before it goes anywhere, and in an emergency what comes after it, too.
+    @Test func nobodyWaitsForARecordThatIsLost() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let patient = try await hospital.create("Patient", Self.named("4719"))
+        let about =
+            #","status":"final","code":{"text":"x"},"subject":{"reference":"Patient/\#(patient)"}"#
+        let lost = try await hospital.create("Observation", about)
+        let newest = try await hospital.create("Observation", about)
+        let row = try required(hospital.records.index.current(record: lost))
+        try hospital.node.vault.keystore.destroy([row.locator], noting: nil) { _ in }
+        _ = try await hospital.share("\(patient)", with: clinic.member)
+        _ = try await clinic.wait(for: "Patient", patient)
+        _ = try await Self.breakGlass(clinic, "4719", at: hospital.member)
+        _ = try await clinic.wait(for: "Observation", newest)
+        try await nodes.stop()
+    }
+
+    @Test func ownRecordsOpenWithoutTheLedgerWhichLearnsOfItAfterARestart() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let patient = try await clinic.create("Patient", Self.named("4712"))
+        nodes.link.isUp = false
+        let opened = try await Self.breakGlass(clinic, "4712")
+        #expect(opened.patients == ["Patient/\(patient)"] && opened.isProvisional)
+        // A block alone is no majority's word.
+        async let alone = Self.breakGlass(hospital, "4712")
+        try await nodes.stopSecond()
+        try await nodes.startSecond()
+        let again = try SharingParty(nodes.node, clinic.caller)
+        let decision = try Self.decide(again, "4712", person: clinic.caller.person)
+        #expect(decision.isPermitted && decision.source == opened.id)
+        // A role that is withdrawn takes it along, whatever else somebody is.
+        let former = try Self.decide(
+            again, "4712", person: clinic.caller.person, roles: [.patient, .registrationClerk])
+        #expect(!former.isPermitted)
+        let isAlone = try await alone.isProvisional
+        #expect(isAlone)
+        nodes.link.isUp = true
+        try await TwoNodes.eventually("the ledger has it under the same id") {
+            try again.node.engine.state.emergency(opened.id)?.event.number == 1
+        }
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+
+    /// On a card it stands in groups, and nobody looks for capitals in the night.
+    @Test func whoIsWantedIsFoundAsPeopleTypeIt() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let patient = try await hospital.create("Patient", Self.named("AB4718"))
+        // What was typed just so goes before what may have been meant.
+        let other = try await hospital.create("Patient", Self.named("aB4718"))
+        try await nodes.agree()
+        let own = try await Self.breakGlass(hospital, "aB4718")
+        #expect(own.patients == ["Patient/\(other)"])
+        let opened = try await Self.breakGlass(clinic, "ab 47 18 ", at: hospital.member)
+        #expect(opened.patients == ["Patient/\(patient)"])
+        // Each hears of it where the record is kept.
+        #expect(hospital.node.access.emergencies.takeOpened() == [other, patient])
+        #expect(clinic.node.access.emergencies.takeOpened() == [])
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+
+    /// A custodian takes a node's word where the ledger is silent, and no other's.
+    @Test func onlyWhatTheNodeSignedOpensAnything() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        _ = try await hospital.create("Patient", Self.named("4713"))
+        var event = WireBreakGlass()
+        event.reason = "unconscious"
+        event.custodian = hospital.member.bytes.field
+        event.atMs = nodes.clocks.second()
+        event.number = 1
+        let glass = try BrokenGlass(
+            event, Self.wanted("4713"), by: clinic.caller.person, evidence: .zero, tier: 2,
+            at: clinic.node.identity, clinic.node.engine)
+        let peers = try hospital.node.peers.nodes()
+        let peer = try required(peers.first { $0.id == clinic.node.identity.node })
+        let another = try required(peers.first { $0.id == hospital.node.identity.node })
+        let desk = hospital.node.access.emergencies
+
+        var forged = glass.signed
+        forged.signature = [UInt8](repeating: 0, count: 64).field
+        var redirected = glass.signed
+        var terms = glass.terms
+        terms.wanted.value = "4714"
+        redirected.terms = Wire.encode(terms).field
+        for (signed, node) in [(forged, peer), (redirected, peer), (glass.signed, another)] {
+            let refused = #expect(throws: NodeError.self) { try desk.take([signed], from: node) }
+            #expect(refused?.code == .forbidden)
+        }
+        // Whatever comes is read or refused, and nothing that was altered holds.
+        var random = SeededGenerator(announcing: #function)
+        let keys = try peer.stampKeys.map { try ParsedKey($0) }
+        let bytes = Wire.encode(glass.signed)
+        #expect(glass.holds(under: keys, hospital.node.engine))
+        for _ in 0..<500 {
+            let altered = random.mutated(bytes, changesMax: 3)
+            guard altered != bytes,
+                let signed = try? Wire.decode(
+                    WireSignedGlass.self, from: altered, what: "emergency",
+                    limitBytes: 3 * BrokenGlass.bytesMax),
+                let read = try? BrokenGlass(signed)
+            else { continue }
+            #expect(!read.holds(under: keys, hospital.node.engine), "\(altered)")
+        }
+
+        let state = hospital.node.engine.state
+        try desk.take([glass.signed], from: peer)
+        #expect(try state.share(glass.id) == nil)
+        // A forged one beside it changes nothing.
+        try await TwoNodes.eventually("its signature suffices") {
+            try? desk.take([forged, glass.signed], from: peer)
+            return try state.share(glass.id) != nil
+        }
+        let kept = try hospital.records.vault.keystore.terms(required(Digest(glass.event.terms)))
+        #expect(kept?.terms.patient.isEmpty == false)
+        #expect(try FileSystem.names(in: hospital.node.configuration.directory.evidence).count == 1)
+        // However many it makes up, they do not fill the disk here.
+        event.number = 2
+        let next = try BrokenGlass(
+            event, Self.wanted("4713"), by: clinic.caller.person, evidence: .zero, tier: 2,
+            at: clinic.node.identity, clinic.node.engine)
+        _ = desk.silence.withLock { $0.take(RateLimiter.most, of: clinic.member, at: .now) }
+        #expect(try !desk.keepEvidence(next, of: clinic.member))
+        #expect(try desk.keepEvidence(glass, of: clinic.member))
+        // That node never hands it in, and who looks after emergencies hears of it all the same.
+        let officer = try await Speaking(.privacyOfficer, at: hospital)
+        let request = AccessRequest(try officer.caller, purpose: .hoperat, workstation: "")
+        let told = try await hospital.node.access.notices(for: request, sinceMs: nil)
+        #expect(told.contains { $0.kind == .emergency && $0.about == "\(glass.id)" })
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+
+    /// Nobody sees a patient's records for a month since the clock was a month ahead.
+    @Test func aClockThatWasAheadOpensNothingForLonger() async throws {
+        let folder = try TestFolder()
+        let clock = HandClock()
+        let node = try await TestNode(folder.path, clock: { clock.now() })
+        let clinic = try SharingParty(node.node, node.caller)
+        _ = try await clinic.create("Patient", Self.named("4716"))
+        clock.set(30 * Self.dayMs)
+        _ = try await Self.breakGlass(clinic, "4716")
+        let (person, number) = (clinic.caller.person, "4716")
+        #expect(try Self.decide(clinic, number, person: person).isPermitted)
+        clock.set(0)
+        #expect(try !Self.decide(clinic, number, person: person).isPermitted)
+        try await node.stop()
+    }
+}

@@ -1,0 +1,99 @@
+import CairnClient
+import Consent
+import Contracts
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+@testable import NodeTestSupport
+@testable import RecordStore
+@testable import Sharing
+import Testing
+
+/// What a patient forbids another member, where that is a part of what it has.
+@Suite("Objections to a part", .timeLimit(.minutes(5)))
+struct ForbiddenPartTests {
+    private static func add(
+        _ code: String, of year: String, at party: SharingParty
+    ) async throws -> String {
+        let condition = try await party.create(
+            "Condition",
+            #","subject":{"reference":"Patient/41"},"recordedDate":"\#(year)-05-01","#
+                + #""code":{"coding":[{"system":"http://snomed.info/sct","code":"\#(code)"}]}"#)
+        return "Condition/\(condition)"
+    }
+
+    @Test func theRestGoesOn() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let ada = try await Speaking(.patient, at: hospital)
+        try await hospital.put("Patient", "41", ada.identifier)
+        let (plain, mental) = ("38341003", "35489007")
+        let open = try await Self.add(plain, of: "2024", at: hospital)
+        let old = try await Self.add(plain, of: "2018", at: hospital)
+        let hidden = try await Self.add(mental, of: "2024", at: hospital)
+        var consent = ConsentDraft()
+        consent.grantee = clinic.member
+        consent.provision.sensitivity = Choice<Sensitivity>.all.codes
+        _ = try await LaterConsentTests.give(consent, ada)
+        let doctor = Viewer(clinic.node, [.practitioner])
+        try await LaterConsentTests.wait(
+            "the doctor reads", for: [doctor], [open, old, hidden], areRead: true)
+        /// The step that lets a doctor there read one of them for something else.
+        func step(_ condition: String, for purpose: PurposeOfUse) throws -> AccessStep? {
+            let name = String(condition.dropFirst("Condition/".count))
+            let found = try clinic.records.index.found(type: "Condition", fhirID: name)
+            return try ConsentTests.step(required(found).data, .practitioner, purpose, at: clinic)
+        }
+        #expect(try step(open, for: .hresch) == .consent)
+        #expect(try step(hidden, for: .hpaymt) == .consent)
+
+        var objections = [ConsentDraft(), ConsentDraft(), ConsentDraft()]
+        objections[0].provision.sensitivity = ["psy"]
+        objections[0].provision.purposes = ["treat"]
+        objections[1].provision.dataUntilMs = 1_577_836_799_999
+        objections[2].provision.purposes = ["hresch"]
+        var said: [ConsentAct] = []
+        for var objection in objections {
+            objection.forbids = true
+            objection.grantee = clinic.member
+            said.append(.end(try await LaterConsentTests.give(objection, ada), reason: "withdrawn"))
+        }
+        try await LaterConsentTests.wait(
+            "he reads no more of it", for: [doctor], [old, hidden], areRead: false)
+        // Nor does he where he says that it is not for treatment.
+        #expect(try step(hidden, for: .hpaymt) == nil)
+        try await TwoNodes.eventually("nobody reads for research") {
+            try step(open, for: .hresch) == nil
+        }
+        #expect(try await doctor.refusal(open) == nil)
+
+        // Nothing more of it goes there, until she takes it back.
+        let kept = try await Self.add(mental, of: "2025", at: hospital)
+        let next = try await Self.add(plain, of: "2025", at: hospital)
+        try await LaterConsentTests.wait("the rest comes", for: [doctor], [next], areRead: true)
+        let name = String(kept.dropFirst("Condition/".count))
+        #expect(try clinic.records.index.current(type: "Condition", fhirID: name) == nil)
+        for end in said { _ = try await ada.give(end) }
+        try await LaterConsentTests.wait(
+            "he reads all of it", for: [doctor], [old, hidden, kept], areRead: true)
+        try await Self.itIsToldOnceMore(hospital, clinic)
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+
+    /// A loss of power may take from a node that it need not hold anything back any more.
+    private static func itIsToldOnceMore(
+        _ hospital: SharingParty, _ clinic: SharingParty
+    ) async throws {
+        let (giver, taker) = (hospital.node.sharing.giver, clinic.node.sharing.taker)
+        let peer = try required(hospital.node.peers.nodes().first { $0.member == clinic.member })
+        var progress = try taker.progress(for: hospital.member)
+        while try await !giver.answer(Wire.encode(progress), to: peer).share.isEmpty {
+            try await Task.sleep(for: .milliseconds(5))
+            progress = try taker.progress(for: hospital.member)
+        }
+        let place = try required(progress.shares.indices.first)
+        progress.shares[place].withheld = true
+        let batch = try await giver.answer(Wire.encode(progress), to: peer)
+        #expect(batch.share == progress.shares[place].share && !batch.withheld)
+    }
+}

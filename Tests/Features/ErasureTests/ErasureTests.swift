@@ -1,0 +1,407 @@
+import Backup
+import CairnClient
+import Erasure
+import FHIR
+import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+@testable import NodeTestSupport
+import Proofs
+import RecordStore
+import Sharing
+import Testing
+import struct LedgerCore.Digest
+
+/// What a node answers once records were erased, and what keeps it from erasing them.
+@Suite("Erasure", .timeLimit(.minutes(5)))
+struct ErasureTests {
+    @Test func afterwardsEveryAnswerSaysSoAndNothingElseChanges() async throws {
+        try await ErasureStage.with { stage in
+            let (patient, observations) = try await stage.patient()
+            let other = try await stage.patient()
+            #expect(try await stage.count("Observation", "subject=Patient/\(patient)") == 2)
+            let (id, _) = try await stage.erase(.record("Observation/\(observations[0])"))
+            for version in [nil, "1", "2"] {
+                let problem = await stage.problem("Observation", observations[0], version: version)
+                #expect(problem?.code == .gone)
+                #expect(problem?.message.contains("\(id)") == true)
+            }
+            let history = try await stage.records.history(
+                type: "Observation", id: observations[0], count: 10)
+            #expect(history.versions.isEmpty && history.erasure?.erasure == id)
+            #expect(try await stage.count("Observation", "subject=Patient/\(patient)") == 1)
+            #expect(await stage.problem("Observation", observations[1]) == nil)
+            #expect(await stage.problem("Patient", patient) == nil)
+            await #expect(throws: NodeError.self) {
+                try await stage.records.erasureScope(.record("Observation/\(observations[0])"))
+            }
+            // Nothing follows it, under its id either.
+            let again =
+                #"{"resourceType":"Observation","id":"\#(observations[0])","status":"final","#
+                + #""code":{"text":"x"}}"#
+            await #expect {
+                try await stage.records.update(
+                    type: "Observation", id: observations[0], body: Array(again.utf8),
+                    stage.node.request())
+            } throws: {
+                ($0 as? NodeError)?.code == .gone
+            }
+            // Proofs of others hold; of it there is none.
+            let trust = ProofTrust.genesis(stage.node.node.identity.genesis.bytes)
+            let record = try #require(Identifier(hex: other.observations[0]))
+            let proof = try await stage.node.node.proofs.proof(
+                of: record, version: 1, opening: true)
+            #expect(try ProofVerifier(trust: trust).verify(proof).content != nil)
+            let erased = try #require(Identifier(hex: observations[0]))
+            await #expect(throws: NodeError.self) {
+                try await stage.node.node.proofs.proof(of: erased, version: nil, opening: false)
+            }
+        }
+    }
+
+    @Test func aPatientGoesWithAllThatIsSaidOfThem() async throws {
+        try await ErasureStage.with { stage in
+            let (patient, observations) = try await stage.patient()
+            let other = try await stage.patient()
+            _ = try await stage.erase(.subject(patient))
+            for (type, id) in [("Patient", patient)] + observations.map({ ("Observation", $0) }) {
+                #expect(await stage.problem(type, id)?.code == .gone)
+            }
+            #expect(try await stage.count("Patient", "name=quetzal") == 1)
+            #expect(await stage.problem("Patient", other.patient) == nil)
+            #expect(await stage.problem("Observation", other.observations[0]) == nil)
+
+            // Many clients give ids of their own that look like a record's.
+            let own = String(repeating: "4", count: 32)
+            let body = #"{"resourceType":"Patient","id":"\#(own)"}"#
+            _ = try await stage.records.update(
+                type: "Patient", id: own, body: Array(body.utf8), stage.node.request())
+            #expect(try await stage.records.erasureScope(.subject(own)).map(\.fhirID) == [own])
+        }
+    }
+
+    /// Whoever repeats a transaction gets its answer, also where a part of it was erased.
+    @Test func aRepeatedTransactionDoesNotWaitForWhatWasErased() async throws {
+        try await ErasureStage.with { stage in
+            let (_, observations) = try await stage.patient()
+            let finding = #"{"resourceType":"Observation","status":"final","code":{"text":"x"}}"#
+            let entries = [
+                #"{"resource":{"resourceType":"Patient"},"#
+                    + #""request":{"method":"POST","url":"Patient"}}"#,
+                #"{"request":{"method":"DELETE","url":"Observation/\#(observations[0])"}}"#,
+                #"{"request":{"method":"DELETE","url":"Observation/nobody"}}"#,
+                #"{"resource":\#(finding),"request":{"method":"POST","url":"Observation"}}"#,
+                #"{"resource":\#(finding),"request":{"method":"POST","url":"Observation"}}"#,
+            ].joined(separator: ",")
+            let bundle = #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#
+            func send() async throws -> [VersionRow?] {
+                let outcome = try await stage.records.bundle(
+                    Array(bundle.utf8), stage.node.request(key: "k"))
+                return outcome.entries.map { entry in
+                    if case .written(let write) = entry { write.row } else { nil as VersionRow? }
+                }
+            }
+            let made = try await send()
+            let gone = try #require(made[3]).reference
+            _ = try await stage.erase(.record(gone))
+            _ = try await stage.erase(.record("Observation/\(observations[0])"))
+            #expect(try await send() == [made[0], nil, nil, nil, made[4]])
+        }
+    }
+
+    /// A file goes with the resource that names it, but not while another one does.
+    @Test func filesGoWithTheResourceThatNamesThem() async throws {
+        try await ErasureStage.with { stage in
+            let file = try await stage.create(
+                "Binary", #","contentType":"text/plain","data":"aGVsbG8=""#)
+            let about =
+                #","status":"current","content":[{"attachment":{"url":"Binary/\#(file)"}}]"#
+            let document = try await stage.create("DocumentReference", about)
+            let target = Records.ErasureTarget.record("DocumentReference/\(document)")
+            let scope = try await stage.records.erasureScope(target)
+            #expect(Set(scope.map(\.fhirID)) == [file, document])
+
+            // Who asks for the record alone, as patients do, does not leave the file behind.
+            let record = try #require(Identifier(hex: document))
+            let asked = try await stage.give(
+                .request(records: [record], ground: "unlawful", reason: nil))
+            let decision = ErasureAct.decide(asked.id, approved: true, reason: "checked")
+            #expect(try await stage.give(decision).refusal?.contains("Binary/\(file)") == true)
+
+            _ = try await stage.create("DocumentReference", about)
+            #expect(try await stage.records.erasureScope(target).map(\.fhirID) == [document])
+            #expect(try await stage.give(decision).refusal == nil)
+            _ = try await stage.node.node.certificates.certificate(asked.id)
+            #expect(await stage.problem("Binary", file) == nil)
+        }
+    }
+
+    /// Whoever sends a file is told its address with its version, and many name it by that. Other
+    /// servers have files under the same ids, but for random ones.
+    @Test func aFileMayBeNamedWithItsVersion() async throws {
+        try await ErasureStage.with { stage in
+            let nurse = Viewer(stage.node.node, [.nurse])
+            // Where something is hidden, a file that no record names is its author's alone.
+            try await stage.forbid(nurse, try await stage.create("Patient"))
+            let request = WriteRequest(
+                caller: stage.node.caller, base: ServerBase("http://localhost/fhir"))
+            let given = #"{"resourceType":"Binary","id":"17","contentType":"text/plain"}"#
+            _ = try await stage.records.update(
+                type: "Binary", id: "17", body: Array(given.utf8), request)
+            for (server, file, isOwn) in [
+                ("https://lab.example", "17", false), ("http://localhost", "17", true),
+                ("http://former.example", try await stage.file(), true),
+            ] {
+                let body =
+                    #"{"resourceType":"DocumentReference","status":"current","content":"#
+                    + #"[{"attachment":{"url":"\#(server)/fhir/Binary/\#(file)/_history/1"}}]}"#
+                let made = try await stage.records.create(
+                    type: "DocumentReference", body: Array(body.utf8), request)
+                let document = try required(made.row).reference
+                let isRead = try await nurse.refusal("Binary/\(file)") == nil
+                #expect(isRead == isOwn, "\(server)")
+                let scope = try await stage.records.erasureScope(.record(document))
+                #expect(scope.map(\.fhirID).contains(file) == isOwn, "\(server)")
+            }
+        }
+    }
+
+    /// Days lie between asking and deciding, in which mistakes are mended and results come.
+    @Test func whatMeansSomethingElseByNowIsNotApproved() async throws {
+        try await ErasureStage.with { stage in
+            func ask(_ ids: [String]) async throws -> Digest {
+                let records = try ids.map { try #require(Identifier(hex: $0)) }
+                return try await stage.give(
+                    .request(records: records, ground: "unlawful", reason: nil)
+                ).id
+            }
+            func approve(_ id: Digest) async throws -> String? {
+                try await stage.give(.decide(id, approved: true, reason: "checked")).refusal
+            }
+            func about(_ patient: String) -> String {
+                #","status":"final","code":{"text":"x"},"#
+                    + #""subject":{"reference":"Patient/\#(patient)"}"#
+            }
+            func put(_ id: String, about patient: String) async throws {
+                let body = #"{"resourceType":"Observation","id":"\#(id)"\#(about(patient))}"#
+                _ = try await stage.records.update(
+                    type: "Observation", id: id, body: Array(body.utf8), stage.node.request())
+            }
+            let (patient, observations) = try await stage.patient()
+            let right = try await stage.create("Patient")
+
+            // With the wrong patient: somebody asks for its end, and somebody else puts it right.
+            let wrong = try await ask([observations[0]])
+            try await put(observations[0], about: right)
+            #expect(try await approve(wrong)?.contains("Observation/\(observations[0])") == true)
+
+            let file = try await stage.create("Binary", #","contentType":"text/plain""#)
+            let naming =
+                #","status":"current","content":[{"attachment":{"url":"Binary/\#(file)"}}]"#
+            let both = try await ask([stage.create("DocumentReference", naming), file])
+            let other = try await stage.create("DocumentReference", naming)
+            #expect(try await approve(both)?.contains("DocumentReference/\(other)") == true)
+
+            let all = try await ask([patient, observations[1]])
+            try await put(observations[1], about: patient)
+            let late = try await stage.create("Observation", about(patient))
+            #expect(try await approve(all)?.contains("Observation/\(late)") == true)
+            _ = try await stage.erase(.record("Observation/\(late)"))
+            #expect(try await approve(all) == nil)
+            _ = try await stage.node.node.certificates.certificate(all)
+            #expect(await stage.problem("Patient", patient)?.code == .gone)
+            #expect(await stage.problem("Observation", observations[0]) == nil)
+            #expect(await stage.problem("Binary", file) == nil)
+        }
+    }
+
+    /// A deleted record lets go of the condition under which it was made, and another one has it.
+    @Test func whatAnotherRecordHoldsByNowStays() async throws {
+        try await ErasureStage.with { stage in
+            let body = #"{"resourceType":"Patient","identifier":[{"system":"s","value":"1"}]}"#
+            func register() async throws -> String {
+                let made = try await stage.records.create(
+                    type: "Patient", body: Array(body.utf8), ifNoneExist: "identifier=s|1",
+                    stage.node.request())
+                return try required(made.row).fhirID
+            }
+            let wrong = try await register()
+            _ = try await stage.records.delete(
+                type: "Patient", id: wrong, stage.node.request())
+            let right = try await register()
+            #expect(right != wrong)
+            _ = try await stage.erase(.record("Patient/\(wrong)"))
+            #expect(try await register() == right)
+        }
+    }
+
+    @Test func aLegalHoldStopsItUntilItIsLifted() async throws {
+        try await ErasureStage.with { stage in
+            let (patient, observations) = try await stage.patient()
+            let target = Records.ErasureTarget.record("Observation/\(observations[0])")
+            let records = try await stage.records.erasureScope(.record("Patient/\(patient)"))
+            let hold = try await stage.give(
+                .hold(records: records.map(\.record), patients: true, reason: "lawsuit"))
+            #expect(hold.refusal == nil)
+            // The observation is held with its patient, and so is a file that comes later.
+            let file = try await stage.create("Binary", #","contentType":"text/plain""#)
+            _ = try await stage.create(
+                "DocumentReference",
+                #","status":"current","subject":{"reference":"Patient/\#(patient)"},"#
+                    + #""content":[{"attachment":{"url":"Binary/\#(file)"}}]"#)
+            for held in [target, .record("Binary/\(file)")] {
+                await #expect {
+                    try await stage.erase(held)
+                } throws: {
+                    ($0 as? ErasureStage.Refused)?.reason.contains("legal-hold") == true
+                }
+            }
+            #expect(await stage.problem("Observation", observations[0]) == nil)
+            #expect(try await stage.give(.lift(hold.id, reason: "over")).refusal == nil)
+            _ = try await stage.erase(target)
+            #expect(await stage.problem("Observation", observations[0])?.code == .gone)
+        }
+    }
+
+    @Test func theScheduleStopsGroundsThatWaitForIt() async throws {
+        try await ErasureStage.with { stage in
+            let (_, observations) = try await stage.patient()
+            var rule = WireRetentionRule()
+            rule.type = "observation"
+            rule.trigger = "change"
+            rule.years = 10
+            #expect(try await stage.give(.retention([rule])).refusal == nil)
+            let target = Records.ErasureTarget.record("Observation/\(observations[0])")
+            await #expect {
+                try await stage.erase(target, ground: "retention-ended")
+            } throws: {
+                ($0 as? ErasureStage.Refused)?.reason.contains("10 years from change") == true
+            }
+            _ = try await stage.erase(target, ground: "order")
+        }
+    }
+
+    /// The schedule does not keep what patients wrote about themselves, and whose it is gets
+    /// looked up.
+    @Test func whatPatientsWroteGoesAtOnceAndNothingElse() async throws {
+        try await ErasureStage.with { stage in
+            let person = stage.authoring.wallet.person
+            let role = try stage.authoring.people {
+                $0.grantRole.person = person.bytes.field
+                $0.grantRole.role = Role.patient.rawValue
+            }
+            #expect(await stage.authoring.submit([role]) == [nil])
+            let own = try await stage.create(
+                "Patient",
+                #","identifier":[{"system":"\#(Records.personSystem)","value":"\#(person)"}]"#)
+            let diary = try await stage.create(
+                "Observation",
+                #","status":"final","code":{"text":"x"},"subject":{"reference":"Patient/\#(own)"}"#)
+            let (_, observations) = try await stage.patient()
+            var rule = WireRetentionRule()
+            rule.type = "observation"
+            rule.trigger = "change"
+            rule.years = 10
+            #expect(try await stage.give(.retention([rule])).refusal == nil)
+            await #expect {
+                try await stage.erase(
+                    .record("Observation/\(observations[0])"), ground: "patient-authored")
+            } throws: {
+                ($0 as? ErasureStage.Refused)?.reason.contains("not written by its patient") == true
+            }
+            _ = try await stage.erase(.record("Observation/\(diary)"), ground: "patient-authored")
+            #expect(await stage.problem("Observation", diary)?.code == .gone)
+        }
+    }
+
+    /// The index is built anew from the chain: what was erased does not come back.
+    @Test func aNewIndexDoesNotBringItBack() async throws {
+        let folder = try TestFolder()
+        let path = folder.path + "/data"
+        let stage = try await ErasureStage(path)
+        let (patient, observations) = try await stage.patient()
+        let (id, certificate) = try await stage.erase(
+            .record("Observation/\(observations[0])"))
+        try await stage.node.stop()
+        try FileManager.default.removeItem(atPath: stage.node.directory.index)
+        let again = try await ErasureStage(path)
+        #expect(await again.problem("Observation", observations[0])?.code == .gone)
+        #expect(try await again.count("Observation", "subject=Patient/\(patient)") == 1)
+        #expect(try await again.node.node.certificates.certificate(id) == certificate)
+        try await again.node.stop()
+        #expect(try await DataVerifier(again.node.directory).run().findings == [])
+    }
+
+    /// The same backup may be needed twice, and must not bring back what was erased between.
+    @Test func aRestoredNodeTellsItsBackupWhatItErases() async throws {
+        let folder = try TestFolder()
+        let (copy, keys) = (folder.path + "/copy", folder.path + "/keys")
+        let first = try await ErasureStage(folder.path + "/data")
+        let id = try await first.create("Patient")
+        _ = try BackupWriter(
+            of: first.node.directory, to: copy, keys: keys, clock: { TestNode.clock() }
+        ).run(passphrase: "long", cost: .minimum)
+        try await first.node.stop()
+        func restore(_ name: String) async throws -> ErasureStage {
+            let directory = DataDirectory("\(folder.path)/\(name)")
+            _ = try Restore(from: copy, keys: keys, to: directory).run(passphrase: "long")
+            return try await ErasureStage(directory.path)
+        }
+        let second = try await restore("second")
+        #expect(await second.problem("Patient", id) == nil)
+        _ = try await second.erase(.record("Patient/\(id)"))
+        let eraser = second.node.node.eraser
+        try await TwoNodes.eventually("all steps are made") { eraser.isDone(through: 0) }
+        try await second.node.stop()
+        let third = try await restore("third")
+        #expect(await third.problem("Patient", id) != nil)
+        try await third.node.stop()
+    }
+
+    /// Its words were in the search index, and in files that were written since.
+    @Test func noFileHoldsWhatItSaid() async throws {
+        let folder = try TestFolder()
+        let stage = try await ErasureStage(folder.path + "/data")
+        let id = try await stage.create("Patient", #","name":[{"family":"Xochiquetzal-77"}]"#)
+        _ = try await stage.erase(.record("Patient/\(id)"))
+        try await stage.node.stop()
+        let root = stage.node.directory.path
+        let found = try FileManager.default.subpathsOfDirectory(atPath: root).filter { name in
+            let bytes = FileManager.default.contents(atPath: "\(root)/\(name)") ?? Data()
+            return ["Xochiquetzal-77", "xochiquetzal-77"].contains {
+                bytes.range(of: Data($0.utf8)) != nil
+            }
+        }
+        #expect(found == [])
+    }
+
+    /// It lies there for years, and whoever signed it brings it again.
+    @Test func aDamagedReceiptHoldsNothingUp() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let patient = try await clinic.create("Patient")
+        let share = try await clinic.share("\(patient)", with: hospital.member)
+        _ = try await hospital.wait(for: "Patient", patient)
+        var progress = WireShareProgressList()
+        progress.receipts = [WireSignedReceipt()]
+        progress.receipts[0].receipt = Data([0xff])
+        let peer = try required(clinic.node.peers.nodes().first { $0.member == hospital.member })
+        _ = try await clinic.node.sharing.giver.give(Wire.encode(progress), to: peer)
+
+        try await clinic.end(share)
+        let folder = clinic.node.configuration.directory.erasures
+        let receipt = URL(filePath: "\(folder)/\(share).\(hospital.member)")
+        try await TwoNodes.eventually("the receipt is there") {
+            FileManager.default.fileExists(atPath: receipt.path)
+        }
+        let whole = try Data(contentsOf: receipt)
+        try await nodes.stopSecond()
+        try Data("damaged".utf8).write(to: receipt)
+        try await nodes.startSecond()
+        try await TwoNodes.eventually("it comes again") { try Data(contentsOf: receipt) == whole }
+        #expect(try await nodes.stopAndVerify() == [])
+    }
+}

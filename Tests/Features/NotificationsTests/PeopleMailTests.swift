@@ -1,0 +1,119 @@
+import AccessAudit
+import Backup
+@testable import BreakGlass
+import Contracts
+import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import NodeSupport
+@testable import NodeTestSupport
+import Synchronization
+import Testing
+
+/// Mails about people's keys and roles.
+extension SubscriptionTests {
+    /// No mail went out between the change and the restore.
+    @Test func whoChangedBeforeARestoreIsWrittenTo() async throws {
+        let folder = try TestFolder()
+        let mails = Mutex([String]())
+        var outside = Line().transport
+        outside.notices?.mail = { address in mails.withLock { $0.append(address) } }
+        var test = try await TestNode(folder.path + "/node", outside: outside)
+        let place = test.directory.notices + "/people"
+        try await TwoNodes.eventually("the ledger was looked through") {
+            FileManager.default.fileExists(atPath: place)
+        }
+        try await test.stop()
+
+        test = try await TestNode(folder.path + "/node")
+        let hospital = try SharingParty(test.node, test.caller)
+        let ada = try await Speaking(.patient, at: hospital)
+        let address = #","telecom":[{"system":"email","value":"ada@home.example"}]"#
+        try await hospital.put("Patient", "41", ada.identifier + address)
+        var command = WirePeopleCommand()
+        command.grantRole.person = ada.person.bytes.field
+        command.grantRole.role = Role.guardian.rawValue
+        _ = try await hospital.stamp("people", Wire.encode(command))
+        let (copy, keys) = (folder.path + "/copy", folder.path + "/keys")
+        _ = try BackupWriter(of: test.directory, to: copy, keys: keys, clock: { TestNode.clock() })
+            .run(passphrase: "long", cost: .minimum)
+        try await test.stop()
+
+        let directory = DataDirectory(folder.path + "/restored")
+        _ = try Restore(from: copy, keys: keys, to: directory).run(passphrase: "long")
+        test = try await TestNode(directory.path, outside: outside)
+        try await TwoNodes.eventually("she is written to") {
+            mails.withLock { $0 } == ["ada@home.example"]
+        }
+        try await test.stop()
+    }
+
+    /// The patient cannot ask for it then, and somebody has to review it.
+    @Test func whomAnEmergencyConcernsIsWrittenTo() async throws {
+        let folder = try TestFolder()
+        var test = try await TestNode(folder.path)
+        let hospital = try SharingParty(test.node, test.caller)
+        let ada = try await Speaking(.patient, at: hospital)
+        let officer = try await Speaking(.privacyOfficer, at: hospital)
+        func address(_ name: String) -> String {
+            #","telecom":[{"system":"email","value":"\#(name)@home.example"}]"#
+        }
+        try await hospital.put("Patient", "41", ada.identifier + address("ada"))
+        try await hospital.put("Practitioner", "7", officer.identifier + address("officer"))
+        try await test.stop()
+
+        let mails = Mutex([String]())
+        var outside = Line().transport
+        outside.notices?.mail = { address in mails.withLock { $0.append(address) } }
+        test = try await TestNode(folder.path, outside: outside)
+        let place = test.directory.notices + "/people"
+        try await TwoNodes.eventually("the ledger was looked through") {
+            FileManager.default.fileExists(atPath: place)
+        }
+        #expect(mails.withLock { $0 } == [])
+        var wanted = WireWantedPatient()
+        wanted.value = "\(ada.person)"
+        _ = try await test.node.access.emergencies.breakGlass(
+            wanted, reason: "unconscious", at: nil,
+            by: AccessRequest(test.caller, purpose: .etreat, workstation: ""))
+        try await TwoNodes.eventually("both are written to") {
+            mails.withLock { $0 }.sorted() == ["ada@home.example", "officer@home.example"]
+        }
+        try await test.stop()
+    }
+
+    /// The glass can be broken while the disk takes nothing that is to be sent.
+    @Test func aMailOfAnEmergencyIsTriedAgain() async throws {
+        let folder = try TestFolder()
+        let mails = Mutex([String]())
+        let aheadMs = Mutex(UInt64(0))
+        var outside = Line().transport
+        outside.notices?.mail = { address in mails.withLock { $0.append(address) } }
+        var test = try await TestNode(folder.path)
+        let hospital = try SharingParty(test.node, test.caller)
+        let ada = try await Speaking(.patient, at: hospital)
+        let patient = try await hospital.put(
+            "Patient", "41",
+            ada.identifier + #","telecom":[{"system":"email","value":"ada@home.example"}]"#)
+        try await test.stop()
+        test = try await TestNode(
+            folder.path, clock: { TestNode.clock() + aheadMs.withLock { $0 } }, outside: outside)
+        let (files, notices) = (FileManager.default, test.directory.notices)
+        try await TwoNodes.eventually("the ledger was looked through") {
+            files.fileExists(atPath: notices + "/people")
+        }
+        try files.removeItem(atPath: notices)
+        try Data().write(to: URL(filePath: notices))
+        test.node.access.emergencies.note(opened: patient)
+        // Nothing shows that an attempt has failed.
+        try await Task.sleep(for: .seconds(2))
+        #expect(mails.withLock { $0 } == [])
+        try files.removeItem(atPath: notices)
+        try await TwoNodes.eventually("she is written to") {
+            aheadMs.withLock { $0 += 1_000 }
+            return mails.withLock { $0 } == ["ada@home.example"]
+        }
+        try await test.stop()
+    }
+}

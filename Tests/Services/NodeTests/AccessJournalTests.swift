@@ -1,0 +1,182 @@
+@testable import AccessAudit
+import ChainStore
+import Crypto
+import Glibc
+import LedgerCore
+import NodeSupport
+@testable import NodeTestSupport
+import Synchronization
+import Testing
+import struct LedgerCore.Digest
+
+/// Receipts of reads on a disk that loses power, and on one that is full.
+@Suite("Journal of reads") struct AccessJournalTests {
+    private static let network = Digest.sha256(Array("network".utf8))
+    private static let key = SymmetricKey(size: .bits256)
+
+    private static func open(
+        _ disk: SimulatedDisk, keys: [SymmetricKey] = [key],
+        makeRoom: @escaping @Sendable () -> Bool = { false }
+    ) throws -> AccessJournal {
+        try AccessJournal(
+            directory: "access", network: network,
+            seal: AccessSeal(network: network) { keys }, disk: disk, makeRoom: makeRoom)
+    }
+
+    static func receipts(_ count: Int, subject: Identifier? = nil) -> [WireAccessReceipt] {
+        (0..<count).map { number in
+            var receipt = WireAccessReceipt()
+            receipt.atMs = UInt64(number + 1)
+            receipt.kind = "opening"
+            if let subject { receipt.subject = subject.bytes.field }
+            return receipt
+        }
+    }
+
+    private final class Pieces: Sendable { let left = Mutex(3) }
+
+    private static func numbers(_ journal: AccessJournal) throws -> [UInt64] {
+        var numbers = [UInt64]()
+        try journal.forEach(from: nil) { batch in
+            numbers += batch.receipts.map(\.receipt.number)
+            return true
+        }
+        return numbers
+    }
+
+    /// What was acknowledged is there after a crash at whatever place, with numbers without gaps.
+    @Test func acknowledgedReceiptsOutliveEveryCrash() throws {
+        for seed in 0..<100 as Range<UInt64> {
+            let disk = SimulatedDisk()
+            var acknowledged: UInt64 = 0
+            for round in 0..<4 {
+                let journal = try Self.open(disk)
+                for count in 1...3 {
+                    try journal.append(Self.receipts(count))
+                    acknowledged += UInt64(count)
+                }
+                // Written, and then the power goes before it is durable.
+                disk.failSyncs(1)
+                #expect(throws: (any Error).self) { try journal.append(Self.receipts(2)) }
+                disk.failSyncs(0)
+                disk.crash(seed: seed &* 4 &+ UInt64(round))
+                let found = try Self.numbers(try Self.open(disk))
+                #expect(found == Array(1...UInt64(found.count)), "seed \(seed)")
+                #expect(UInt64(found.count) >= acknowledged, "seed \(seed)")
+                acknowledged = UInt64(found.count)
+            }
+        }
+    }
+
+    /// On a full disk receipts go into the space that was kept for them; then nothing is read, and
+    /// once there is space again, it goes on.
+    @Test func aFullDiskTakesReceiptsWhileTheReserveLasts() throws {
+        let disk = SimulatedDisk(capacityBytes: 4_096)
+        let pieces = Pieces()
+        let journal = try Self.open(disk) {
+            pieces.left.withLock { left in
+                guard left > 0 else { return false }
+                left -= 1
+                disk.setCapacity(4_096 * UInt64(4 - left))
+                return true
+            }
+        }
+        var kept: UInt64 = 0
+        let refused = #expect(throws: NodeError.self) {
+            while kept < 10_000 {
+                try journal.append(Self.receipts(1))
+                kept += 1
+            }
+        }
+        #expect(refused?.code == .storageFull && pieces.left.withLock { $0 } == 0)
+        #expect(kept > 12_288 / 512, "the reserve was used")
+        disk.setCapacity(1 << 20)
+        try journal.append(Self.receipts(1))
+        #expect(try Self.numbers(journal) == Array(1...kept + 1))
+        // What is free may be for others.
+        let other = try AccessJournal(
+            directory: "other", network: Self.network,
+            seal: AccessSeal(network: Self.network) { [Self.key] }, disk: disk,
+            makeRoom: { false }, isFree: { false })
+        #expect(throws: NodeError.self) { try other.append(Self.receipts(1)) }
+    }
+
+    /// The space is taken on the disk itself, and comes back piece by piece, also after a restart.
+    @Test func theReserveIsReallyTaken() throws {
+        let folder = try TestFolder()
+        func takenBytes() -> Int {
+            var status = stat()
+            return stat(folder.path + "/reserve", &status) == 0 ? Int(status.st_blocks) * 512 : 0
+        }
+        AccessReserve(in: folder.path).fill()
+        #expect(takenBytes() >= 16 << 20)
+        let reserve = AccessReserve(in: folder.path)
+        for left in (0..<16).reversed() {
+            #expect(reserve.giveBack())
+            #expect(takenBytes() < (left + 1) << 20, "\(left)")
+        }
+        #expect(!reserve.giveBack())
+        reserve.fill()
+        #expect(takenBytes() >= 16 << 20)
+    }
+
+    /// Another storage root key opens nothing; one that was replaced does.
+    @Test func batchesOpenUnderTheNodesOwnKeysAlone() throws {
+        let disk = SimulatedDisk()
+        try Self.open(disk).append(Self.receipts(2))
+        let newer = SymmetricKey(size: .bits256)
+        #expect(throws: NodeError.self) { try Self.open(disk, keys: [newer]) }
+        let journal = try Self.open(disk, keys: [newer, Self.key])
+        try journal.append(Self.receipts(1))
+        #expect(try Self.numbers(journal) == [1, 2, 3])
+    }
+
+    /// The root follows from the receipts alone, however they were taken over.
+    @Test func theMapsRootDoesNotDependOnItsFolds() throws {
+        let journal = try Self.open(SimulatedDisk())
+        var random = SystemRandomNumberGenerator()
+        let subjects = (0..<20).map { _ in Identifier(using: &random) }
+        var batches = [AccessJournal.Batch]()
+        for round in 0..<30 {
+            try journal.append(
+                subjects.prefix(round + 1).flatMap { Self.receipts(1, subject: $0) })
+        }
+        try journal.forEach(from: nil) { batch in
+            batches.append(batch)
+            return true
+        }
+        let (whole, parts) = (AccessMap(MemoryLedgerStore()), AccessMap(MemoryLedgerStore()))
+        try whole.fold(batches)
+        for batch in batches { try parts.fold([batch]) }
+        let head = try whole.head
+        #expect(
+            try parts.head == head && head.receipts == batches.last?.receipts.last?.receipt.number)
+        #expect(try parts.had(head.root) && !whole.had(.zero))
+        for (place, subject) in subjects.enumerated() {
+            let found = try #require(
+                try parts.proof(of: AccessChain.key(of: subject.bytes), under: head.root))
+            #expect(found.count == UInt64(30 - place))
+        }
+        #expect(try parts.proof(of: [], under: head.root)?.count == 0)
+        #expect(try parts.batch(holding: head.receipts) == batches.last?.position)
+        #expect(try parts.batch(holding: 2) == batches[1].position)
+        #expect(try parts.batch(holding: head.receipts + 1) == nil)
+    }
+
+    /// After a crash the map meets each root again that the ledger may have taken meanwhile.
+    @Test func theMapHasTheRootsOfBeforeACrash() throws {
+        let journal = try Self.open(SimulatedDisk())
+        for _ in 0..<4 { try journal.append(Self.receipts(1)) }
+        let (former, map) = (AccessMap(MemoryLedgerStore()), AccessMap(MemoryLedgerStore()))
+        var folding = AccessFolding(into: map, known: 1, begunAt: 4)
+        var roots = [Digest]()
+        try journal.forEach(from: nil) { batch in
+            try former.fold([batch])
+            roots.append(try former.head.root)
+            try folding.add(batch)
+            return true
+        }
+        try folding.finish()
+        #expect(try roots.count == 4 && roots.allSatisfy { try map.had($0) })
+    }
+}

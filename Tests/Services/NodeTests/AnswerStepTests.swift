@@ -1,0 +1,18 @@
+@testable import AccessAudit
+@testable import NodeTestSupport
+import Testing
+
+/// When answers leave that could be others if nothing were hidden.
+@Suite struct AnswerStepTests {
+    /// Whatever took less than a step leaves together, and what took longer with a later one.
+    @Test func answersLeaveAtTheNextFullStep() {
+        let (start, step) = (ContinuousClock.now, ResponseTimeQuantizer.length)
+        let cases: [(took: Duration, steps: Int)] = [
+            (.zero, 1), (step / 100, 1), (step * 9 / 10, 1), (step, 2), (step * 5 / 2, 3),
+        ]
+        for (took, steps) in cases {
+            let next = ResponseTimeQuantizer.next(after: start + took, since: start)
+            #expect(next == start + step * steps, "\(took)")
+        }
+    }
+}
