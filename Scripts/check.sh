@@ -9,7 +9,8 @@ Scripts/install-packages.sh --tests
 swift build "${debug_flags[@]}" --build-tests --disable-xctest
 report=$debug_folder/test-report.xml
 rm -f "$report"
-swift test "${debug_flags[@]}" --skip-build --disable-xctest --xunit-output "$report" \
+swift test "${debug_flags[@]}" --skip-build --disable-xctest --enable-swift-testing \
+    --xunit-output "$report" \
     --experimental-maximum-parallelization-width 8 --filter "${TEST_FILTER:-TidyTests}" </dev/null
 # A filter that matches nothing fails here.
 Scripts/summarise-tests.py "$report"

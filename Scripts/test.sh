@@ -26,7 +26,8 @@ swift build "${build_flags[@]}" --build-tests --disable-xctest || exit 1
 run_tests() {
     local report=.build/test-report.xml code summary
     rm -f "$report"
-    swift test "${build_flags[@]}" --skip-build --disable-xctest --xunit-output "$report" "$@" \
+    swift test "${build_flags[@]}" --skip-build --disable-xctest --enable-swift-testing \
+        --xunit-output "$report" "$@" \
         </dev/null
     code=$?
     step "result"
