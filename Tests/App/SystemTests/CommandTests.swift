@@ -4,6 +4,7 @@ import Testing
 @Suite("The commands speak plainly", .serialized)
 struct CommandTests {
     static let commands = [
+        ["demo"],
         ["serve"], ["load"], ["put"], ["get"], ["search"], ["token"], ["link"], ["wallet"],
         ["wallet", "new"],
         ["wallet", "show"], ["wallet", "list"], ["person"], ["person", "list"],
@@ -58,11 +59,11 @@ struct CommandTests {
     /// A command that is new is in this list, too.
     @Test func everyCommandIsListed() async throws {
         let help = try await CairnBinary.run(["--help"])
-        let listed = help.stdout.components(separatedBy: "SUBCOMMANDS:\n").last?
-            .split(separator: "\n")
+        let listed = help.stdout.components(separatedBy: "SUBCOMMANDS:\n").dropFirst()
+            .flatMap { $0.split(separator: "\n") }
             .filter { $0.hasPrefix("  ") && !$0.hasPrefix("   ") && !$0.hasPrefix("  See") }
             .compactMap { $0.split(separator: " ").first.map(String.init) }
-        #expect(Set(listed ?? []) == Set(CommandTests.commands.map { $0[0] }))
+        #expect(Set(listed) == Set(CommandTests.commands.map { $0[0] }))
     }
 
     private func expect(
