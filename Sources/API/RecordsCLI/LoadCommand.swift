@@ -9,14 +9,14 @@ import LedgerCore
 struct LoadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "load",
-        abstract: "Store files and folders: FHIR as it is, anything else as documents.",
+        abstract: "Load FHIR files and documents from files and folders.",
         discussion: """
-            Transaction and batch bundles are sent as they are, once: a later run counts them as \
-            already there, whatever became of their records. Other bundles, lone resources and \
-            NDJSON lines are stored under their id, unless the server holds the same, or under a \
-            new one. Any other file becomes a Binary with a DocumentReference, unless it has \
-            secret keys. Running it again stores nothing twice.
-
+            Reads FHIR JSON: bundles, single resources, arrays of resources and NDJSON, in any \
+            order. Transaction and batch bundles are sent as they are, once: a later run counts \
+            them as already there, even if their records have changed. Other resources are stored \
+            under their id, or under a new one if they have none. A .json file that is not FHIR \
+            fails. Any other file is stored as a document, a Binary with a DocumentReference, \
+            unless it contains secret keys. Running a load again stores nothing twice.
 
             """
                 + CommandStatus.discussion(
@@ -24,15 +24,19 @@ struct LoadCommand: AsyncParsableCommand {
                           cairn load patients/
                           cairn load --patient 7f3a scan.dcm report.pdf
                           cairn load --json export.ndjson
+                          cairn load --as-document --patient 7f3a readings.json
                         """))
 
     @Argument(help: "Files and folders.")
     var paths: [String]
 
-    @Option(help: "The patient whom documents belong to: a FHIR id.")
+    @Option(help: "FHIR id of the patient that the documents belong to.")
     var patient: String?
 
-    @Option(help: "Requests under way at once, 1 to 64.")
+    @Flag(help: "Store every file as a document, without reading it as FHIR.")
+    var asDocument = false
+
+    @Option(help: "Number of concurrent requests, 1 to 64.")
     var concurrency = 4
 
     @OptionGroup package var server: ServerOptions
@@ -43,15 +47,15 @@ struct LoadCommand: AsyncParsableCommand {
     func validate() throws {
         guard !paths.isEmpty else { throw ValidationError("name a file or folder") }
         guard (1...64).contains(concurrency) else {
-            throw ValidationError("--concurrency is a number from 1 to 64")
+            throw ValidationError("--concurrency must be a number from 1 to 64")
         }
         if let patient, !ReferenceTarget.isID(patient) {
-            throw ValidationError("--patient is a FHIR id, without `Patient/`")
+            throw ValidationError("--patient must be a FHIR id, without `Patient/`")
         }
     }
 
     func run() async throws {
-        let plan = LoadPlan(paths: paths)
+        let plan = LoadPlan(paths: paths, asDocuments: asDocument)
         guard plan.fileCount > 0 || plan.unreadable.isEmpty else {
             let first = plan.unreadable.first.map { CommandFailure($0.error) }
             throw first ?? .usage("there is nothing to load", hint: "name files or folders")
@@ -61,7 +65,7 @@ struct LoadCommand: AsyncParsableCommand {
             let network = try await client.discover()
             guard network.network == wallet.network else {
                 throw CommandFailure.usage(
-                    "the wallet belongs to another network than the server",
+                    "the wallet belongs to a different network than the server",
                     hint: "choose another --wallet or --server")
             }
             let contracts = try? await client.contracts(channel: network.channel)
@@ -87,13 +91,14 @@ struct LoadCommand: AsyncParsableCommand {
                 "\(summary.created) created, \(summary.updated) updated, "
                     + "\(summary.existing) already there, \(summary.failed) failed; "
                     + "\(tenths(summary.seconds)) s, "
-                    + "\(Int(summary.perSecond.rounded())) resources/s")
+                    + "\(Int(summary.perSecond.rounded())) resources/s; "
+ + "\(Counted.text(summary.documents, "file")) stored as documents")
         }
         if let stopped = summary.stopped {
             var failure = CommandFailure(stopped)
             failure = CommandFailure(
                 failure.exit, failure.code, "stopped: \(failure.message)",
-                hint: "run it again when that is mended: nothing is stored twice")
+                hint: "fix the cause and run the load again; nothing is stored twice")
             throw failure
         }
         if summary.hasServerFailure { throw QuietExit(status: .server) }
@@ -106,6 +111,7 @@ struct LoadCommand: AsyncParsableCommand {
         for (name, value) in [
             ("created", summary.created), ("updated", summary.updated),
             ("existing", summary.existing), ("failed", summary.failed),
+            ("documents", summary.documents),
         ] {
             writer.key(name)
             writer.integer(value)

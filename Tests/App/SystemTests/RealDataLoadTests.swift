@@ -94,7 +94,7 @@ struct RealDataLoadTests {
             try await bench.server.run(["load", RealData.path("server-fixtures"), "--json"]))
         let reasons = [
             // Single values where R4 has lists.
-            "is an array",
+            "must be an array",
             // `##PatientID##` and its like, to be filled in before use.
             "this is no FHIR id", "##", "Not a valid uri",
             "AuditEvent.recorded: Not a valid instant",
@@ -104,9 +104,9 @@ struct RealDataLoadTests {
             // A Provenance for a header, which has no target by itself.
             "ProvenanceHeader.json: Provenance.target is required",
             // A line that is no JSON.
-            "Import-InvalidPatient.ndjson:4: JSON",
+            "Import-InvalidPatient.ndjson:4: invalid JSON at line 4",
             // PATCH, conditional update and conditional delete, which this version does not do.
-            "asks for what this version does not do", "are no interaction of this server",
+            "asks for what this version does not do", "does not support this method on this url",
             // Invalid by their names.
             "ObservationWithInvalidStatus", "PatientWithUnknownElements",
             "Bundle-TransactionWithInvalidBundleEntry", "Bundle-TransactionForRollBack",

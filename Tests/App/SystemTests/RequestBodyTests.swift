@@ -39,7 +39,7 @@ struct BadBody: Sendable, CustomTestStringConvertible {
             "a leading zero", #"{"resourceType":"Patient","multipleBirthInteger":01}"#, 400, ""),
         BadBody(
             "the same name twice", #"{"resourceType":"Patient","gender":"male","gender":"female"}"#,
-            400, "twice"),
+            400, "duplicate key"),
         BadBody(
             "invalid UTF-8",
             Data(#"{"resourceType":"Patient","gender":""#.utf8) + Data([0xc3, 0x28])

@@ -41,8 +41,8 @@ import Testing
                 ])
             #expect(names(.batches) == ["z-batch.json"])
             #expect(names(.transactions) == ["b.json", "c.json"])
-            #expect(names(.resources) == ["lines.ndjson", "list.json", "p.json"])
-            #expect(names(.documents) == ["other.json", "scan.dcm"])
+            #expect(names(.resources) == ["lines.ndjson", "list.json", "other.json", "p.json"])
+            #expect(names(.documents) == ["scan.dcm"])
             #expect(plan.fileCount == 10)
         }
     }

@@ -138,8 +138,8 @@ import Testing
         ("dosageInstruction[2]", "no dosageInstruction[2]", "dosageInstruction has: "),
         ("dosageInstruction.route", "dosageInstruction.route", "dosageInstruction has: sequence, "),
         ("status.extension.id", "status.extension.id", "status.extension has: url, valueCode"),
-        ("dosageInstruction[x]", "is no path", "dosageInstruction[0].text"),
-        ("", "is no path", "[0].text"),
+        ("dosageInstruction[x]", "is not a valid element path", "dosageInstruction[0].text"),
+        ("", "is not a valid element path", "[0].text"),
     ]) func pathThatLeadsToNothingIsNamed(_ path: String, _ message: String, _ hint: String) throws
     {
         do {

@@ -127,11 +127,11 @@ import Testing
     }
 
     @Test(arguments: [
-        (#"{"resourceType":"Observation"}"#, "Patient", "is an Observation, the request wants"),
-        (#"{"resourceType":"Patient","nickname":1}"#, "Patient", "no such element: nickname (at"),
-        (#"{"resourceType":"Patient","_nick":{}}"#, "Patient", "no such element: nick (at"),
-        (#"{"resourceType":"Patient","Ada Byron":1}"#, "Patient", "no such element (at byte 26)"),
-        (#"{"resourceType":"Patient","":1}"#, "Patient", "no such element (at byte 26)"),
+        (#"{"resourceType":"Observation"}"#, "Patient", "is an Observation, but the request expects"),
+        (#"{"resourceType":"Patient","nickname":1}"#, "Patient", "no such element: nickname"),
+        (#"{"resourceType":"Patient","_nick":{}}"#, "Patient", "no such element: nick"),
+        (#"{"resourceType":"Patient","Ada Byron":1}"#, "Patient", "no such element (at line 1, column 27)"),
+        (#"{"resourceType":"Patient","":1}"#, "Patient", "no such element (at line 1, column 27)"),
         (
             #"{"resourceType":"Patient","managingOrganization":{"reference":"Encounter/1"}}"#,
             "Patient", "points to an Encounter; allowed"

@@ -4,9 +4,9 @@ import FHIR
 package enum FileKind: Hashable, Sendable {
     /// A Bundle that is POSTed as it is.
     case batch, transaction
-    /// Another Bundle: each entry's resource by itself.
+    /// Another Bundle, or an array of resources: each resource by itself.
     case bundle
-    /// One resource.
+    /// One resource, or a `.json` file that fails as one.
     case resource
     /// One resource on each line.
     case lines
@@ -17,24 +17,25 @@ package enum FileKind: Hashable, Sendable {
     static let peekBytes = 4096
 
     /// Looks at the file; reads it whole where a JSON file's first bytes leave its kind open.
+    /// A `.json` file is never a document: a broken resource must not be stored as an attachment.
     package static func of(path: String) throws(ClientError) -> FileKind {
         let name = path.lowercased()
         if name.hasSuffix(".ndjson") || name.hasSuffix(".jsonl") { return .lines }
-        let file = try OpenFile(path)
-        let head = ByteOrderMark.dropped(try file.read(max: peekBytes))
-        guard head.first(where: { !JSONPeek.isSpace($0) }) == UInt8(ascii: "{") else {
-            return .document
+        let isJSON = name.hasSuffix(".json")
+        let head = ByteOrderMark.dropped(try OpenFile(path).read(max: peekBytes))
+        if isJSON, head.first(where: { !JSONPeek.isSpace($0) }) == UInt8(ascii: "[") {
+            return .bundle
         }
         var peek = JSONPeek(head)
         let found = peek.members(["resourceType", "type"])
         if let kind = kind(resourceType: found["resourceType"], type: found["type"]) {
             return kind
         }
-        guard name.hasSuffix(".json") || found["resourceType"] != nil else { return .document }
-        let whole = ByteOrderMark.dropped(try OpenFile(path).readAll(max: Loader.jsonBytesMax))
-        guard let root = try? JSONDocument(parsing: whole).root else { return .resource }
-        guard let type = root["resourceType"]?.string else { return .document }
-        return kind(resourceType: type, type: root["type"]?.string ?? "") ?? .resource
+        guard isJSON || found["resourceType"] != nil else { return .document }
+        let whole = try OpenFile(path).readAll(max: Loader.jsonBytesMax)
+        guard let root = try? JSONDocument(input: whole).root else { return .resource }
+        return kind(resourceType: root["resourceType"]?.string, type: root["type"]?.string ?? "")
+            ?? .resource
     }
 
     private static func kind(resourceType: String?, type: String?) -> FileKind? {
@@ -46,14 +47,6 @@ package enum FileKind: Hashable, Sendable {
         case "transaction": return .transaction
         default: return .bundle
         }
-    }
-}
-
-/// UTF-8's byte order mark. JSON has none (RFC 8259 section 8.1), files written by some editors do.
-enum ByteOrderMark {
-    /// The text behind the mark; all of it where there is none.
-    static func dropped(_ text: [UInt8]) -> [UInt8] {
-        text.starts(with: [0xef, 0xbb, 0xbf]) ? Array(text[3...]) : text
     }
 }
 

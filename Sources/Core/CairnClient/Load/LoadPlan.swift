@@ -26,12 +26,16 @@ package struct LoadPlan: Sendable {
     package private(set) var phases: [Phase: [File]] = [:]
     package private(set) var unreadable: [Unreadable] = []
     package private(set) var sizeBytes = 0
+    private let asDocuments: Bool
 
     package var fileCount: Int { phases.values.reduce(0) { $0 + $1.count } }
 
     /// Looks at files and folders, these with all that is in them. Names that begin with a dot are
     /// passed over inside folders, and folders are not followed through symbolic links.
-    package init(paths: [String]) {
+    ///
+    /// - Parameter asDocuments: treats every file as a document, whatever it contains.
+    package init(paths: [String], asDocuments: Bool = false) {
+        self.asDocuments = asDocuments
         for path in paths { add(path, isNamed: true) }
         for phase in Phase.allCases {
             phases[phase]?.sort { LoadPlan.precedes($0, $1) }
@@ -62,10 +66,10 @@ package struct LoadPlan: Sendable {
     private mutating func addFile(_ path: String) {
         do throws(ClientError) {
             let size = try OpenFile(path).sizeBytes
-            let kind = try FileKind.of(path: path)
+            let kind = asDocuments ? .document : try FileKind.of(path: path)
             // A wallet often lies beside what is loaded, and whoever reads a record would have it.
             guard kind != .document || !SecretFile.hasKeys(path) else {
-                throw ClientError.file(path: path, cause: "has secret keys: it is not loaded")
+                throw ClientError.file(path: path, cause: "contains secret keys and was not loaded")
             }
             let file = File(path: path, kind: kind, sizeBytes: size)
             phases[LoadPlan.phase(of: file), default: []].append(file)

@@ -1,3 +1,5 @@
+import FHIR
+
 /// What a load did, and what went wrong.
 package struct LoadSummary: Sendable {
     /// New resources.
@@ -7,6 +9,8 @@ package struct LoadSummary: Sendable {
     /// What the server held already, just so, or the same load replaces later on.
     package var existing = 0
     package var failed = 0
+    /// Files that are stored as a Binary with a DocumentReference.
+    package var documents = 0
     package var seconds = 0.0
     /// The first failures; `failed` counts them all.
     package var failures: [Failure] = []
@@ -33,10 +37,10 @@ package struct LoadSummary: Sendable {
         created += result.created
         updated += result.updated
         existing += result.existing
+        documents += result.documents
         failed += result.failures.count
         hasServerFailure = hasServerFailure || result.hasServerFailure
-        let room = LoadSummary.failuresKeptMax - failures.count
-        failures += result.failures.prefix(max(room, 0))
+        failures += result.failures.prefix(max(LoadSummary.failuresKeptMax - failures.count, 0))
     }
 }
 
@@ -53,6 +57,8 @@ package struct LoadPlace: Hashable, Sendable, CustomStringConvertible {
         case line(Int)
         /// An entry of a bundle, counted from 0.
         case entry(Int)
+        /// An element of an array, counted from 0.
+        case element(Int)
     }
 
     package init(_ path: String, _ part: Part = .whole) {
@@ -64,9 +70,12 @@ package struct LoadPlace: Hashable, Sendable, CustomStringConvertible {
     var number: Int {
         switch part {
         case .whole: 0
-        case .line(let number), .entry(let number): number
+        case .line(let number), .entry(let number), .element(let number): number
         }
     }
+
+    /// Lines of the file above the text that is parsed for this place.
+    var linesAbove: Int { if case .line(let number) = part { number } else { 0 } }
 
     /// Lines are counted from 1, as editors do; entries as FHIR's expressions do, from 0.
     package var description: String {
@@ -74,6 +83,7 @@ package struct LoadPlace: Hashable, Sendable, CustomStringConvertible {
         case .whole: path
         case .line(let number): "\(path):\(number + 1)"
         case .entry(let number): "\(path): Bundle.entry[\(number)]"
+        case .element(let number): "\(path): [\(number)]"
         }
     }
 }
@@ -83,17 +93,23 @@ struct LoadResult: Sendable {
     var created = 0
     var updated = 0
     var existing = 0
+    var documents = 0
     var failures: [LoadSummary.Failure] = []
+    /// Failed preconditions: a conditional reference may name what the load has not sent yet.
+    var deferred: [LoadSummary.Failure] = []
     var hasServerFailure = false
     /// Bytes of the plan that this piece accounts for.
     var sizeBytes = 0
     var stops: ClientError?
 
-    mutating func fail(_ place: LoadPlace, _ error: ClientError) {
+    /// - Parameter source: the resource as parsed from the file, to locate a validation error.
+    mutating func fail(_ place: LoadPlace, _ error: ClientError, source: JSONView? = nil) {
         var message = error.message
         // The place names the file already.
         if case .file(place.path, let cause) = error { message = cause }
-        failures.append(.init(place: place, code: error.code, message: message))
+        var status = 0
+        if case .refused(let refusal, _) = error { status = refusal }
+        fail(place, code: error.code, message, status: status, source: source)
         switch error {
         case .unreachable:
             hasServerFailure = true
@@ -108,8 +124,14 @@ struct LoadResult: Sendable {
         }
     }
 
-    mutating func fail(_ place: LoadPlace, code: String, _ message: String) {
-        failures.append(.init(place: place, code: code, message: message))
+    mutating func fail(
+        _ place: LoadPlace, code: String, _ message: String, status: Int = 0,
+        source: JSONView? = nil
+    ) {
+        let position = source.flatMap { ResourceValidator().position(of: message, in: $0) }
+        let at = position.map { " (\($0.below(lines: place.linesAbove)))" } ?? ""
+        let failure = LoadSummary.Failure(place: place, code: code, message: message + at)
+        if status == 412 { deferred.append(failure) } else { failures.append(failure) }
     }
 
     mutating func count(_ effect: LoadEffect) {

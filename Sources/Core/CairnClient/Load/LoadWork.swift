@@ -5,17 +5,25 @@ import LedgerCore
 enum LoadWork: Sendable {
     /// A bundle that is sent whole, or a lone resource.
     case file(LoadPlan.File)
-    /// A resource out of a bundle or a line, with the hash of its file.
-    case entry(LoadPlace, file: Digest, content: [UInt8], sizeBytes: Int)
+    /// A resource out of a bundle, an array or a line, with the hash of its file. `source` is the
+    /// resource in the parsed file, to locate errors.
+    case entry(LoadPlace, file: Digest, content: [UInt8], source: JSONView?)
     case document(LoadPlan.File)
     /// What could not be read; it fails in its place.
     case unreadable(LoadPlace, ClientError, sizeBytes: Int)
+
+    var place: LoadPlace {
+        switch self {
+        case .file(let file), .document(let file): LoadPlace(file.path)
+        case .entry(let place, _, _, _), .unreadable(let place, _, _): place
+        }
+    }
 }
 
 /// Cuts the files of a phase into pieces of work, one file open at a time.
 struct LoadWorkReader {
     private var files: ArraySlice<LoadPlan.File>
-    private var lines: LineReader?
+    private var lines: NDJSONReader?
     private var entries: ArraySlice<LoadWork> = []
 
     init(_ files: [LoadPlan.File]) { self.files = files[...] }
@@ -33,7 +41,7 @@ struct LoadWorkReader {
                 case .batch, .transaction, .resource: return .file(file)
                 case .document: return .document(file)
                 case .bundle: entries = try LoadWorkReader.split(file)[...]
-                case .lines: lines = try LineReader(file)
+                case .lines: lines = try NDJSONReader(file)
                 }
             } catch {
                 let place = LoadPlace(file.path)
@@ -42,21 +50,32 @@ struct LoadWorkReader {
         }
     }
 
-    /// The resources of a bundle that is no request.
+    /// The resources of an array, or of a bundle that is not a request.
     private static func split(_ file: LoadPlan.File) throws(ClientError) -> [LoadWork] {
         let bytes = try OpenFile(file.path).readAll(max: JSONLimits.sizeBytesMax)
         let digest = Digest.sha256(bytes)
         let root: JSONView
         do throws(JSONError) {
-            root = try JSONDocument(parsing: ByteOrderMark.dropped(bytes)).root
+            root = try JSONDocument(input: bytes).root
         } catch {
             throw .file(path: file.path, cause: error.description)
+        }
+        if root.kind == .array {
+            return root.elements.enumerated().map { index, resource in
+                let place = LoadPlace(file.path, .element(index))
+                guard resource["resourceType"]?.isString("Bundle") != true else {
+                    let cause = "is a Bundle inside an array; save each Bundle as its own file"
+                    return .unreadable(place, .file(path: file.path, cause: cause), sizeBytes: 0)
+                }
+                return .entry(
+                    place, file: digest, content: Array(resource.rawBytes), source: resource)
+            }
         }
         // Its first entries are the newest, and what was deleted has none.
         guard root["type"]?.isString("history") != true else {
             throw .file(
                 path: file.path,
-                cause: "is a history, which says what was; load what a search gives")
+                cause: "is a history bundle of past versions; load a search result instead")
         }
         var work = [LoadWork]()
         let entries = root["entry"].map { Array($0.elements) } ?? []
@@ -70,65 +89,8 @@ struct LoadWorkReader {
             } catch {
                 throw .file(path: file.path, cause: "Bundle.entry[\(index)]: \(error)")
             }
-            work.append(
-                .entry(place, file: digest, content: content, sizeBytes: content.count))
+            work.append(.entry(place, file: digest, content: content, source: resource))
         }
         return work
-    }
-}
-
-/// The resources of an NDJSON file: a first pass for the file's hash, then line by line.
-struct LineReader {
-    private let path: String
-    private let digest: Digest
-    private let file: OpenFile
-    private var buffer: [UInt8] = []
-    private var start = 0
-    private var number = -1
-    private var hasEnded = false
-
-    init(_ file: LoadPlan.File) throws(ClientError) {
-        path = file.path
-        digest = try FileDigest.of(path: file.path)
-        self.file = try OpenFile(file.path)
-    }
-
-    mutating func next() -> LoadWork? {
-        while true {
-            let newline = buffer[start...].firstIndex(of: 0x0a)
-            if newline == nil, !hasEnded {
-                if let failure = fill() { return failure }
-                continue
-            }
-            guard newline != nil || start < buffer.count else { return nil }
-            let end = newline ?? buffer.count
-            var line = Array(buffer[start..<end])
-            if number < 0 { line = ByteOrderMark.dropped(line) }
-            start = newline == nil ? end : end + 1
-            number += 1
-            guard !line.allSatisfy(JSONPeek.isSpace) else { continue }
-            return .entry(
-                LoadPlace(path, .line(number)), file: digest, content: line,
-                sizeBytes: line.count + 1)
-        }
-    }
-
-    private mutating func fill() -> LoadWork? {
-        do throws(ClientError) {
-            let more = try file.read(max: FileChunks.sizeBytes)
-            hasEnded = more.isEmpty
-            buffer.removeSubrange(..<start)
-            start = 0
-            buffer += more
-            guard buffer.count <= Loader.jsonBytesMax + FileChunks.sizeBytes else {
-                throw .file(path: path, cause: "has a line of over 32 MiB")
-            }
-            return nil
-        } catch {
-            hasEnded = true
-            buffer = []
-            start = 0
-            return .unreadable(LoadPlace(path, .line(number + 1)), error, sizeBytes: 0)
-        }
     }
 }

@@ -9,6 +9,7 @@ extension Loader {
         var result = LoadResult()
         result.sizeBytes = file.sizeBytes
         let place = LoadPlace(file.path)
+        var root: JSONView?
         do {
             let bytes = try OpenFile(file.path).readAll(max: Loader.jsonBytesMax)
             let digest = Digest.sha256(bytes)
@@ -16,11 +17,12 @@ extension Loader {
             if file.kind == .resource {
                 try await send(resource: text, place: place, file: digest, into: &result)
             } else {
-                let bundle = try BundleReader(try JSONDocument(parsing: text).root)
-                try await send(bundle, text, digest, place: place, into: &result)
+                let parsed = try JSONDocument(parsing: text).root
+                root = parsed
+                try await send(try BundleReader(parsed), text, digest, place: place, into: &result)
             }
         } catch let error as ClientError {
-            result.fail(place, error)
+            result.fail(place, error, source: root)
         } catch let error as JSONError {
             result.fail(place, code: "json", error.description)
         } catch let error as Issue {
@@ -58,13 +60,14 @@ extension Loader {
     ) async throws {
         guard let root = try? JSONDocument(parsing: response.body).root,
             root["resourceType"]?.isString("Bundle") ?? false
-        else { throw ClientError.unexpected(what: "no Bundle answers the bundle") }
+        else { throw ClientError.unexpected(what: "the response is not a Bundle") }
         let answers = root["entry"].map { Array($0.elements) } ?? []
         guard answers.count == bundle.entries.count else {
-            throw ClientError.unexpected(what: "it answers \(answers.count) entries")
+            throw ClientError.unexpected(what: "the response has \(answers.count) entries")
         }
         for (entry, answer) in zip(bundle.entries, answers) {
             let here = LoadPlace(place.path, .entry(entry.index))
+            guard isDue(here) else { continue }
             let status = Loader.status(answer["response"]?["status"]?.string)
             switch status {
             case 200..<400 where BundleWrites.writes(entry):
@@ -74,12 +77,11 @@ extension Loader {
             case 409 where entry.request?.method == .put:
                 // As above: alone it can say what it follows.
                 try await send(
-                    resource: Array(entry.resource?.rawBytes ?? []), place: here, file: digest,
-                    into: &result)
+                    resource: Array(entry.resource?.rawBytes ?? []), place: here, file: digest, source: entry.resource, into: &result)
             default:
                 let body = answer["response"]?["outcome"].map { Array($0.rawBytes) } ?? []
                 let error = ErrorBody.read(status: status, body)
-                result.fail(here, code: error.code, "\(error.message) (\(status))")
+                result.fail(here, code: error.code, "\(error.message) (\(status))", status: status, source: entry.resource)
                 if status >= 500 { result.hasServerFailure = true }
             }
         }

@@ -23,6 +23,7 @@ extension Loader {
                 document.reference(binary: binary, sizeBytes: sent.sizeBytes),
                 key: "\(sent.key)-1")
             result.count(LoadEffect(creation: answer))
+            result.documents = 1
         } catch let error as ClientError {
             result.fail(LoadPlace(file.path), error)
         }

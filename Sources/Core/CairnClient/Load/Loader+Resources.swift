@@ -7,16 +7,26 @@ extension Loader {
 
     /// Sends one resource: PUT under its id, else POST.
     ///
-    /// - Parameter file: the hash of the whole file, for the idempotency key of a POST.
+    /// - Parameters:
+    ///   - file: the hash of the whole file, for the idempotency key of a POST.
+    ///   - source: the resource in its parsed file, where `content` is only a part of that.
     func send(
-        resource content: [UInt8], place: LoadPlace, file: Digest, into result: inout LoadResult
+        resource content: [UInt8], place: LoadPlace, file: Digest, source: JSONView? = nil,
+        into result: inout LoadResult
     ) async throws {
+        let root: JSONView
         do {
-            let root = try JSONDocument(parsing: content).root
-            guard let type = root["resourceType"]?.string, !type.isEmpty else {
-                result.fail(place, code: "structure", "is no FHIR resource: no resourceType")
-                return
-            }
+            root = try JSONDocument(parsing: content).root
+        } catch {
+            let cause = error.description(linesAbove: place.linesAbove)
+            return result.fail(place, code: "json", cause)
+        }
+        guard let type = root["resourceType"]?.string, !type.isEmpty else {
+            let hint = place.part == .whole ? "; --as-document stores the file as it is" : ""
+            return result.fail(
+                place, code: "structure", "not a FHIR resource: resourceType is missing\(hint)")
+        }
+        do {
             if let target = Loader.target(of: root) {
                 result.count(try await put(target, root, place))
             } else {
@@ -26,7 +36,7 @@ extension Loader {
                 result.count(LoadEffect(creation: response))
             }
         } catch let error as ClientError {
-            result.fail(place, error)
+            result.fail(place, error, source: source ?? root)
         } catch let error as JSONError {
             result.fail(place, code: "json", error.description)
         }
@@ -76,7 +86,7 @@ extension Loader {
         }
         throw ClientError.refused(
             status: 409,
-            .init(code: "conflict", message: "others keep changing it", hint: "try again"))
+            .init(code: "conflict", message: "other writers keep changing this resource", hint: "try again"))
     }
 
     /// Whether the newest version at `target` is this resource. What is gone, or is a file too

@@ -11,6 +11,8 @@ package struct Loader: Sendable {
     package var options = Options()
     /// What the run under way names more than once.
     private(set) var twins = LoadTwins([])
+    /// In a later pass, what the pass before deferred: nothing else is sent or counted again.
+    private var due: Set<LoadPlace>?
 
     /// Largest JSON body that a server takes.
     package static let jsonBytesMax = 32 * 1024 * 1024
@@ -30,6 +32,7 @@ package struct Loader: Sendable {
     }
 
     /// Runs the plan; failures are counted and passed over, until one that concerns all the rest.
+    /// What failed on a conditional reference is sent again for as long as a pass stores anything.
     ///
     /// - Parameter report: called after each piece of work, from one task at a time.
     /// - Throws: `CancellationError` alone.
@@ -44,25 +47,43 @@ package struct Loader: Sendable {
         }
         var loader = self
         loader.twins = LoadTwins(plan.phases[.resources] ?? [])
-        for phase in LoadPlan.Phase.allCases where run.summary.stopped == nil {
-            let files = plan.phases[phase] ?? []
-            let width = phase == .information ? 1 : max(options.concurrency, 1)
-            try await loader.send(LoadWorkReader(files), width: width, into: &run, report: report)
+        while true {
+            let stored = run.stored
+            let paths = loader.due.map { Set($0.map(\.path)) }
+            for phase in LoadPlan.Phase.allCases where run.summary.stopped == nil {
+                let files = (plan.phases[phase] ?? []).filter { paths?.contains($0.path) ?? true }
+                let width = phase == .information ? 1 : max(options.concurrency, 1)
+                try await loader.send(files, width: width, into: &run, report: report)
+            }
+            guard !run.deferred.isEmpty else { break }
+            guard run.stored > stored, run.summary.stopped == nil else {
+                report(run.add(LoadResult(failures: run.deferred)))
+                break
+            }
+            loader.due = Set(run.deferred.map(\.place))
+            run.deferred = []
         }
         run.summary.seconds = run.seconds
         return run.summary
     }
 
+    /// Whether this pass concerns a place, or the whole file that it is in.
+    func isDue(_ place: LoadPlace) -> Bool {
+        due.map { $0.contains(place) || $0.contains(LoadPlace(place.path)) } ?? true
+    }
+
     /// A window of `width` pieces under way.
     private func send(
-        _ reader: LoadWorkReader, width: Int, into run: inout Run,
+        _ files: [LoadPlan.File], width: Int, into run: inout Run,
         report: @Sendable (LoadProgress) -> Void
     ) async throws {
-        var reader = reader
+        var reader = LoadWorkReader(files)
         try await withThrowingTaskGroup(of: LoadResult.self) { group in
             var active = 0
             while true {
                 while active < width, run.summary.stopped == nil, let work = reader.next() {
+                    // A batch is sent whole again; idempotency keys cover its stored entries.
+                    guard work.place.part == .whole || isDue(work.place) else { continue }
                     group.addTask { try await perform(work) }
                     active += 1
                 }
@@ -77,10 +98,10 @@ package struct Loader: Sendable {
         switch work {
         case .file(let file): return try await send(file: file)
         case .document(let file): return try await send(document: file)
-        case .entry(let place, let digest, let content, let size):
+        case .entry(let place, let digest, let content, let source):
             var result = LoadResult()
-            result.sizeBytes = size
-            try await send(resource: content, place: place, file: digest, into: &result)
+            result.sizeBytes = content.count
+            try await send(resource: content, place: place, file: digest, source: source, into: &result)
             return result
         case .unreadable(let place, let error, let size):
             var result = LoadResult()
@@ -93,20 +114,24 @@ package struct Loader: Sendable {
     /// The counts of a load under way.
     private struct Run {
         var summary = LoadSummary()
+        var deferred: [LoadSummary.Failure] = []
         private let totalBytes: Int
         private var doneBytes = 0
         private let start = ContinuousClock.now
 
         init(totalBytes: Int) { self.totalBytes = totalBytes }
 
+        var stored: Int { summary.created + summary.updated + summary.existing }
+
         var seconds: Double { (ContinuousClock.now - start) / .seconds(1) }
 
         mutating func add(_ result: LoadResult) -> LoadProgress {
             summary.add(result)
             if summary.stopped == nil { summary.stopped = result.stops }
-            doneBytes += result.sizeBytes
+            deferred += result.deferred
+            if result.deferred.isEmpty { doneBytes += result.sizeBytes }
             return LoadProgress(
-                resources: summary.created + summary.updated + summary.existing,
+                resources: stored,
                 failed: summary.failed, doneBytes: min(doneBytes, totalBytes),
                 totalBytes: totalBytes, seconds: seconds, failures: result.failures)
         }

@@ -18,7 +18,7 @@ package struct BundleReader: Sendable {
     /// `base` is taken off absolute request URLs.
     package init(_ bundle: JSONView, base: ServerBase? = nil) throws(Issue) {
         guard bundle["resourceType"]?.isString("Bundle") ?? false else {
-            throw Issue(.structure, "A Bundle is wanted")
+            throw Issue(.structure, "Expected a Bundle")
         }
         guard let kind = bundle["type"]?.string.flatMap(Kind.init(rawValue:)) else {
             throw Issue(.required, at: "Bundle.type", "Bundle.type is missing or unknown")
@@ -27,11 +27,11 @@ package struct BundleReader: Sendable {
         var entries: [BundleEntry] = []
         if let list = bundle["entry"] {
             guard list.kind == .array else {
-                throw Issue(.invalid, at: "Bundle.entry", "Bundle.entry is an array")
+                throw Issue(.invalid, at: "Bundle.entry", "Bundle.entry must be an array")
             }
             for (index, view) in list.elements.enumerated() {
                 guard index < Self.entriesMax else {
-                    throw Issue(.tooLong, "A bundle has at most \(Self.entriesMax) entries")
+                    throw Issue(.tooLong, "A bundle may have at most \(Self.entriesMax) entries")
                 }
                 let reader = EntryReader(view: view, index: index, base: base)
                 entries.append(reader.entry(hasRequest: hasRequests))
@@ -73,7 +73,7 @@ package struct BundleReader: Sendable {
         for entry in entries where Self.names(fullUrls, in: entry.request) {
             throw Issue(
                 .notSupported, at: "Bundle.entry[\(entry.index)].request.ifNoneExist",
-                "A condition names what is there already, and no entry of the bundle")
+                "A condition must match stored resources, not an entry of the bundle")
         }
     }
 

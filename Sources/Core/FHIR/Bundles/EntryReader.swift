@@ -36,7 +36,7 @@ struct EntryReader {
         guard let interaction = Interaction(method: method, path: relative(url)) else {
             throw Issue(
                 .notSupported, at: path + ".request.url",
-                "Method and url together are no interaction of this server")
+                "This server does not support this method on this url")
         }
         let parsed = BundleRequest(
             method: method, url: url, interaction: interaction,
@@ -50,22 +50,22 @@ struct EntryReader {
         switch request.method {
         case .post, .put:
             guard let resource else {
-                throw Issue(.required, at: path, "\(request.method.rawValue) wants a resource")
+                throw Issue(.required, at: path, "\(request.method.rawValue) requires a resource")
             }
             guard resource["resourceType"]?.string == request.interaction.type else {
-                throw Issue(.invalid, at: path, "The url names another type than the resource")
+                throw Issue(.invalid, at: path, "The type in the url differs from the resource type")
             }
             if case .update(_, let id) = request.interaction, resource["id"]?.string != id {
                 throw Issue(
-                    .invalid, at: path + ".resource.id", "The id is not the one of the url")
+                    .invalid, at: path + ".resource.id", "The id differs from the id in the url")
             }
             if request.method == .put, request.ifNoneMatch != nil {
                 throw Issue(
                     .notSupported, at: path + ".request.ifNoneMatch",
-                    "ifNoneMatch is for reads alone; POST with ifNoneExist creates once")
+                    "ifNoneMatch applies only to reads; use ifNoneExist for a conditional create")
             }
         case .patch:
-            if resource == nil { throw Issue(.required, at: path, "PATCH wants a resource") }
+            if resource == nil { throw Issue(.required, at: path, "PATCH requires a resource") }
         case .get, .head, .delete:
             break
         }

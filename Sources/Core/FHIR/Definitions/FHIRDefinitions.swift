@@ -39,6 +39,17 @@ package struct FHIRDefinitions: Sendable {
         resourceTypeNumber(name) != nil
     }
 
+    /// Says that `name` is not a resource type. It is quoted only if it is a misspelt one: other
+    /// text may be a patient's data.
+    package func unknownTypeMessage(_ name: String) -> String {
+        let spellings = name.utf8.count > 64 ? [] : [name.lowercased()]
+        let meant = resourceTypes.first {
+            spellings.contains($0.lowercased()) || spellings.contains($0.lowercased() + "s")
+        }
+        return meant.map { "Unknown resource type \"\(name)\". Did you mean \"\($0)\"?" }
+            ?? "Unknown resource type: expected a FHIR R4 type such as Patient"
+    }
+
     func resourceTypeNumber(_ name: String) -> UInt16? {
         guard let number = typeNumbers[name], types[Int(number)].isResource else { return nil }
         return number

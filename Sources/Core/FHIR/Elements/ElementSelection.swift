@@ -47,7 +47,7 @@ package enum ElementSelection {
     ) throws(Problem) -> [ElementPath.Step] {
         guard let steps = ElementPath(Array(path.utf8))?.steps else {
             throw Problem(
-                message: "\(path) is no path",
+                message: "\(path) is not a valid element path",
                 hint: "write it as dosageInstruction[0].text; the first element has number 0")
         }
         let type = elements.first { $0.path.steps == [.name("resourceType")] }

@@ -38,6 +38,12 @@ package final class JSONDocument: Sendable {
         self.bytes = bytes
     }
 
+    /// Parse a request body or a user's file, which may start with a byte order mark. Signed and
+    /// stored text never may.
+    package convenience init(input bytes: [UInt8]) throws(JSONError) {
+        try self.init(parsing: ByteOrderMark.dropped(bytes))
+    }
+
     /// Parse the UTF-8 of a string.
     package convenience init(
         parsing text: String, limits: JSONLimits = .default

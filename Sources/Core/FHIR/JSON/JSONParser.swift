@@ -19,7 +19,7 @@ struct JSONParser {
                 try parser.parseDocument()
                 outcome = .success(parser.nodes)
             } catch {
-                outcome = .failure(error)
+                outcome = .failure(error.explained(by: bytes))
             }
         }
         return try outcome.get()
@@ -50,7 +50,7 @@ struct JSONParser {
         case UInt8(ascii: "t"): try parseLiteral("true", kind: .boolean)
         case UInt8(ascii: "f"): try parseLiteral("false", kind: .boolean)
         case UInt8(ascii: "n"): try parseLiteral("null", kind: .null)
-        default: throw JSONError(.unexpectedByte, at: position)
+        default: throw JSONError(.unexpectedByte, at: position, expected: "a value")
         }
     }
 
@@ -64,12 +64,12 @@ struct JSONParser {
         }
         while true {
             guard try peek() == UInt8(ascii: "\"") else {
-                throw JSONError(.unexpectedByte, at: position)
+throw JSONError(.unexpectedByte, at: position, expected: "a key in double quotes")
             }
             try parseString()
             skipWhitespace()
             guard try peek() == UInt8(ascii: ":") else {
-                throw JSONError(.unexpectedByte, at: position)
+throw JSONError(.unexpectedByte, at: position, expected: "`:` after the key")
             }
             position += 1
             skipWhitespace()
@@ -113,7 +113,9 @@ struct JSONParser {
         skipWhitespace()
         let byte = try peek()
         if byte == close { return true }
-        guard byte == UInt8(ascii: ",") else { throw JSONError(.unexpectedByte, at: position) }
+        guard byte == UInt8(ascii: ",") else {
+throw JSONError(.unexpectedByte, at: position, expected: "`,` or `\(Unicode.Scalar(close))`")
+}
         position += 1
         skipWhitespace()
         return false

@@ -167,8 +167,8 @@ package enum CapabilityStatement {
         strings("supportedProfile", [structure + "backport-subscription"], in: &writer)
         writer.member(
             "documentation",
-            "No record, but whom this server tells: by topics, as HL7's backport of R5's has "
-                + "them, with $status and $events. Each person sees their own.")
+            "Topic-based subscriptions as in HL7's R5 Backport guide, not stored as records, "
+                + "with $status and $events. Each person sees their own.")
         write(interactions: ["create", "read", "delete", "search-type"], to: &writer)
         flag("conditionalUpdate", false, in: &writer)
         writer.member("conditionalDelete", "not-supported")

@@ -23,7 +23,7 @@ public struct FHIRResource: Hashable, Sendable {
     public init(json: [UInt8]) throws {
         let root: JSONView
         do {
-            root = try JSONDocument(parsing: json).root
+            root = try JSONDocument(input: json).root
         } catch {
             throw ParsingError(description: error.description)
         }

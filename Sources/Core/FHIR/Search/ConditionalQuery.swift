@@ -17,7 +17,7 @@ package enum ConditionalQuery {
 
     /// What is said about a text that has none of these forms.
     package static func refusal(type: String) -> String {
-        "The criteria are a query for the type that is created, such as "
+        "The criteria must be a query for the type that is created, such as "
             + "\(type)?identifier=system|value"
     }
 }

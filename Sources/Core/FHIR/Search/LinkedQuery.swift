@@ -50,12 +50,12 @@ package struct LinkedQuery: Sendable {
                     let known = links.map(\.name).joined(separator: ", ")
                     throw SearchError(
                         .malformedValue, name,
-                        known.isEmpty ? "nothing comes along with \(type)" : "one of \(known)")
+                        known.isEmpty ? "\(type) supports no includes" : "expected one of \(known)")
                 }
                 if !included.contains(link) { included.append(link) }
             } else if name == "_sort" {
                 guard order == nil else {
-                    throw SearchError(.repeated, name, "may stand once only")
+                    throw SearchError(.repeated, name, "may be given only once")
                 }
                 order = Order(rawValue: value)
                 guard order != nil else {
@@ -68,7 +68,7 @@ package struct LinkedQuery: Sendable {
                     throw SearchError(.unknownParameter, name, "not supported for \(type)")
                 }
                 guard chained.count < Self.chainedMax else {
-                    throw SearchError(.tooMany, name, "more than \(Self.chainedMax) with a dot")
+                    throw SearchError(.tooMany, name, "more than \(Self.chainedMax) chained parameters")
                 }
                 let criterion = try SearchCriterion(
                     type: link.target, name: String(name[name.index(after: dot)...]), value: value,

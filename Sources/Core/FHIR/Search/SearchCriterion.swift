@@ -86,7 +86,10 @@ package struct SearchCriterion: Sendable, Equatable {
         if code == "_id" { return .id }
         if code == "_lastUpdated" { return .date }
         guard let parameter = SearchTables.shared.parameter(code, of: type) else {
-            throw SearchError(.unknownParameter, name, "not supported for \(type)")
+            let known = ["_id", "_lastUpdated"] + SearchTables.shared.parameters(of: type).map(\.code)
+            throw SearchError(
+                .unknownParameter, name,
+                "not supported for \(type), which supports \(known.joined(separator: ", "))")
         }
         switch parameter.kind {
         case .token: return .token

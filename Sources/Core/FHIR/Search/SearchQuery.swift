@@ -34,7 +34,7 @@ package struct SearchQuery: Sendable, Equatable {
         type: String, parameters: [(name: String, value: String)], base: ServerBase? = nil
     ) throws(SearchError) {
         guard FHIRDefinitions.shared.isResourceType(type) else {
-            throw SearchError(.unknownType, "", "the searched type is not one of FHIR R4")
+            throw SearchError(.unknownType, "", "the resource type is not defined in FHIR R4")
         }
         self.type = type
         for (name, value) in parameters {
@@ -56,7 +56,7 @@ package struct SearchQuery: Sendable, Equatable {
         case "_count":
             guard let number = Int(value), (0...Self.countMax).contains(number),
                 value.utf8.allSatisfy(ASCII.isDigit)
-            else { throw SearchError(.malformedValue, name, "a number from 0 to \(Self.countMax)") }
+            else { throw SearchError(.malformedValue, name, "expected a number from 0 to \(Self.countMax)") }
             count = number
         case "_summary":
             guard value == "count" || value == "false" else {
@@ -65,7 +65,7 @@ package struct SearchQuery: Sendable, Equatable {
             summaryCount = value == "count"
         case "_total":
             guard ["none", "estimate", "accurate"].contains(value) else {
-                throw SearchError(.malformedValue, name, "one of none, estimate, accurate")
+                throw SearchError(.malformedValue, name, "expected one of none, estimate, accurate")
             }
             total = value
         case "_sort": sort = try Self.sort(value)
@@ -79,7 +79,7 @@ package struct SearchQuery: Sendable, Equatable {
         default: return false
         }
         guard seen.insert(name).inserted else {
-            throw SearchError(.repeated, name, "may stand once only")
+            throw SearchError(.repeated, name, "may be given only once")
         }
         return true
     }

@@ -33,7 +33,7 @@ struct TermReader {
 
     func term(_ text: [UInt8], kind: SearchCriterion.Kind) throws(SearchError) -> SearchTerm {
         guard !text.isEmpty else {
-            throw SearchError(.malformedValue, name, "an empty alternative")
+            throw SearchError(.malformedValue, name, "empty value in a comma-separated list")
         }
         switch kind {
         case .token: return try token(text)
@@ -52,7 +52,7 @@ struct TermReader {
     func missing(_ text: [UInt8]) throws(SearchError) -> SearchTerm {
         if text.elementsEqual("true".utf8) { return .missing(true) }
         if text.elementsEqual("false".utf8) { return .missing(false) }
-        throw SearchError(.malformedValue, name, "true or false")
+        throw SearchError(.malformedValue, name, "expected true or false")
     }
 
     private func token(_ text: [UInt8]) throws(SearchError) -> SearchTerm {
@@ -63,7 +63,7 @@ struct TermReader {
         guard parts.count == 2 else { return .code(parts[0]) }
         if parts[1].isEmpty {
             guard !parts[0].isEmpty else {
-                throw SearchError(.malformedValue, name, "neither system nor code")
+                throw SearchError(.malformedValue, name, "expected a system, a code or both")
             }
             return .system(parts[0])
         }
@@ -76,12 +76,12 @@ struct TermReader {
         var rest = text[...]
         if let first = text.first, ASCII.isLetter(first) {
             guard let known = DatePrefix(rawValue: String(decoding: text.prefix(2), as: UTF8.self))
-            else { throw SearchError(.unsupportedPrefix, name, "an unknown prefix") }
+            else { throw SearchError(.unsupportedPrefix, name, "unknown prefix") }
             prefix = known
             rest = text.dropFirst(2)
         }
         guard let range = DateTimeParser.parse(rest)?.range else {
-            throw SearchError(.malformedValue, name, "not a date")
+            throw SearchError(.malformedValue, name, "not a date; expected YYYY-MM-DD")
         }
         return .date(prefix, lowMs: range.lowMs, highMs: range.highMs)
     }

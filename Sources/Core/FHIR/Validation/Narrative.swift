@@ -29,7 +29,7 @@ enum Narrative {
             switch token {
             case .start(let tag):
                 if let problem = problem(of: tag, isFirst: isFirst) { return problem }
-                if open.isEmpty && !isFirst { return "Narrative is one div element" }
+                if open.isEmpty && !isFirst { return "Narrative must be one div element" }
                 isFirst = false
                 hasContent = hasContent || tag.name == "img"
                 if !tag.isEmpty { open.append(tag.name) }
@@ -37,11 +37,11 @@ enum Narrative {
             case .end(let name):
                 guard open.popLast() == name else { return "XHTML elements are not balanced" }
             case .text(let isBlank):
-                if !isBlank && open.isEmpty { return "Narrative is one div element" }
+                if !isBlank && open.isEmpty { return "Narrative must be one div element" }
                 hasContent = hasContent || !isBlank
             case .entity(let name):
                 if open.isEmpty || !isKnown(entity: name) {
-                    return "XHTML has an entity that XML does not know"
+                    return "XHTML has an entity that is not defined in XML"
                 }
                 hasContent = true
             case .malformed:
@@ -56,7 +56,7 @@ enum Narrative {
         guard elements.contains(tag.name) else {
             return "Narrative has an element that is not allowed (txt-1)"
         }
-        if isFirst && tag.name != "div" { return "Narrative is one div element" }
+        if isFirst && tag.name != "div" { return "Narrative must be one div element" }
         for (name, value) in tag.attributes {
             // Browsers read narrative as HTML, to which ONCLICK is onclick.
             let name = name.lowercased()

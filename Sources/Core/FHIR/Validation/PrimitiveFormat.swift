@@ -11,9 +11,31 @@ enum PrimitiveFormat {
     ) -> (code: Issue.Code, text: String)? {
         if kind == .xhtml { return Narrative.problem(text).map { (.invalid, $0) } }
         if kind == .string || kind == .markdown || kind == .code, text.count > stringBytesMax {
-            return (.tooLong, "A string is no longer than \(stringBytesMax) bytes")
+            return (.tooLong, "A string must not exceed \(stringBytesMax) bytes")
         }
-        return isValid(text, kind) ? nil : (.value, "Not a valid \(kind.rawValue)")
+        return isValid(text, kind) ? nil : (.value, "Not a valid \(kind.rawValue): expected \(form(kind))")
+    }
+
+    private static func form(_ kind: PrimitiveKind) -> String {
+        switch kind {
+        case .boolean: "true or false"
+        case .decimal: "a number"
+        case .xhtml: "an XHTML div"
+        case .string, .markdown: "text that is not empty and has no control characters"
+        case .code: "text without leading, trailing or repeated spaces"
+        case .id: "1 to \(idBytesMax) letters, digits, hyphens or dots"
+        case .uri, .url, .canonical: "a URI without spaces"
+        case .oid: "urn:oid: and numbers with dots, such as urn:oid:1.2.3"
+        case .uuid: "urn:uuid: and a UUID in lower case"
+        case .integer: "a whole number from \(Int32.min) to \(Int32.max)"
+        case .unsignedInt: "a whole number from 0 to \(Int32.max)"
+        case .positiveInt: "a whole number from 1 to \(Int32.max)"
+        case .base64Binary: "Base64 with padding"
+        case .date: "YYYY-MM-DD, YYYY-MM or YYYY"
+        case .dateTime: "YYYY-MM-DD, or YYYY-MM-DDThh:mm:ss with a time zone (Z or +hh:mm)"
+        case .instant: "YYYY-MM-DDThh:mm:ss with a time zone (Z or +hh:mm)"
+        case .time: "hh:mm:ss"
+        }
     }
 
     private static func isValid(_ text: ArraySlice<UInt8>, _ kind: PrimitiveKind) -> Bool {

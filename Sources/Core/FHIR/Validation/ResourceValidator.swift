@@ -21,24 +21,34 @@ package struct ResourceValidator: Sendable {
     /// `expectedType` is the type that the request names, nil where any will do.
     package func validate(_ view: JSONView, expectedType: String? = nil) -> [Issue] {
         guard view.kind == .object else {
-            return [Issue(.structure, "A resource is a JSON object")]
+            return [Issue(.structure, "A resource must be a JSON object")]
         }
         guard let name = view["resourceType"]?.string else {
             return [Issue(.structure, "resourceType is missing or not a string")]
         }
         guard let type = definitions.resourceTypeNumber(name) else {
-            return [Issue(.structure, "resourceType is not a resource type of FHIR R4")]
+            return [Issue(.structure, definitions.unknownTypeMessage(name))]
         }
         if let expectedType, expectedType != name {
             return [
                 Issue(
                     .structure,
-                    "The resource is \(withArticle(name)), the request wants \(expectedType)")
+                    "The resource is \(withArticle(name)), but the request expects \(expectedType)")
             ]
         }
         var pass = ValidationPass(document: view.document, definitions: definitions)
         pass.validateResource(view.index, type: type, isContained: false)
         return pass.issues
+    }
+
+    /// Where in its document `view` has the finding that `message` reports; `nil` if it has none.
+    package func position(of message: String, in view: JSONView) -> TextPosition? {
+        guard let type = view["resourceType"]?.string.flatMap(definitions.resourceTypeNumber)
+        else { return nil }
+        var pass = ValidationPass(document: view.document, definitions: definitions)
+        pass.validateResource(view.index, type: type, isContained: false)
+        let found = zip(pass.issues, pass.issueNodes).first { message.contains($0.0.diagnostics) }
+        return found.map { TextPosition(of: Int(pass.node($0.1).start), in: view.document.bytes) }
     }
 
     /// Parse and validate in one go; JSON errors become a structural finding.

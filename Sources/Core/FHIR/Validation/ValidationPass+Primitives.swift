@@ -4,7 +4,7 @@ extension ValidationPass {
     ) {
         let value = view(index)
         guard value.kind == kind.jsonKind else {
-            return report(.value, "\(kind.rawValue) is a JSON \(kind.jsonKind)")
+            return report(.value, "\(kind.rawValue) must be a JSON \(kind.jsonKind)")
         }
         let text = value.kind == .string ? value.utf8 : value.rawBytes
         if let problem = PrimitiveFormat.problem(text, kind) {
@@ -26,7 +26,7 @@ extension ValidationPass {
     mutating func checkConcept(_ index: Int, valueSet number: UInt16) {
         let valueSet = definitions.valueSets[Int(number)]
         guard let codings = view(index)["coding"], codings.kind == .array else {
-            return report(.codeInvalid, "A coding out of \(valueSet.url) is required")
+            return report(.codeInvalid, "A coding from \(valueSet.url) is required")
         }
         for coding in codings.elements {
             guard let system = coding["system"], let systemNumber = self.number(of: system.utf8),

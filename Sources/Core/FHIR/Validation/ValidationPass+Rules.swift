@@ -13,7 +13,7 @@ extension ValidationPass {
             }
         }
         if hasValue == hasExtension {
-            report(.invariant, "An extension has either a value or extensions (ext-1)")
+            report(.invariant, "An extension must have either a value or extensions (ext-1)")
         }
     }
 
@@ -21,12 +21,12 @@ extension ValidationPass {
     mutating func checkContained(_ index: Int) {
         let resource = view(index)
         if resource["contained"] != nil {
-            report(.invariant, "A contained resource contains no resources (dom-2)")
+            report(.invariant, "A contained resource must not contain resources (dom-2)")
         }
         if let meta = resource["meta"], meta["versionId"] != nil || meta["lastUpdated"] != nil {
             report(
                 .invariant,
-                "A contained resource has no meta.versionId and meta.lastUpdated (dom-4)")
+                "A contained resource must not have meta.versionId or meta.lastUpdated (dom-4)")
         }
     }
 

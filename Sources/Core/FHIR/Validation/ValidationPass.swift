@@ -6,6 +6,10 @@ struct ValidationPass {
     /// The resources that the walk is inside of, outermost first.
     var resources: [ResourceContext] = []
     private(set) var issues: [Issue] = []
+    /// The node that each issue is about.
+    private(set) var issueNodes: [Int] = []
+    /// The node being checked.
+    private var current = 0
 
     struct ResourceContext {
         let node: Int
@@ -24,6 +28,7 @@ struct ValidationPass {
     mutating func report(_ code: Issue.Code, _ text: @autoclosure () -> String) {
         guard issues.count < ResourceValidator.issuesMax else { return }
         issues.append(Issue(code, at: path.text(definitions), text()))
+        issueNodes.append(current)
     }
 
     // MARK: Resources
@@ -48,7 +53,7 @@ struct ValidationPass {
             return report(.invalid, "resourceType is missing or not a string")
         }
         guard let type = definitions.resourceTypeNumber(name) else {
-            return report(.invalid, "resourceType is not a resource type of FHIR R4")
+            return report(.invalid, definitions.unknownTypeMessage(name))
         }
         validateResource(index, type: type, isContained: isContained)
     }
@@ -59,7 +64,7 @@ struct ValidationPass {
         let definition = definitions.types[Int(type)]
         let object = node(index)
         guard object.kind == .object else {
-            return report(.value, "\(definition.name) is a JSON object")
+            return report(.value, "\(definition.name) must be a JSON object")
         }
         var seen = GroupSet()
         // A companion may hold an id alone: the value stands beside it.
@@ -68,6 +73,7 @@ struct ValidationPass {
         var at = index + 1
         while at < Int(object.next) {
             let value = at + 1
+            current = at
             if let element = lookUp(at, type: type, isResource: definition.isResource) {
                 hasContent = hasContent || !isID(element)
                 validateMember(element, key: at, of: index, seen: &seen)
@@ -76,8 +82,9 @@ struct ValidationPass {
             }
             at = Int(node(value).next)
         }
+        current = index
         if !hasContent {
-            report(.invariant, "An element has a value or children (ele-1)")
+            report(.invariant, "An element must have a value or children (ele-1)")
         }
         reportMissing(definition, seen: seen)
         if type == definitions.wellKnown.extensionType { checkExtension(index) }
@@ -101,19 +108,18 @@ struct ValidationPass {
             report(.invalid, "\(owner) has no element \(name)")
         } else {
             let owner = definitions.types[Int(type)].name
-            let position = node(key).start
-            let name = unknownName(key)
-            report(.invalid, "\(owner) has no such element\(name) (at byte \(position))")
+            let pass = self
+            report(.invalid, "\(owner) has no such element\(pass.unknownName(key))")
         }
         return nil
     }
 
-    /// The name of an element of no definition, where it can be one: anything may stand in a key, a
-    /// patient's data too.
+    /// The name of an unknown element if it looks like one, else its place: a key may hold anything,
+    /// a patient's data too.
     private func unknownName(_ key: Int) -> String {
         let name = document.bytes[nameRange(key)]
         guard (1...64).contains(name.count), name.allSatisfy(ASCII.isAlphanumeric) else {
-            return ""
+            return " (at \(TextPosition(of: Int(node(key).start), in: document.bytes)))"
         }
         return ": " + String(decoding: name, as: UTF8.self)
     }
@@ -125,7 +131,7 @@ struct ValidationPass {
             return true
         }
         let name = definitions.symbols.text(definition.symbol)
-        report(.invalid, "_\(name) is not allowed: \(name) is no primitive")
+        report(.invalid, "_\(name) is not allowed: \(name) is not a primitive")
         return false
     }
 
@@ -168,7 +174,7 @@ struct ValidationPass {
         guard (node(value).kind == .array) == definition.isList else {
             let name = definitions.symbols.text(definition.symbol)
             return report(
-                .invalid, definition.isList ? "\(name) is an array" : "\(name) is not an array")
+                .invalid, definition.isList ? "\(name) must be an array" : "\(name) must not be an array")
         }
         guard definition.isList else {
             return validateValue(value, definition, isCompanion: isCompanion(key))
@@ -180,7 +186,7 @@ struct ValidationPass {
         _ list: Int, _ definition: ElementDefinition, key: Int, of object: Int
     ) {
         guard Int(node(list).next) > list + 1 else {
-            return report(.invalid, "An array is never empty")
+            return report(.invalid, "An array must not be empty")
         }
         let isPrimitive = definitions.types[Int(definition.type)].primitive != nil
         let isCompanion = self.isCompanion(key)
@@ -189,11 +195,12 @@ struct ValidationPass {
         var at = list + 1
         while at < Int(node(list).next) {
             path.push(index: position)
+            current = at
             if node(at).kind == .null, isPrimitive {
                 let others = counterparts ?? self.counterparts(of: key, in: object)
                 counterparts = others
                 if position >= others.count || !others[position] {
-                    report(.invalid, "null stands where the other array has no value either")
+                    report(.invalid, "null is allowed only where the paired array has a value")
                 }
             } else {
                 validateValue(at, definition, isCompanion: isCompanion)
@@ -207,6 +214,7 @@ struct ValidationPass {
     private mutating func validateValue(
         _ index: Int, _ definition: ElementDefinition, isCompanion: Bool
     ) {
+        current = index
         if isCompanion {
             return validateObject(index, type: definitions.wellKnown.element)
         }
@@ -238,7 +246,7 @@ struct ValidationPass {
             if let symbol = definitions.symbols.find(document.bytes, nameRange(at)),
                 symbol != definition.symbol, isSameChoice(symbol, definition)
             {
-                return report(.invalid, "A choice of types has one value only")
+                return report(.invalid, "A choice element must have only one value")
             }
             at = Int(node(at + 1).next)
         }
