@@ -49,6 +49,6 @@ extension BreakGlassService: ClosableService {
 extension BreakGlassService: HealthSource {
     package var healthWarnings: [String] {
         // Where that one is, is no stranger's business.
-        problem == nil ? [] : ["a journal of emergencies does not open: the node's log says which"]
+        problem == nil ? [] : ["a break-glass journal cannot be opened; see the node's log"]
     }
 }

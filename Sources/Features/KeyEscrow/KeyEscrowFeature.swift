@@ -43,7 +43,7 @@ private struct EscrowObligations: ErasureParticipant, RecordHolderSource {
             try await Task.sleep(for: EscrowObligations.pause)
         }
         throw ErasurePending(
-            "members that keep this one's keys have older ones; cairn escrow status names them")
+            "escrow holders still have older keys; cairn escrow status lists them")
     }
 
     func holders(of rows: [VersionRow]) throws -> [(has: String, member: Identifier)] {

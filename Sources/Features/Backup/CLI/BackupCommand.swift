@@ -9,17 +9,17 @@ import NodeSupport
 struct BackupCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Copy a node's folder, also while the node runs; the keys go to a file apart.",
+        abstract: "Back up a node's data and, separately, its keys, even while it runs.",
         discussion: """
-            Run it on the node's machine, as the node's user. Everything that was acknowledged \
-            before it began is in the copy. The folder TARGET holds ledger and sealed content, \
-            nothing in the clear about patients; a later backup into it copies what is new. FILE \
-            holds node keys, wallets, keyrings and slots, sealed under a passphrase \
-            (CAIRN_PASSPHRASE, or it is asked for): keep it elsewhere. It is replaced each time, \
-            so that keys that were destroyed do not live on in it. With --offline-key they are \
-            sealed to a key in a safe instead, and nobody is asked; with --escrow they go to the \
-            members that keep them (`cairn escrow`), and there is no file. State and index are not \
-            copied: the next start makes them again from the rest.
+            Run this on the node's machine, as the node's user. The backup contains everything \
+            acknowledged before it began. TARGET receives the ledger and encrypted content, with \
+            no patient data in plaintext; later backups into it are incremental. FILE receives the \
+            node keys, wallets, keyrings and slots, encrypted under a passphrase \
+            (CAIRN_PASSPHRASE, or a prompt); store it elsewhere. FILE is replaced each time, so \
+            destroyed keys disappear from it. With --offline-key, the keys are encrypted to that \
+            key without a prompt. With --escrow, they go to the escrow holders (`cairn escrow`) \
+            and no file is written. The state and index are not copied; the first start after a \
+            restore rebuilds them.
 
             """
                 + CommandStatus.discussion(
@@ -31,16 +31,16 @@ struct BackupCommand: AsyncParsableCommand {
     @Option(help: "The node's data directory.")
     var data = "./data"
 
-    @Option(help: "The folder of the backup, made if absent.")
+    @Option(help: "The backup directory, created if absent.")
     var to: String
 
-    @Option(help: "The file of sealed keys, outside of that folder.")
+    @Option(help: "The encrypted key file, outside the backup directory.")
     var keys: String?
 
-    @Option(help: "With --keys: the public half of an offline key, in place of a passphrase.")
+    @Option(help: "With --keys: the public offline key to use instead of a passphrase.")
     var offlineKey: String?
 
-    @Flag(help: "In place of --keys: the members that keep this one's keys get new ones.")
+    @Flag(help: "Instead of --keys: send the current keys to the escrow holders.")
     var escrow = false
 
     @OptionGroup package var node: KeyOptions
@@ -50,10 +50,10 @@ struct BackupCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard (keys == nil) == escrow else {
-            throw ValidationError("say where the keys go: --keys FILE, or --escrow")
+            throw ValidationError("specify where to back up the keys: --keys FILE or --escrow")
         }
         guard offlineKey == nil || keys != nil else {
-            throw ValidationError("--offline-key goes with --keys")
+            throw ValidationError("--offline-key requires --keys")
         }
     }
 
@@ -62,7 +62,7 @@ struct BackupCommand: AsyncParsableCommand {
         let target = DataDirectory(to).path
         guard keys?.hasPrefix(target + "/") != true else {
             throw CommandFailure.usage(
-                "--keys lies in the folder of the data", hint: "keep keys and data apart")
+                "--keys is inside the backup directory", hint: "store keys and data separately")
         }
         let summary = try make()
         guard output.json else {
@@ -70,11 +70,11 @@ struct BackupCommand: AsyncParsableCommand {
                 "\(to): \(Counted.text(summary.files, "file")), \(summary.bytes) bytes, of which "
                     + "\(summary.copiedBytes) were copied now")
             guard let keys else {
-                return Output.line("the keys are with those who keep them: cairn escrow status")
+                return Output.line("the keys are with the escrow holders: cairn escrow status")
             }
             Output.line("\(keys): keys and \(Counted.text(summary.keyRows, "row")) of the keystore")
             return Output.line(
-                "keep both, apart from each other, and the "
+                "store data and keys separately, and keep the "
                     + (offlineKey == nil ? "passphrase" : "offline key"))
         }
         var writer = JSONWriter()
@@ -115,12 +115,12 @@ struct BackupCommand: AsyncParsableCommand {
 struct RestoreCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Make a node's folder from a backup and its keys.",
+        abstract: "Restore a node's data directory from a backup and its keys.",
         discussion: """
-            Every file is compared with its digest. The folder appears whole or not at all, and \
-            nothing is overwritten. The node's next start applies the whole chain again, which \
-            takes time. Where the node orders for other members, it takes writes only once a node \
-            of each has connected and none of them is ahead.
+            Every file is checked against its digest. The directory appears atomically, and \
+            nothing is overwritten. The next start replays the whole chain, which takes time. An \
+            ordering node accepts writes only once a node of every other member has connected and \
+            none is ahead.
 
             """
                 + CommandStatus.discussion(
@@ -128,16 +128,16 @@ struct RestoreCommand: AsyncParsableCommand {
                           cairn restore --from ../backup --keys ../safe/cairn.keys --data ./data
                         """))
 
-    @Option(help: "The folder of the backup.")
+    @Option(help: "The backup directory.")
     var from: String
 
-    @Option(help: "The file of sealed keys.")
+    @Option(help: "The encrypted key file.")
     var keys: String
 
-    @Option(help: "The secret half of the offline key to which they were sealed.")
+    @Option(help: "The private offline key that decrypts the key file.")
     var offlineKey: String?
 
-    @Option(help: "The data directory to make; it does not exist, or is empty.")
+    @Option(help: "The data directory to create; it must be absent or empty.")
     var data: String
 
     @OptionGroup package var output: OutputOptions
@@ -151,7 +151,7 @@ struct RestoreCommand: AsyncParsableCommand {
             if let offlineKey { return try restore.run(offline: try OfflineKey.read(offlineKey)) }
             return try restore.run(
                 passphrase: try WalletOpening.passphrase(
-                    "passphrase of \(keys): ", for: "the keys are sealed"))
+                    "passphrase of \(keys): ", for: "the keys are encrypted"))
         }
         guard output.json else {
             Output.line(

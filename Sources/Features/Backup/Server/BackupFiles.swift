@@ -41,8 +41,8 @@ package struct BackupTarget {
         if FileSystem.isAbsent(manifest) { return nil }
         let bytes = try FileSystem.read(manifest, limitBytes: BackupTarget.manifestBytesMax)
         let damaged = NodeError(
-            .damaged, "\(manifest) is no list of a backup, or was altered",
-            hint: "use another copy of the backup, or back up into an empty folder")
+            .damaged, "\(manifest) is not a valid backup manifest, or was altered",
+            hint: "use another copy of the backup, or back up into an empty directory")
         let end = bytes.count - Digest.size
         guard end > BackupTarget.magic.count, bytes.starts(with: BackupTarget.magic),
             Digest.sha256(Array(bytes[..<end])).bytes == Array(bytes[end...]),
@@ -53,7 +53,7 @@ package struct BackupTarget {
         guard read.version == BackupTarget.version else {
             throw NodeError(
                 .damaged,
-                "the backup has version \(read.version), known is \(BackupTarget.version)",
+                "the backup has version \(read.version), expected \(BackupTarget.version)",
                 hint: "use the version of cairn that made it, or a newer one")
         }
         return read

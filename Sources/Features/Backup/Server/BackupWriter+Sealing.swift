@@ -31,8 +31,8 @@ extension BackupWriter {
             let files = EscrowFiles(source)
             guard let plan = try files.plan(), !plan.holders.isEmpty else {
                 throw NodeError(
-                    .notFound, "nobody keeps this member's keys",
-                    hint: "run cairn escrow set first, or name a file with --keys")
+                    .notFound, "this member's keys are not in escrow",
+                    hint: "run cairn escrow set first, or specify a file with --keys")
             }
             let wanted = try files.want(plan, nowMs: clock())
             _ = try files.wait(for: wanted)

@@ -71,8 +71,8 @@ package struct BackupWriter: Sendable {
     ) throws -> Summary {
         guard FileSystem.exists(source.genesis) else {
             throw NodeError(
-                .notFound, "\(source.path) holds no network: there is no genesis.cairn",
-                hint: "name a node's folder with --data DIR")
+                .notFound, "\(source.path) contains no network: genesis.cairn is missing",
+                hint: "specify a node's data directory with --data DIR")
         }
         try requireKeysFile()
         let identity = try NodeIdentity.open(source)
@@ -82,8 +82,8 @@ package struct BackupWriter: Sendable {
         let before = try target.read()
         guard before == nil || before?.node == identity.node.bytes.field else {
             throw NodeError(
-                .conflict, "\(target.path) holds the backup of another node",
-                hint: "name another folder with --to")
+                .conflict, "\(target.path) contains the backup of another node",
+                hint: "specify another directory with --to")
         }
         let hold = try CollectionHold(source)
         defer { hold.release() }
@@ -116,8 +116,8 @@ package struct BackupWriter: Sendable {
         guard let file = try? FileStream(reading: keys) else { return }
         guard try file.size == 0 || file.whole(KeysBackup.magic.count) == KeysBackup.magic else {
             throw NodeError(
-                .conflict, "\(keys) is no backup of keys, and would be lost",
-                hint: "name a file that does not exist yet with --keys")
+                .conflict, "\(keys) is not a key backup and would be overwritten",
+                hint: "specify a new file with --keys")
         }
     }
 
@@ -328,9 +328,11 @@ private struct FileList {
         let hadSome = names.isEmpty && known.keys.contains { $0.hasPrefix(path + "/") }
         guard mayLack || !(isAbsent || hadSome) else {
             throw NodeError(
-                .damaged, "\(place) is \(isAbsent ? "missing" : "empty, and was not before")",
-                hint: "mount its disk; where that of a provider is lost for good, start the node "
-                    + "once, which makes the folder, and back up into an empty one")
+                .damaged, "\(place) is \(isAbsent ? "missing" : "empty, but was not before")",
+                hint:
+                    "mount its disk; if a storage backend's disk is permanently lost, start the "
+                    + "node once to recreate the directory, then back up into an empty target"
+            )
         }
         return names
     }

@@ -44,7 +44,7 @@ package struct EscrowFiles: Sendable {
             type, from: bytes, what: "escrow", limitBytes: EscrowFiles.bytesMax)
         guard let message else {
             throw NodeError(
-                .damaged, "\(path) does not read back",
+                .damaged, "\(path) cannot be read",
                 hint: "remove it, and run cairn escrow set again")
         }
         return message
@@ -74,10 +74,12 @@ package struct EscrowFiles: Sendable {
             Set(holders).count == holders.count
         else {
             throw NodeError(
-                .badRequest, "\(threshold) of \(holders.count) holders do not do",
-                hint: "name 3 to \(SplitSecret.countMax) different ones, of whom 2 or more open "
-                    + "the keys, and one at least may be away; with fewer partners, seal the keys' "
-                    + "backup to an offline key")
+                .badRequest, "invalid escrow plan: \(threshold) of \(holders.count) holders",
+                hint:
+                    "specify 3 to \(SplitSecret.countMax) different holders and a threshold from "
+                    + "2 to all but one; with fewer partners, encrypt the key backup to an "
+                    + "offline key"
+            )
         }
         var plan = WireEscrowPlan()
         plan.owner = try NodeIdentity.open(directory).member.bytes.field
@@ -135,15 +137,15 @@ package struct EscrowFiles: Sendable {
             if waitedMs % 1_000 == 0, let lock = try? directory.lock() {
                 lock.release()
                 throw NodeError(
-                    .unavailable, "the node does not run, and only it hands its keys out",
-                    hint: "start it: it goes on by itself")
+                    .unavailable, "the node must be running to send its keys to the holders",
+                    hint: "start the node; it continues automatically")
             }
             waitedMs = state == last ? waitedMs + EscrowFiles.pauseMs : 0
             last = state
             guard waitedMs < EscrowFiles.patienceMs else {
                 throw NodeError(
-                    .unavailable, state?.words ?? "the node has not begun to hand its keys out",
-                    hint: "the node goes on trying; cairn escrow status shows how it stands")
+                    .unavailable, state?.words ?? "the node has not started sending its keys",
+                    hint: "the node keeps trying; cairn escrow status shows the progress")
             }
             usleep(UInt32(EscrowFiles.pauseMs) * 1_000)
         }
@@ -167,7 +169,7 @@ extension WireEscrowState {
     package var words: String {
         let away = holders.filter { !$0.problem.isEmpty }.map { "\($0.url): \($0.problem)" }
         let all = (problem.isEmpty ? [] : [problem]) + away
-        return all.isEmpty ? "the holders are being asked" : all.joined(separator: "; ")
+        return all.isEmpty ? "waiting for the holders" : all.joined(separator: "; ")
     }
 }
 

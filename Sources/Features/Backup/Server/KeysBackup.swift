@@ -115,12 +115,12 @@ package struct KeysBackup {
         guard try file.whole(magic.count) == magic, let size = try size(file), size <= headBytesMax,
             let bytes = try file.whole(size),
             let head = try? Wire.decode(
-                WireKeysBackupHead.self, from: bytes, what: "keys' backup", limitBytes: headBytesMax
+                WireKeysBackupHead.self, from: bytes, what: "key backup", limitBytes: headBytesMax
             )
         else { throw damaged(path) }
         guard head.version == version else {
             throw NodeError(
-                .damaged, "\(path) has version \(head.version), known is \(version)",
+                .damaged, "\(path) has version \(head.version), expected \(version)",
                 hint: "use the version of cairn that made it, or a newer one")
         }
         return (KeysBackup(head), file)
@@ -151,12 +151,12 @@ package struct KeysBackup {
                 guard number == 0 else { throw KeysBackup.damaged(path) }
                 throw NodeError(
                     .forbidden,
-                    "\(path) does not open: the passphrase is another, or it was altered",
+                    "cannot decrypt \(path): the passphrase is wrong or the file was altered",
                     hint: "use the passphrase with which this backup was made")
             }
             guard
                 let chunk = try? Wire.decode(
-                    WireKeysBackupChunk.self, from: opened, what: "keys' backup",
+                    WireKeysBackupChunk.self, from: opened, what: "key backup",
                     limitBytes: KeysBackup.partBytesMax)
             else { throw KeysBackup.damaged(path) }
             try visit(chunk)
@@ -172,7 +172,7 @@ package struct KeysBackup {
 
     private static func damaged(_ path: String) -> NodeError {
         NodeError(
-            .damaged, "\(path) is no backup of keys, or was altered or cut short",
+            .damaged, "\(path) is not a key backup, or was altered or truncated",
             hint: "use another copy of it")
     }
 }

@@ -42,8 +42,8 @@ package struct Restore: Sendable {
     package func run(passphrase: String) throws -> Summary {
         guard let manifest = try source.read() else {
             throw NodeError(
-                .notFound, "\(source.path) holds no whole backup",
-                hint: "name the folder that was given to cairn backup --to")
+                .notFound, "\(source.path) contains no complete backup",
+                hint: "specify the directory that was passed to cairn backup --to")
         }
         try Restore.requirePlace(for: directory)
         let (sealed, file) = try KeysBackup.read(keys)
@@ -85,9 +85,9 @@ package struct Restore: Sendable {
             throw NodeError(
                 .forbidden,
                 head.sealed.isEmpty
-                    ? "\(keys) opens with a passphrase, not with an offline key"
-                    : "\(keys) does not open: it was sealed to another offline key",
-                hint: "use what this backup was made with")
+                    ? "\(keys) is encrypted with a passphrase, not an offline key"
+                    : "cannot decrypt \(keys): it was encrypted to another offline key",
+                hint: "use the passphrase or offline key that this backup was made with")
         }
         return try run(passphrase: text)
     }
@@ -99,34 +99,36 @@ package struct Restore: Sendable {
         guard let names = try? FileSystem.names(in: directory.path), names.isEmpty else {
             throw NodeError(
                 .conflict, "\(directory.path) is not empty; nothing is overwritten",
-                hint: "restore into a folder that does not exist")
+                hint: "restore into a directory that does not exist")
         }
         guard rmdir(directory.path) == 0 else {
             throw NodeError(
                 .conflict,
-                "no folder can take the place of \(directory.path): "
+                "cannot replace \(directory.path): "
                     + String(cString: strerror(errno)),
-                hint: "where it is a link, or a disk is mounted there, restore into a new folder "
-                    + "on that disk")
+                hint:
+                    "if it is a symbolic link or a mount point, restore into a new directory on "
+                    + "that disk"
+            )
         }
     }
 
     private func requirePair(_ manifest: WireBackupManifest, _ head: WireKeysBackupHead) throws {
         guard manifest.network == head.network, manifest.node == head.node else {
             throw NodeError(
-                .conflict, "the data are of another node than the keys",
-                hint: "name the keys' file that the same cairn backup wrote")
+                .conflict, "the data and the keys belong to different nodes",
+                hint: "specify the key file written by the same cairn backup")
         }
         guard manifest.generation == head.generation || head.createdMs >= manifest.createdMs else {
             throw NodeError(
-                .conflict, "the keys are older than the data: what was sealed later would not open",
-                hint: "name the newest keys' file")
+                .conflict, "the keys are older than the data and cannot decrypt all of it",
+                hint: "specify the newest key file")
         }
     }
 
     private func restore(_ file: WireBackupFile, to draft: DataDirectory) throws {
         guard isData(file.path), let digest = Digest(file.digest) else {
-            throw damaged("its list names a file that no backup has")
+            throw damaged("its manifest lists an unexpected file")
         }
         let input: FileStream
         do {
@@ -173,7 +175,7 @@ package struct Restore: Sendable {
             try sealed.open(keys, file, passphrase: passphrase) { chunk in
                 for file in chunk.files {
                     guard Restore.isKey(file.path) else {
-                        throw NodeError(.damaged, "\(keys) names a file that no backup has")
+                        throw NodeError(.damaged, "\(keys) lists an unexpected file")
                     }
                     let output = try create(file.path, in: draft)
                     try output.write([UInt8](file.content))

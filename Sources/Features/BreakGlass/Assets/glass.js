@@ -22,11 +22,11 @@ async function send(path, headers = {}) {
 /** Opens the records, or leads to who asks for the person; whether this page is left. */
 async function openRecords(isByAccount) {
   if (isByAccount) {
-    status.textContent = "Your work account asks you now…";
+    status.textContent = "Redirecting to your work account…";
     location.assign((await send("/console/account")).location);
     return true;
   }
-  status.textContent = "Your device may ask you now…";
+  status.textContent = "Confirm on your device if prompted…";
   const headers = await byOwnKey("POST", place);
   status.textContent = "Opening…";
   return show(status, await send(place, headers));

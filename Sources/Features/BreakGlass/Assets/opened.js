@@ -23,11 +23,11 @@ export async function show(status, { patients, problem }) {
     return true;
   }
   const isOne = patients.length === 1;
-  const names = isOne ? ["Open what is here"]
+  const names = isOne ? ["Open the available records"]
     : await Promise.all(patients.map((one) => whose(one).catch(() => "")));
-  status.textContent = isOne ? "Not everything that you asked for may be here yet."
-    : patients.length ? "Several records have this identifier. Whose do you need?"
-      : "Nobody with this identifier is here yet. It was noted; try again in a moment.";
+  status.textContent = isOne ? "Some of the requested records may not have arrived yet."
+    : patients.length ? "Several records have this identifier. Which patient do you need?"
+      : "No patient with this identifier is available yet. The request was logged; retry shortly.";
   if (problem) status.append(` ${sentence(problem)}`);
   patients.forEach((patient, number) => {
     const link = document.createElement("a");

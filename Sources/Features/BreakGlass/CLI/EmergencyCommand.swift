@@ -8,10 +8,10 @@ import LedgerCore
 struct EmergencyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "emergency",
-        abstract: "Open a patient's records in an emergency, whatever else forbids it.",
+        abstract: "Get break-glass access to a patient's records, overriding restrictions.",
         discussion: """
-            They open for you alone, for a day. Who did it, when and why stands on the ledger for \
-            good, and somebody else reviews it. docs/guides/break-glass.md says what else follows.
+            Access is personal and lasts one day. The ledger permanently records who, when and \
+            why, and another person reviews the access. See docs/guides/break-glass.md.
 
 
             """
@@ -32,26 +32,26 @@ struct EmergencyCommand: ParsableCommand {
 struct EmergencyOpenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open",
-        abstract: "Open the records of whoever has an identifier.",
+        abstract: "Open a patient's records by identifier.",
         discussion: CommandStatus.discussion(
             examples: "  cairn emergency open 4711 --reason unconscious --at Clinic"))
 
     @Argument(
         help: """
             The patient's identifier, as on a card or wristband: VALUE or SYSTEM|VALUE; or \
-            Patient/ID, as this member's node has it.
+            Patient/ID, as stored on this member's node.
             """)
     var identifier: String
 
-    @Option(help: "Why, as a code that stands on the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason: String
 
-    @Option(help: "The patient's date of birth, as 1980-05-17.")
+    @Option(help: "The patient's date of birth, such as 1980-05-17.")
     var born: String?
 
     @Option(
         name: .customLong("at"),
-        help: "Another member whose records are wanted: its name or id.")
+        help: "The name or id of another member whose records you need.")
     var member: String?
 
     @OptionGroup package var channel: ChannelOptions
@@ -85,7 +85,7 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
             guard !output.json else { return Output.json(answer.body) }
             let root = try JSONDocument(parsing: answer.body).root
             let patients = root["patients"]?.elements.compactMap(\.string) ?? []
-            if patients.isEmpty { Output.line("nobody with this identifier is here yet") }
+            if patients.isEmpty { Output.line("no patient with this identifier is available yet") }
             for patient in patients { Output.line(patient) }
             if let set = root["emergencySet"] {
                 let asOf = set["asOfMs"]?.numberText.flatMap { Int64($0) } ?? 0
@@ -93,10 +93,11 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
                     lines.map { "\($0["count"]?.numberText ?? "") \($0["type"]?.string ?? "")" }
                 }
                 Output.line(
-                    "that member's node does not answer: this is its emergency set, as of "
+                    "that member's node is not responding: using its emergency set, as of "
                         + FHIRTime.minute(asOf))
                 Output.line(
-                    TerminalText.escaped("it keeps \((all ?? []).joined(separator: ", "))"))
+                    TerminalText.escaped("the custodian had \((all ?? []).joined(separator: ", "))")
+                )
             }
             let problem = root["problem"]?.string.map { ": \($0)" } ?? ""
             Output.error(
@@ -109,7 +110,7 @@ struct EmergencyOpenCommand: AsyncParsableCommand {
 struct EmergencyListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List emergencies of this member, or for its records, and a year's numbers.",
+        abstract: "List break-glass accesses by this member or to its records, with yearly counts.",
         discussion: CommandStatus.discussion(examples: "  cairn emergency list"))
 
     @OptionGroup package var server: ServerOptions
@@ -126,17 +127,17 @@ struct EmergencyListCommand: AsyncParsableCommand {
 struct EmergencyReviewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "review",
-        abstract: "Say whether an emergency was one.",
+        abstract: "Review a break-glass access as justified or not.",
         discussion: """
-            It takes a privacy officer or an administrator of the same member, and not who opened \
-            the records.
+            Requires a privacy officer or administrator of the same member, other than the person \
+            who opened the records.
 
 
             """
                 + CommandStatus.discussion(
                     examples: "  cairn emergency review 07be… --finding justified"))
 
-    @Argument(help: "Its id, as `cairn emergency list` shows it.")
+    @Argument(help: "The access's id, from `cairn emergency list`.")
     var id: String
 
     @Option(help: "justified or not-justified.")
@@ -150,10 +151,10 @@ struct EmergencyReviewCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard Digest(hex: id) != nil else {
-            throw ValidationError("an id has 64 hexadecimal digits, in lower case")
+            throw ValidationError("the id must be 64 lower-case hexadecimal digits")
         }
         guard ["justified", "not-justified"].contains(finding) else {
-            throw ValidationError("a finding is justified or not-justified")
+            throw ValidationError("the finding must be justified or not-justified")
         }
     }
 

@@ -46,32 +46,32 @@ extension BreakGlassService: NoticeSource {
 extension Notice.Kind {
     /// One's review is awaited: an emergency's id.
     package static let emergencyAwaits = Notice.Kind(
-        "emergency-awaits", isAwaited: true, headline: "An emergency awaits a review",
+        "emergency-awaits", isAwaited: true, headline: "A break-glass access awaits review",
         command: "cairn emergency review"
     ) { about in
-        "an emergency awaits a review: cairn emergency review \(about)"
+        "a break-glass access awaits review: cairn emergency review \(about)"
     }
     /// It has been awaited for three days: the same id.
     package static let emergencyOverdue = Notice.Kind(
         "emergency-overdue", isAwaited: true,
-        headline: "An emergency has awaited a review for three days",
+        headline: "A break-glass access has awaited review for three days",
         command: "cairn emergency review"
     ) { about in
-        "an emergency has awaited a review for three days: cairn emergency review \(about)"
+        "a break-glass access has awaited review for three days: cairn emergency review \(about)"
     }
     /// For three days, and one supervises whoever broke the glass; or for six, and one heads
     /// the member: the same id.
     package static let emergencyEscalated = Notice.Kind(
         "emergency-escalated", isAwaited: true,
-        headline: "Nobody has reviewed an emergency for days: see cairn emergency list"
+        headline: "An overdue break-glass review was escalated: see cairn emergency list"
     ) { about in
-        "nobody has reviewed an emergency for days: cairn emergency list, \(about)"
+        "an overdue break-glass review was escalated: cairn emergency list, \(about)"
     }
     /// Somebody reviewed an emergency of one's own: its id.
     package static let emergencyReviewed = Notice.Kind(
-        "emergency-reviewed", headline: "Your emergency was reviewed"
+        "emergency-reviewed", headline: "Your break-glass access was reviewed"
     ) { about in
-        "your emergency was reviewed: \(about)"
+        "your break-glass access was reviewed: \(about)"
     }
     /// Another member opened one's records in an emergency, or records that one's own member
     /// keeps: its id.

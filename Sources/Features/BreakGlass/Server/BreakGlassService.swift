@@ -121,7 +121,7 @@ package final class BreakGlassService: Sendable {
         let caller = request.caller
         let other = custodian == identity.member ? nil : custodian
         guard caller.member == identity.member else {
-            throw NodeError(.forbidden, "people break the glass at their own member's nodes")
+            throw NodeError(.forbidden, "request break-glass access at your own member's node")
         }
         try BreakGlassService.require(wanted, reason: reason)
         let start = ContinuousClock.now
@@ -159,7 +159,7 @@ package final class BreakGlassService: Sendable {
     package static func require(_ wanted: WireWantedPatient, reason: String) throws {
         guard LedgerCore.Name.isValid(reason) else {
             throw NodeError(
-                .badRequest, "the reason is no code",
+                .badRequest, "the reason is not a valid code",
                 hint: "lower-case letters, digits and hyphens, such as unconscious")
         }
         _ = try clauses(wanted)
@@ -232,8 +232,8 @@ package final class BreakGlassService: Sendable {
         let bytes = [wanted.system, wanted.value, wanted.birthDate].map(\.utf8.count).reduce(0, +)
         guard !wanted.value.isEmpty, bytes <= wantedBytesMax else {
             throw NodeError(
-                .badRequest, "it is not said who is wanted",
-                hint: "name an identifier of the patient, as on a card or wristband")
+                .badRequest, "no patient is specified",
+                hint: "specify a patient identifier, as on a card or wristband")
         }
         let match: TokenMatch =
             wanted.system.isEmpty
@@ -244,7 +244,8 @@ package final class BreakGlassService: Sendable {
         if wanted.birthDate.isEmpty { return [named] }
         guard wanted.birthDate.utf8.count == 10, let day = FHIRTime.range(wanted.birthDate) else {
             throw NodeError(
-                .badRequest, "the date of birth is no day", hint: "write it as 1980-05-17")
+                .badRequest, "the date of birth is not a valid date", hint: "write it as 1980-05-17"
+            )
         }
         let birth = DateMatch(.equal, lowMs: day.lowMs, highMs: day.highMs)
         return [named, .date(parameter: "birthdate", anyOf: [birth])]
@@ -299,9 +300,11 @@ package final class BreakGlassService: Sendable {
         }
         guard isHeld else { return nil }
         return NodeError(
-            .forbidden, "records that you opened in an emergency have waited for a review for days",
-            hint: "ask a privacy officer or another administrator for it: cairn emergency list; "
-                + "in an emergency, cairn emergency opens that patient's records as before")
+            .forbidden, "your access is suspended: a review of your break-glass access is overdue",
+            hint:
+                "ask a privacy officer or another administrator to review it (cairn emergency "
+                + "list); break-glass access with cairn emergency still works"
+        )
     }
 
     /// Whether an emergency opens records to somebody at this moment.
@@ -326,7 +329,8 @@ package final class BreakGlassService: Sendable {
         if (try? isWhole(id)) == true { return nil }
         return state.withLock { state in
             guard state.events[id]?.custodian != nil else { return nil }
-            return state.problems[id] ?? "that member's node has not said yet that this is all"
+            return state.problems[id]
+                ?? "that member's node has not yet confirmed that all records were sent"
         }
     }
 

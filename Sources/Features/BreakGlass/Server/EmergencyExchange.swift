@@ -82,7 +82,7 @@ extension BreakGlassService {
             try give(glass, to: peer)
         }
         guard isRefused else { return }
-        throw NodeError(.forbidden, "node \(peer.id) names an emergency that is none of its own")
+        throw NodeError(.forbidden, "node \(peer.id) sent a break-glass access that is not its own")
     }
 
     /// Whether a node signed an event of its own people that asks a member.

@@ -48,9 +48,8 @@ final class EmergencyJournal: Sendable {
             } catch {
                 problem = NodeError(
                     .damaged,
-                    "the journal of emergencies in \(place.folder) does not open: \(error)",
-                    hint: "keep the folder for whoever reviews them, under another name, and start "
-                        + "again")
+                    "cannot open the break-glass journal in \(place.folder): \(error)",
+                    hint: "rename the directory, keep it for the reviewers, and restart the node")
             }
         }
         if places.isEmpty, let problem { throw problem }
@@ -73,7 +72,7 @@ final class EmergencyJournal: Sendable {
                 guard places.contains(where: { $0.takes(payload) }) else {
                     throw NodeError(
                         .storageFull,
-                        "no journal of emergencies can be written, and without that nothing opens",
+                        "cannot write to any break-glass journal, so access is refused",
                         hint: "free space on the node's disk, or use another member's node")
                 }
                 last += 1
@@ -101,7 +100,7 @@ final class EmergencyJournal: Sendable {
                 return try BrokenGlass(bytes: [UInt8](bytes))
             }
         }
-        throw NodeError(.damaged, "an event is sealed under a key that is not here")
+        throw NodeError(.damaged, "a journal event is encrypted under a key that this node lacks")
     }
 }
 

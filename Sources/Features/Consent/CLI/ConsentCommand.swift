@@ -8,12 +8,12 @@ import LedgerCore
 struct ConsentCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "consent",
-        abstract: "Say who may see a patient's records, and who may not.",
+        abstract: "Manage who may access a patient's records.",
         discussion: """
-            Patients say it for themselves, guardians for whom they speak, and staff write down \
-            what a patient said, before a witness. What a patient forbids wins over everything but \
-            an emergency, the law, and an order with its result. docs/guides/consent.md has the \
-            rules.
+            Patients sign for themselves and guardians for the patients they represent. Staff can \
+            record a patient's decision with a witness. An objection overrides everything except \
+            break-glass access, legal duties, and an order with its result. See \
+            docs/guides/consent.md.
 
             """
                 + CommandStatus.discussion(
@@ -34,7 +34,7 @@ struct ConsentCommand: ParsableCommand {
 struct ConsentGiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "give",
-        abstract: "Permit somebody to read a patient's records.",
+        abstract: "Record a consent that permits access to a patient's records.",
         discussion: CommandStatus.discussion(
             examples: "  cairn consent give 41 --for role:practitioner@Clinic"))
 
@@ -58,11 +58,11 @@ struct ConsentGiveCommand: AsyncParsableCommand {
 struct ConsentRefuseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "refuse",
-        abstract: "Forbid somebody to see a patient's records.",
+        abstract: "Record an objection that forbids access to a patient's records.",
         discussion: """
-            What is forbidden to another member is so to all of its staff: it goes there no more, \
-            and nobody there reads it. Copies that it has stay until the share that brought them \
-            is ended. Without --for, that is so for every member, and for this one's staff, too.
+            An objection to another member applies to all its staff: the data is no longer sent \
+            there, and nobody there can read it. Existing copies remain until their share ends. \
+            Without --for, the objection applies to every member, including this one's staff.
 
             """ + CommandStatus.discussion(examples: "  cairn consent refuse 41 --for role:nurse"))
 
@@ -86,7 +86,7 @@ struct ConsentRefuseCommand: AsyncParsableCommand {
 struct ConsentListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List what a patient permits and forbids, as FHIR Consents.",
+        abstract: "List a patient's consents and objections as FHIR Consents.",
         discussion: CommandStatus.discussion(examples: "  cairn consent list 41"))
 
     @Argument(help: "The patient's id.")
@@ -106,20 +106,20 @@ struct ConsentListCommand: AsyncParsableCommand {
 struct ConsentEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "end",
-        abstract: "Take back a consent or an objection.",
+        abstract: "Withdraw a consent or an objection.",
         discussion: """
-            From the next block on nobody reads by it, and copies that it brought are destroyed. \
-            What somebody read, printed or took over into a record of their own stays with them.
+            Access under it ends with the next block, and copies shared under it are destroyed. \
+            Anything already read, printed or copied into another record remains.
 
             """ + CommandStatus.discussion(examples: "  cairn consent end 07be…"))
 
-    @Argument(help: "Its id, as `cairn consent list` shows it.")
+    @Argument(help: "The consent's id, from `cairn consent list`.")
     var id: String
 
-    @Option(help: "A code that stands on the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason = "withdrawn"
 
-    @Option(help: "The wallet of the witness, where staff does it for the patient.")
+    @Option(help: "The witness's wallet, when staff act for the patient.")
     var witness: String?
 
     @OptionGroup package var channel: ChannelOptions
@@ -142,7 +142,7 @@ struct ConsentEndCommand: AsyncParsableCommand {
 
 /// Who was there when staff wrote down what a patient said.
 struct WitnessOptions: ParsableArguments {
-    @Option(help: "The wallet of the witness, where staff writes down what the patient said.")
+    @Option(help: "The witness's wallet, when staff record the patient's decision.")
     var witness: String?
 
     init() {}
@@ -152,10 +152,10 @@ extension ConsentAct {
     /// Ends what an id names that somebody typed in.
     static func ending(_ text: String, _ reason: String) throws -> (id: Digest, act: ConsentAct) {
         guard let id = Digest(hex: text) else {
-            throw ValidationError("an id has 64 hexadecimal digits, in lower case")
+            throw ValidationError("the id must be 64 lower-case hexadecimal digits")
         }
         guard Name.isValid(reason) else {
-            throw ValidationError("a reason has lower-case letters, digits and hyphens")
+            throw ValidationError("the reason must be lower-case letters, digits and hyphens")
         }
         return (id, .end(id, reason: reason))
     }

@@ -13,53 +13,52 @@ struct ConsentOptions: ParsableArguments {
     @Option(
         name: .customLong("for"),
         help: """
-            A member's staff, or of it role:ROLE, person:NAME, team:NAME or \
-            attribute:NAME=VALUE, as role:nurse@Clinic; without a member, of this one. `cairn \
-            directory` lists them. (default: this member's staff; where it is forbidden, everybody \
-            at every member)
+            A member (all its staff), or role:ROLE, person:NAME, team:NAME or attribute:NAME=VALUE \
+            with an optional @MEMBER, such as role:nurse@Clinic. `cairn directory` lists them. \
+            (default: this member's staff; for an objection, everybody at every member)
             """)
     var whom: String?
 
-    @Option(help: "Not for these, of the same member: as --for, by commas.")
+    @Option(help: "Exceptions at the same member, comma-separated, written as for --for.")
     var except: String?
 
     @Option(
         help: """
-            What for, by commas: \(PurposeOfUse.allCases.map(\.rawValue).joined(separator: ", ")). \
-            (default: treatment; all where it is forbidden)
+            Purposes, comma-separated: \
+            \(PurposeOfUse.allCases.map(\.rawValue).joined(separator: ", ")). \
+            (default: treatment; all for an objection)
             """)
     var purpose: String?
 
     @Option(
         help: """
-            What may be done, by commas: \
+            Operations, comma-separated: \
             \(AccessOperation.allCases.map(\.rawValue).joined(separator: ", ")). (default: read; \
-            all where it is forbidden)
+            all for an objection)
             """)
     var operation: String?
 
     @Option(
         help: """
-            Sensitive data, by commas: \
-            \(Sensitivity.allCases.map(\.rawValue).joined(separator: ", ")). Permitted beside the \
-            ordinary; forbidden alone. With r, all of them.
+            Sensitivity classes, comma-separated: \
+            \(Sensitivity.allCases.map(\.rawValue).joined(separator: ", ")). A consent permits \
+            them in addition to ordinary data; an objection forbids only them. r means all.
             """)
     var sensitivity: String?
 
-    @Option(help: "These records alone, however sensitive: Type/ID, by commas.")
+    @Option(help: "Only these records, however sensitive: Type/ID, comma-separated.")
     var records: String?
 
     @Option(
         help: """
-            What belongs to these visits, care plans and episodes, or was written by these \
-            people, alone: Type/ID, by commas.
+            Only data of these visits, care plans, episodes or authors: Type/ID, comma-separated.
             """)
     var of: String?
 
-    @Option(help: "The first day, as 2027-01-01 (UTC). (default: at once)")
+    @Option(help: "The first day, such as 2027-01-01 (UTC). (default: immediately)")
     var from: String?
 
-    @Option(help: "The last day, as 2027-06-30 (UTC). (default: until it is ended)")
+    @Option(help: "The last day, such as 2027-06-30 (UTC). (default: no end date)")
     var until: String?
 
     init() {}
@@ -69,7 +68,7 @@ struct ConsentOptions: ParsableArguments {
         var draft = ConsentDraft()
         draft.forbids = forbids
         guard whom != "" else {
-            throw ValidationError("--for is empty; name somebody, or leave the option out")
+            throw ValidationError("--for is empty; specify a grantee or omit the option")
         }
         let (who, member) = try ConsentOptions.whom(whom ?? "")
         draft.provision.whom = who
@@ -88,7 +87,7 @@ struct ConsentOptions: ParsableArguments {
             var exception = WireTermsProvision()
             let (who, other) = try ConsentOptions.whom(text)
             guard who != nil, other == nil || other == member else {
-                throw ValidationError("--except names people of the member that --for names")
+                throw ValidationError("--except must name people at the same member as --for")
             }
             exception.whom = who
             return exception
@@ -109,7 +108,7 @@ struct ConsentOptions: ParsableArguments {
     private func words<Word: AccessWord>(_ text: String?, _ kind: Word.Type) throws -> [String] {
         let parts = try OptionList.parts(text)
         if let strange = parts.first(where: { Word(rawValue: $0) == nil }) {
-            throw ValidationError("\(strange) is not on the list; --help has it")
+            throw ValidationError("unknown value \(strange); --help lists the valid ones")
         }
         return Set(parts).sorted()
     }
@@ -119,7 +118,7 @@ struct ConsentOptions: ParsableArguments {
     ) throws -> UInt64 {
         guard let text else { return 0 }
         guard let range = FHIRTime.range(text), pick(range) > 0 else {
-            throw ValidationError("\(text) is no day; write it as 2027-06-30")
+            throw ValidationError("\(text) is not a valid date; write it as 2027-06-30")
         }
         return UInt64(pick(range))
     }
@@ -147,8 +146,9 @@ struct ConsentOptions: ParsableArguments {
         default: break
         }
         throw ValidationError(
-            "\(text) names nobody; write role:nurse, person:okafor, team:stroke or "
-                + "attribute:specialty=cardiology")
+            "\(text) is not a valid grantee; write role:nurse, person:okafor, team:stroke or "
+                + "attribute:specialty=cardiology"
+        )
     }
 
     /// Looks up whom a text names otherwise than by an id, and with them the member that is meant.
@@ -191,7 +191,8 @@ struct ConsentOptions: ParsableArguments {
             let (command, patient) = try await client.prepareConsent(
                 ConsentDocument.json(draft, subject: "Patient/\(subject)"), statute: statute)
             guard draft.isMeant(by: command, as: kind), command.statute == statute ?? "" else {
-                throw ClientError.unexpected(what: "it made something else of what was asked for")
+                throw ClientError.unexpected(
+                    what: "the prepared consent does not match the request")
             }
             let verb = kind == .objection ? "forbidding" : "permitting"
             Output.error(TerminalText.escaped("\(verb) access to \(patient)") + "\n")

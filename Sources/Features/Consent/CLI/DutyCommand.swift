@@ -8,10 +8,10 @@ import LedgerCore
 struct DutyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "duty",
-        abstract: "Open records that a law demands, such as to report an infection.",
+        abstract: "Manage access required by law, such as infection reporting.",
         discussion: """
-            It takes the role privacy-officer. The statute stands on the ledger, and whom it is \
-            about does not. It stands above what the patient says.
+            Requires the privacy-officer role. The ledger records the statute but not the patient. \
+            A legal duty overrides the patient's objections.
 
 
             """
@@ -28,11 +28,11 @@ struct DutyCommand: ParsableCommand {
 struct DutyOpenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open",
-        abstract: "Let somebody read a patient's records because a law demands it.",
+        abstract: "Grant access to a patient's records that a statute requires.",
         discussion: CommandStatus.discussion(
             examples: "  cairn duty open 41 --statute ifsg-7 --for 'Health Office'"))
 
-    @Option(help: "The law, as a code: lower-case letters, digits, hyphens.")
+    @Option(help: "The statute's code: lower-case letters, digits, hyphens.")
     var statute: String
 
     @OptionGroup package var terms: ConsentOptions
@@ -44,7 +44,7 @@ struct DutyOpenCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard Name.isValid(statute) else {
-            throw ValidationError("a statute has lower-case letters, digits and hyphens")
+            throw ValidationError("the statute must be lower-case letters, digits and hyphens")
         }
         _ = try terms.draft(forbids: false)
     }
@@ -59,7 +59,7 @@ struct DutyOpenCommand: AsyncParsableCommand {
 struct DutyListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List what laws demand of this member's records.",
+        abstract: "List the legal duties that apply to this member's records.",
         discussion: CommandStatus.discussion(examples: "  cairn duty list"))
 
     @OptionGroup package var server: ServerOptions
@@ -76,13 +76,13 @@ struct DutyListCommand: AsyncParsableCommand {
 struct DutyEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "end",
-        abstract: "End a duty that is met, or does not hold any more.",
+        abstract: "End a legal duty that is fulfilled or no longer applies.",
         discussion: CommandStatus.discussion(examples: "  cairn duty end 07be…"))
 
-    @Argument(help: "Its id, as `cairn duty list` shows it.")
+    @Argument(help: "The duty's id, from `cairn duty list`.")
     var id: String
 
-    @Option(help: "A code that stands on the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason = "met"
 
     @OptionGroup package var channel: ChannelOptions

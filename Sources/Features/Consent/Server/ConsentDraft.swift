@@ -116,9 +116,9 @@ extension ConsentGrantor {
         guard named.allSatisfy({ $0 == .all || !$0.isForbidden(by: except) }) else {
             throw NodeError(
                 .forbidden,
-                "a guardian does not decide here about data of the classes "
+                "this guardian may not decide about the sensitivity classes "
                     + except.codes.joined(separator: ", "),
-                hint: "leave these out, or let the patient say it")
+                hint: "omit these classes, or have the patient sign")
         }
     }
 }

@@ -23,23 +23,24 @@ extension ConsentDocument {
             let provision = consent["provision"]
         else {
             throw NodeError(
-                .unprocessable, "this is no Consent with a patient and a provision",
+                .unprocessable, "the body is not a Consent with a patient and a provision",
                 hint: "docs/guides/consent.md has an example")
         }
         if let status = consent["status"], !standings.contains(status.string ?? "") {
             throw problem("status", standings.sorted().joined(separator: ", "))
         }
         for name in ["implicitRules", "modifierExtension"] where consent[name] != nil {
-            throw problem(name, "leave it out")
+            throw problem(name, "remove this element")
         }
         if let scope = consent["scope"], !has(scope, "patient-privacy") {
-            throw problem("scope", "it is patient-privacy")
+            throw problem("scope", "expected patient-privacy")
         }
         var draft = ConsentDraft()
         draft.forbids = try forbids(provision)
         // Without the rule, the others would go on reading.
         if !draft.forbids, let rule = consent["policyRule"], ConsentPolicyRule.closes(rule) {
-            throw problem("policyRule", "deny it to all, and permit it by inner provisions")
+            throw problem(
+                "policyRule", "deny everybody in the outer provision and permit in nested ones")
         }
         let (first, member) = try read(
             provision, forbids: draft.forbids, also: ["type", "period", "data", "provision"], named)
@@ -84,26 +85,27 @@ extension ConsentDocument {
             guard !isForbidden, hasOnly("securityLabel") else {
                 throw problem(
                     "provision",
-                    "an inner provision says the opposite of the outer one, or permits more by "
-                        + "securityLabel alone; the rest takes a consent of its own")
+                    "a nested provision must have the opposite type, or permit more by "
+                        + "securityLabel only; use a separate consent for anything else"
+                )
             }
             let more = try sensitivity(part, forbids: false)
             draft.provision.sensitivity = Set(draft.provision.sensitivity + more).sorted()
         } else if part["data"] != nil {
             guard hasOnly("data") else {
-                throw problem("provision", "an inner provision that names records says no more")
+                throw problem("provision", "a nested provision with data allows only type and data")
             }
             let (records, contexts) = try data(part)
             draft.exceptedRecords += records
             draft.exceptedContexts += contexts
             // Terms that are too large to be read would stop all others.
             guard draft.exceptedContexts.count <= partsMax else {
-                throw problem("data", "at most \(partsMax) visits and authors are excepted")
+                throw problem("data", "at most \(partsMax) visits and authors can be excepted")
             }
         } else {
             let (exception, other) = try read(part, forbids: isForbidden, also: ["type"], named)
             guard other == nil || other == draft.grantee else {
-                throw problem("actor", "a consent is about one member")
+                throw problem("actor", "all actors must be at the same member")
             }
             draft.exceptions.append(exception)
         }
@@ -113,7 +115,7 @@ extension ConsentDocument {
         switch provision["type"]?.string {
         case "permit": false
         case "deny": true
-        default: throw problem("type", "it is permit or deny")
+        default: throw problem("type", "expected permit or deny")
         }
     }
 
@@ -123,7 +125,7 @@ extension ConsentDocument {
     ) throws -> (WireTermsProvision, member: Identifier?) {
         let all = known.union(["actor", "action", "securityLabel", "purpose", "dataPeriod"])
         for (key, _) in provision.members where !all.contains(key.string ?? "") {
-            throw problem("\(key.string ?? "")", "leave it out, or say it otherwise")
+            throw problem("\(key.string ?? "")", "remove this unsupported element")
         }
         let (receiver, member) = try whom(provision, named)
         var wire = receiver
@@ -135,13 +137,13 @@ extension ConsentDocument {
         }.sorted()
         wire.purposes = try purposes(provision, forbids: forbids)
         guard !wire.purposes.isEmpty || provision["purpose"] == nil else {
-            throw problem("purpose", "to break the glass takes no consent")
+            throw problem("purpose", "break-glass access (BTG) needs no consent")
         }
         wire.sensitivity = try sensitivity(provision, forbids: forbids)
         if !forbids, let labels = provision["securityLabel"]?.elements,
             !labels.contains(where: { $0["code"]?.string == "N" })
         {
-            throw problem("securityLabel", "who may see sensitive data sees others, too: add N")
+            throw problem("securityLabel", "a permit must include ordinary data: add N")
         }
         (wire.dataFromMs, wire.dataUntilMs) = try period(provision["dataPeriod"])
         return (wire, member)
@@ -154,7 +156,7 @@ extension ConsentDocument {
         var member: Identifier?
         for actor in try elements(provision, "actor") {
             if let role = actor["role"], !has(role, "IRCP") {
-                throw problem("actor", "its role is IRCP: who receives data")
+                throw problem("actor", "the role must be IRCP (information recipient)")
             }
             let reference = actor["reference"]
             let identifier = reference?["identifier"]
@@ -170,8 +172,9 @@ extension ConsentDocument {
             default:
                 throw problem(
                     "actor",
-                    "name one member, and there one person, team, role or attribute, by records of "
-                        + "this member that say who they are, or by identifiers of "
+                    "specify at most one member and one person, team, role or attribute, by "
+                        + "reference to a local record that identifies them, or by an identifier "
+                        + "with one of the systems "
                         + Actor.allCases.map(\.rawValue).joined(separator: ", ")
                 )
             }
@@ -187,7 +190,7 @@ extension ConsentDocument {
         for data in try elements(provision, "data") {
             guard let meaning = data["meaning"]?.string,
                 let record = data["reference"]?["reference"]?.string
-            else { throw problem("data", "it has a meaning and a reference") }
+            else { throw problem("data", "each entry needs a meaning and a reference") }
             if meaning == instance {
                 records.append(record)
             } else if RecordContext(reference: record)?.rawValue == meaning {
@@ -195,8 +198,9 @@ extension ConsentDocument {
             } else {
                 throw problem(
                     "data",
-                    "it names records as instance, an Encounter, a CarePlan or an EpisodeOfCare as "
-                        + "related, and whoever writes as authoredby")
+                    "meaning must be instance for a record, related for an Encounter, CarePlan or "
+                        + "EpisodeOfCare, or authoredby for an author"
+                )
             }
         }
         return (records, contexts)
@@ -207,8 +211,8 @@ extension ConsentDocument {
         let known = PurposeOfUse.allCases.map { $0.rawValue.uppercased() }
         return try words(
             provision, "purpose", ["v3-ActReason"],
-            known.joined(separator: ", ") + "; BTG is always permitted; a project of its own is "
-                + "HRESCH for whoever has an attribute, as project=lungs"
+            known.joined(separator: ", ") + "; BTG is always permitted; for a research project use "
+                + "HRESCH and an actor attribute such as project=lungs"
         ) { code in
             if code == "BTG", !forbids { return [] }
             return PurposeOfUse(rawValue: code.lowercased()).map { [$0.rawValue] }
@@ -218,7 +222,7 @@ extension ConsentDocument {
     private static func sensitivity(_ provision: JSONView, forbids: Bool) throws -> [String] {
         try words(
             provision, "securityLabel", ["v3-Confidentiality", "v3-ActCode"],
-            "N where something is permitted; R for all that is sensitive, or of it ETH, ETHUD, "
+            "expected N (in a permit only), R for all sensitive classes, or one of ETH, ETHUD, "
                 + "GDIS, HIV, OPIOIDUD, PSY, SDV, SEX"
         ) { code in
             switch code {
@@ -261,13 +265,15 @@ extension ConsentDocument {
         let isPlain = members.allSatisfy { key, value in
             ["start", "end"].contains(key.string ?? "") && value.string != nil
         }
-        guard isPlain, !members.isEmpty else { throw problem("period", "it has a start or an end") }
+        guard isPlain, !members.isEmpty else {
+            throw problem("period", "expected start, end or both")
+        }
         func time(
             _ name: String, inside: Int64, _ pick: ((lowMs: Int64, highMs: Int64)) -> Int64
         ) throws -> Int64 {
             guard let text = period[name]?.string else { return 0 }
             guard let ms = Instant.parse(text) ?? FHIRTime.range(text).map(pick) else {
-                throw problem("period", "its \(name) is no date")
+                throw problem("period", "\(name) is not a valid date")
             }
             return ms == 0 ? inside : ms
         }
@@ -280,13 +286,13 @@ extension ConsentDocument {
         guard let list = view[name] else { return [] }
         let elements = list.elements.map { $0 }
         guard (1...partsMax).contains(elements.count) else {
-            throw problem(name, "it is a list of 1 to \(partsMax)")
+            throw problem(name, "expected a list of 1 to \(partsMax) entries")
         }
         return elements
     }
 
     static func problem(_ element: String, _ hint: String) -> NodeError {
         NodeError(
-            .unprocessable, "the consent's \(element) is not understood as it stands", hint: hint)
+            .unprocessable, "the consent's \(element) is invalid or unsupported", hint: hint)
     }
 }

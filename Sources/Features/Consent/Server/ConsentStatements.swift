@@ -19,7 +19,7 @@ extension ConsentDocument {
         writer.beginObject()
         if let time = consent["dateTime"] {
             guard let text = time.string, FHIRTime.range(text) != nil else {
-                throw problem("dateTime", "it is a date")
+                throw problem("dateTime", "expected a date")
             }
             writer.member("dateTime", text)
         }
@@ -43,7 +43,7 @@ extension ConsentDocument {
         else {
             throw problem(
                 (["sourceReference"] + lists).joined(separator: ", "),
-                "they are as FHIR has them, and have \(statedBytesMax) bytes at most")
+                "these elements must be valid FHIR and total at most \(statedBytesMax) bytes")
         }
         return draft.stated
     }

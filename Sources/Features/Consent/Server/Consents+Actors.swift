@@ -44,9 +44,11 @@ extension Consents {
             }
             guard place == member else {
                 throw NodeError(
-                    .unprocessable, "this names a person or a team that is not at the member meant",
-                    hint: "name their member, too, as cairn directory does; what another member "
-                        + "gets can be forbidden to all of its staff alone")
+                    .unprocessable, "the person or team is not at the specified member",
+                    hint:
+                        "specify their member as cairn directory shows it; an objection to "
+                        + "another member must apply to all its staff"
+                )
             }
         }
     }

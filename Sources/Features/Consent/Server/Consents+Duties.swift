@@ -26,11 +26,11 @@ extension Consents {
     ) throws -> Prepared {
         guard Name.isValid(statute) else {
             throw NodeError(
-                .badRequest, "a duty names its statute",
-                hint: "as a code of lower-case letters, digits and hyphens")
+                .badRequest, "a legal duty requires a valid statute code",
+                hint: "use lower-case letters, digits and hyphens")
         }
         guard !draft.forbids else {
-            throw NodeError(.unprocessable, "a duty opens records: it forbids nothing")
+            throw NodeError(.unprocessable, "a legal duty can only permit access, not deny it")
         }
         return try prepare(
             draft, of: subject, by: person, ConsentGrantor(capacity: .officer), statute: statute)

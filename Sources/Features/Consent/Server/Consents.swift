@@ -101,9 +101,9 @@ package final class Consents: Sendable {
         guard !draft.forbids || !draft.reachesOthers(from: member) || terms.mayForbidOthers else {
             throw NodeError(
                 .unprocessable,
-                "an objection to another member is to all of its staff, and names no records",
-                hint: "say what it is about by classes, days and purposes, without exceptions; or "
-                    + "consent to what that member may have")
+                "an objection to another member must cover all its staff and name no records",
+                hint: "limit it only by class, date or purpose, without exceptions; or give a "
+                    + "consent for what that member may access")
         }
         var command = draft.command(grantee, speaker)
         if let statute {
@@ -111,7 +111,7 @@ package final class Consents: Sendable {
             command.statute = statute
         }
         guard command.untilMs == 0 || command.untilMs > max(command.fromMs, clock()) else {
-            throw NodeError(.badRequest, "this would be over before it begins")
+            throw NodeError(.badRequest, "the period ends in the past or before it starts")
         }
         let (parameters, role) = (try records.state.parameters(), terms.provision.role)
         guard AccessRule(.zero, command, terms) != nil,
@@ -122,8 +122,8 @@ package final class Consents: Sendable {
             role.isEmpty || draft.forbids || parameters.roles.contains(role)
         else {
             throw NodeError(
-                .unprocessable, "this names somebody, or something, that the network does not know",
-                hint: "people by their ids, roles and attributes as cairn person lists them")
+                .unprocessable, "the consent names an unknown person, role or attribute",
+                hint: "use person ids, roles and attributes as cairn person lists them")
         }
         do {
             try shares.sweep(keystore)
@@ -188,8 +188,8 @@ package final class Consents: Sendable {
         let wards = try records.index.wards(of: person, atMs: Int64(clamping: clock()))
         guard wards[name] != nil else { throw missing }
         throw NodeError(
-            .forbidden, "this guardian may read these records, and not decide about them",
-            hint: "let the patient say it, or two of the staff")
+            .forbidden, "this guardian may read these records but not manage consent",
+            hint: "the patient or two staff members must sign")
     }
 
     // MARK: In force

@@ -7,10 +7,10 @@ import RecordStore
 struct DirectoryCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "directory",
-        abstract: "Find whom records can be given to: members, their people and care teams.",
+        abstract: "Search the directory of members, people and care teams.",
         discussion: """
-            Each line begins as `cairn consent give --for` takes it. docs/guides/network.md says \
-            where it comes from.
+            Each line begins with a value for `cairn consent give --for`. docs/guides/network.md \
+            explains where the entries come from.
 
             """
                 + CommandStatus.discussion(
@@ -19,7 +19,7 @@ struct DirectoryCommand: AsyncParsableCommand {
                           cairn directory cardiology
                         """))
 
-    @Argument(help: "A part of a name, a role or an attribute. (default: all)")
+    @Argument(help: "Part of a name, role or attribute. (default: all)")
     var text: String?
 
     @OptionGroup package var server: ServerOptions
@@ -32,7 +32,7 @@ struct DirectoryCommand: AsyncParsableCommand {
         try await server.withClient { client, _ in
             let found = try await client.grantees().filter { TextSearch.finds(text, in: $0.line) }
             guard asJSON else {
-                if found.isEmpty { Output.error("nobody is found\n") }
+                if found.isEmpty { Output.error("no entries found\n") }
                 for grantee in found { Output.line(grantee.line) }
                 return
             }

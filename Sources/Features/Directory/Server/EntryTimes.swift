@@ -106,11 +106,11 @@ final class EntryTimes: Sendable {
         let sealed = try FileSystem.read(path, limitBytes: fileBytesMax)
         let times = try Wire.decode(
             WireEntryTimes.self, from: try seal.open(sealed, number: number),
-            what: "times of the directory", limitBytes: fileBytesMax)
+            what: "directory timestamps", limitBytes: fileBytesMax)
         var known = Known(newestMs: times.newestMs)
         for entry in times.entries {
             guard let id = Identifier(entry.id), let content = Digest(entry.content) else {
-                throw MalformedBytes("times of the directory", .badField)
+                throw MalformedBytes("directory timestamps", .badField)
             }
             known.entries[entry.type, default: [:]][id] = Noted(
                 content: content, changedMs: entry.changedMs)

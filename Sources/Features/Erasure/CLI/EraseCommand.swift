@@ -9,13 +9,13 @@ import LedgerCore
 struct EraseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "erase",
-        abstract: "Erase records for good, and save the certificate of it.",
+        abstract: "Permanently erase records and save the erasure certificate.",
         discussion: """
-            This cannot be taken back. All versions go, with their keys, search entries, copies \
-            and fragments; of a record that names files, those too. It takes the role \
-            privacy-officer. A legal hold stops it, and for some grounds the retention schedule. \
-            With --ask, it is only asked for, and a privacy officer decides. On a terminal the \
-            command asks before it begins.
+            This cannot be undone. All versions are destroyed, with their keys, index entries, \
+            copies, fragments and referenced files. Requires the privacy-officer role. A legal \
+            hold blocks erasure, as does the retention schedule for some grounds. --ask only \
+            requests the erasure, for a privacy officer to decide. On a terminal, the command asks \
+            for confirmation.
 
             GROUNDS: \(ErasureGround.allCases.map(\.rawValue).joined(separator: ", ")) \
             (docs/guides/erasure.md).
@@ -32,16 +32,16 @@ struct EraseCommand: AsyncParsableCommand {
 
     @OptionGroup package var choice: RecordChoice
 
-    @Option(help: "Why, from the list above.")
+    @Option(help: "The ground for erasure, from the list above.")
     var ground: String
 
-    @Option(help: "The certificate's file.")
+    @Option(help: "The file to write the certificate to.")
     var out: String?
 
-    @Option(help: "The decision's reason, a code on the ledger; without it the ground.")
+    @Option(help: "The decision's reason code for the ledger. (default: the ground)")
     var reason: String?
 
-    @Flag(help: "Only ask; a privacy officer decides.")
+    @Flag(help: "Only request the erasure; a privacy officer decides.")
     var ask = false
 
     @OptionGroup package var erasing: Erasing
@@ -50,16 +50,17 @@ struct EraseCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard ErasureGround(rawValue: ground) != nil else {
-            throw ValidationError("\(ground) is no ground; `cairn erase --help` lists them")
+            throw ValidationError(
+                "\(ground) is not a valid ground; `cairn erase --help` lists them")
         }
         guard ask == (out == nil) else {
-            throw ValidationError("name the certificate's file with --out, or only --ask")
+            throw ValidationError("specify the certificate file with --out, or use --ask")
         }
         guard !ask || reason == nil else {
-            throw ValidationError("--reason is the decision's, and --ask decides nothing")
+            throw ValidationError("--reason applies to a decision and cannot be used with --ask")
         }
         if let reason, !Name.isValid(reason) {
-            throw ValidationError("a reason has lower-case letters, digits and hyphens")
+            throw ValidationError("the reason must be lower-case letters, digits and hyphens")
         }
     }
 
@@ -69,7 +70,7 @@ struct EraseCommand: AsyncParsableCommand {
         try await erasing.server.withClient { client, wallet in
             let records = try await choice.records(
                 client, ground: reason == nil ? nil : ground,
-                what: reason == nil ? "asking for" : "erasing")
+                what: reason == nil ? "requesting erasure of" : "erasing")
             if reason != nil { try Self.confirm() }
             var erased: [(id: Digest, out: String)] = []
             for start in stride(from: 0, to: records.count, by: ErasureAct.recordsMax) {
@@ -77,7 +78,7 @@ struct EraseCommand: AsyncParsableCommand {
                 let id = try await erasing.submit(
                     .request(records: part, ground: ground, reason: reason), client, wallet)
                 guard let out else {
-                    erasing.output.tell("asked, erasure \(id)", [("erasure", "\(id)")])
+                    erasing.output.tell("requested erasure \(id)", [("erasure", "\(id)")])
                     continue
                 }
                 Output.error("erasure \(id)\n")
@@ -94,11 +95,11 @@ struct EraseCommand: AsyncParsableCommand {
     /// A mistyped id would take another patient's records. Scripts have no terminal, and go on.
     private static func confirm() throws {
         guard isatty(STDIN_FILENO) == 1 else { return }
-        Output.error("This cannot be taken back. Erase for good? [y/N] ")
+        Output.error("This cannot be undone. Erase permanently? [y/N] ")
         guard ["y", "yes"].contains(readLine()?.lowercased() ?? "") else {
             throw CommandFailure(
                 .refused, "not-erased", "nothing was erased",
-                hint: "`cairn get` shows what a record is")
+                hint: "inspect a record with `cairn get`")
         }
     }
 }

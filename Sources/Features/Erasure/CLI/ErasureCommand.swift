@@ -7,7 +7,7 @@ import LedgerCore
 struct ErasureCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "erasure",
-        abstract: "Decide about erasures, and say what must be kept and for how long.",
+        abstract: "Manage erasure requests, legal holds and retention.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn erasure list
@@ -26,7 +26,7 @@ struct ErasureCommand: ParsableCommand {
 struct ErasureListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List erasures that are open, legal holds, and the retention schedule.",
+        abstract: "List open erasures, legal holds and the retention schedule.",
         discussion: CommandStatus.discussion(examples: "  cairn erasure list"))
 
     @OptionGroup package var server: ServerOptions
@@ -43,14 +43,14 @@ struct ErasureListCommand: AsyncParsableCommand {
 struct ErasureApproveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "approve",
-        abstract: "Approve an erasure that was asked for. This cannot be taken back.",
+        abstract: "Approve an erasure request. This cannot be undone.",
         discussion: CommandStatus.discussion(
             examples: "  cairn erasure approve 9ac1… --reason checked --out 41.cert"))
 
     @OptionGroup package var which: ErasureChoice
     @OptionGroup package var why: ErasureReason
 
-    @Option(help: "The certificate's file.")
+    @Option(help: "The file to write the certificate to.")
     var out: String
 
     @OptionGroup package var erasing: Erasing
@@ -70,7 +70,8 @@ struct ErasureApproveCommand: AsyncParsableCommand {
 /// `cairn erasure refuse`
 struct ErasureRefuseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "refuse", abstract: "Refuse an erasure; whoever asked may appeal once.",
+        commandName: "refuse",
+        abstract: "Refuse an erasure request; the requester may appeal once.",
         discussion: CommandStatus.discussion(
             examples: "  cairn erasure refuse 9ac1… --reason must-be-kept"))
 
@@ -90,7 +91,7 @@ struct ErasureRefuseCommand: AsyncParsableCommand {
 struct ErasureAppealCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "appeal",
-        abstract: "Have a refusal looked at once more, by somebody else.",
+        abstract: "Appeal a refusal, for a different person to decide.",
         discussion: CommandStatus.discussion(
             examples: "  cairn erasure appeal 9ac1… --reason not-needed-any-more"))
 
@@ -109,7 +110,7 @@ struct ErasureAppealCommand: AsyncParsableCommand {
 struct ErasureCertificateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "certificate",
-        abstract: "Save the certificate of an erasure, with its timestamp as soon as there is one.",
+        abstract: "Save an erasure certificate, with its timestamp once available.",
         discussion: CommandStatus.discussion(
             examples: "  cairn erasure certificate 9ac1… --out 41.cert"))
 
@@ -143,8 +144,9 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
         erasing.output.tell(
             "\(out): \(certificate.count) bytes", [("erasure", "\(id)"), ("file", out)])
         Output.error(
-            "note: older backups of the keys still open older backups of the data; "
-                + "make both anew with `cairn backup`\n")
+            "note: older key backups can still decrypt older data backups; replace both with "
+                + "`cairn backup`\n"
+        )
     }
 
     /// The records are going all the same: to run the whole command again would not help.
@@ -153,6 +155,6 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
         let command = "cairn erasure certificate \(id) --out \(TerminalText.argument(out))"
         return CommandFailure(
             failure.exit, failure.code, failure.message,
-            hint: "\(failure.hint); `\(command)` gets it then")
+            hint: "\(failure.hint); then fetch the certificate with `\(command)`")
     }
 }

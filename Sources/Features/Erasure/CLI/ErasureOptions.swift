@@ -33,14 +33,14 @@ struct RecordChoice: ParsableArguments {
     @Argument(help: "Type/ID, or a record's 32 hexadecimal digits.")
     var record: String?
 
-    @Option(help: "A patient's id: all that is said of them.")
+    @Option(help: "A patient's id; selects all their records.")
     var subject: String?
 
     init() {}
 
     func validate() throws {
         guard (record == nil) != (subject == nil) else {
-            throw ValidationError("name a record, or --subject ID")
+            throw ValidationError("specify a record or --subject ID")
         }
     }
 
@@ -72,7 +72,7 @@ struct RecordChoice: ParsableArguments {
 
 /// An erasure or a hold on the command line.
 struct ErasureChoice: ParsableArguments {
-    @Argument(help: "Its id, as `cairn erasure list` shows it.")
+    @Argument(help: "The id, from `cairn erasure list`.")
     var id: String
 
     init() {}
@@ -81,7 +81,7 @@ struct ErasureChoice: ParsableArguments {
 
     func digest() throws -> Digest {
         guard let digest = Digest(hex: id) else {
-            throw ValidationError("an id has 64 hexadecimal digits, in lower case")
+            throw ValidationError("the id must be 64 lower-case hexadecimal digits")
         }
         return digest
     }
@@ -89,14 +89,14 @@ struct ErasureChoice: ParsableArguments {
 
 /// Why something is done, as a code.
 struct ErasureReason: ParsableArguments {
-    @Option(help: "A code that stands on the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason: String
 
     init() {}
 
     func validate() throws {
         guard Name.isValid(reason) else {
-            throw ValidationError("a reason has lower-case letters, digits and hyphens")
+            throw ValidationError("the reason must be lower-case letters, digits and hyphens")
         }
     }
 }

@@ -9,7 +9,7 @@ struct ErasureHoldCommand: AsyncParsableCommand {
         commandName: "hold",
         abstract: "Place a legal hold: until it is lifted, nobody can erase these records.",
         discussion: """
-            With --subject, what is written about the patient later is held too.
+            With --subject, the hold also covers the patient's future records.
 
 
             """
@@ -61,11 +61,11 @@ struct ErasureLiftCommand: AsyncParsableCommand {
 struct ErasureRetentionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "retention",
-        abstract: "Say for how long this member keeps its records.",
+        abstract: "Set this member's retention schedule.",
         discussion: """
-            The file has a rule on each line: type, country, from when the years count (change, \
-            birth or death), years. `*` stands for every type or country without a rule of its \
-            own, `#` begins a comment. It replaces the member's whole schedule.
+            The file has one rule per line: type, country, starting point (change, birth or death) \
+            and years. `*` matches any type or country without its own rule, and `#` starts a \
+            comment. The file replaces the member's whole schedule.
 
               * * change 10
               imagingstudy de change 30
@@ -97,7 +97,8 @@ struct ErasureRetentionCommand: AsyncParsableCommand {
             if words.isEmpty { return nil }
             guard words.count == 4, let years = UInt32(words[3]) else {
                 throw CommandFailure.usage(
-                    "this is no rule: \(line)", hint: "write TYPE COUNTRY change|birth|death YEARS")
+                    "invalid retention rule: \(line)",
+                    hint: "write TYPE COUNTRY change|birth|death YEARS")
             }
             var rule = WireRetentionRule()
             rule.type = words[0] == "*" ? "" : words[0].lowercased()

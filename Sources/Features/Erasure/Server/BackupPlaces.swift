@@ -95,10 +95,9 @@ struct ErasedSince {
                 guard own.contains(where: { (try? receipt.read(key: $0)) != nil }) else {
                     throw NodeError(
                         .conflict,
-                        "\(folder)/\(name) names what was erased, signed with a newer key of the "
-                            + "node than this backup of its keys has",
-                        hint: "use a newer backup of the keys; without it what was erased comes "
-                            + "back")
+                        "the erasure receipt \(folder)/\(name) is signed with a newer node key "
+                            + "than this key backup contains",
+                        hint: "use a newer key backup; otherwise erased records would be restored")
                 }
                 // The ledger may name it already, in blocks that this copy has not.
                 try receipts.keep(receipt, id)
@@ -120,8 +119,8 @@ struct ErasedSince {
             limitBytes: CertificateFile.bytesMax)
         guard let receipt else {
             throw NodeError(
-                .damaged, "\(path) is neither a receipt nor a certificate of an erasure",
-                hint: "without it something that was erased may come back; use another copy of it")
+                .damaged, "\(path) is not a valid erasure receipt or certificate",
+                hint: "without it, erased records could be restored; use another copy of the file")
         }
         return [receipt]
     }

@@ -292,12 +292,12 @@ package final class Eraser: Sendable {
             hold = CollectionHold.forRound(directory)
         }
         guard let hold else {
-            throw NodeError(.unavailable, "a backup is being made, and sealed bytes wait for it")
+            throw NodeError(.unavailable, "a backup is running; encrypted data is removed after it")
         }
         defer { hold.release() }
         let isGone = try await vault.removeBytes(of: work) { CrashPoint.afterWithdrawing.pass() }
         guard isGone else {
-            throw NodeError(.unavailable, "a provider has not let go of an erased pack")
+            throw NodeError(.unavailable, "a storage backend has not deleted an erased pack yet")
         }
     }
 }

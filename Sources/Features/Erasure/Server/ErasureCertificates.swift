@@ -66,7 +66,7 @@ package struct ErasureCertificates: Sendable {
                 throw NodeError(
                     missing.contains(own) ? .gone : .unavailable,
                     "this node does not have the receipt of member \(missing[0])",
-                    hint: "ask the custodian's node, or look for the certificate handed out")
+                    hint: "ask the custodian's node, or use the certificate already issued")
             }
             try await Task.sleep(for: .milliseconds(ErasureCertificates.pollMs))
         }
@@ -76,15 +76,15 @@ package struct ErasureCertificates: Sendable {
         let end = ContinuousClock.now + .milliseconds(ErasureCertificates.waitMs)
         while true {
             guard let erasure = try eraser.reader.state.erasure(id) else {
-                throw NodeError(.notFound, "the ledger knows no erasure with this id")
+                throw NodeError(.notFound, "the ledger has no erasure with this id")
             }
             switch erasure.standing {
             case .done: return
             case .approved: break
             default:
                 throw NodeError(
-                    .conflict, "this erasure was not approved, so that nothing was erased",
-                    hint: "GET /api/v1/erasures/\(id) says how it stands")
+                    .conflict, "this erasure was not approved, so nothing was erased",
+                    hint: "GET /api/v1/erasures/\(id) shows its status")
             }
             guard ContinuousClock.now < end else {
                 throw NodeError(
@@ -103,7 +103,7 @@ package struct ErasureCertificates: Sendable {
             if isDone(proof) { return proof }
             guard ContinuousClock.now < end else {
                 throw NodeError(
-                    .unavailable, "no state root that covers the erasure came in time",
+                    .unavailable, "timed out waiting for a state root that covers the erasure",
                     hint: "try again in a moment")
             }
             try await Task.sleep(for: .milliseconds(ErasureCertificates.pollMs))
@@ -148,12 +148,12 @@ package struct ErasureCertificates: Sendable {
         let isFree = eraser.isAnswering.compareExchange(
             expected: false, desired: true, ordering: .acquiringAndReleasing)
         guard isFree.exchanged else {
-            throw NodeError(.busy, "another certificate is being answered", hint: "try again")
+            throw NodeError(.busy, "another certificate is being checked", hint: "try again")
         }
         defer { eraser.isAnswering.store(false, ordering: .releasing) }
         guard let signed = try eraser.receipts.read(id) else {
             throw NodeError(
-                .notFound, "this node has no receipt of such an erasure",
+                .notFound, "this node has no receipt for this erasure",
                 hint: "ask the nodes that the certificate names")
         }
         let receipt = try Wire.decode(
@@ -179,8 +179,8 @@ package struct ErasureCertificates: Sendable {
         guard silent.isEmpty || fragments > 0 || !answer.present.isEmpty else {
             throw NodeError(
                 .unavailable,
-                "provider \(silent.joined(separator: ", ")) does not say whether it has fragments",
-                hint: "ask again once it answers")
+                "storage backend \(silent.joined(separator: ", ")) did not report its fragments",
+                hint: "try again once the backend responds")
         }
         answer.fragments = UInt32(clamping: fragments)
         // One that was emptied before it went has nothing to tell.

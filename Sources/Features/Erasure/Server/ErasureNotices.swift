@@ -53,9 +53,9 @@ extension Notice.Kind {
     }
     /// It was decided about records that one wanted erased: the erasure's id.
     package static let erasureDecided = Notice.Kind(
-        "erasure-decided", headline: "It was decided about the erasure that you asked for"
+        "erasure-decided", headline: "Your erasure request was decided"
     ) { about in
-        "it was decided about the erasure that you asked for: \(about)"
+        "your erasure request was decided: \(about)"
     }
 }
 

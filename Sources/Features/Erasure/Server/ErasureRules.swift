@@ -16,7 +16,7 @@ extension Records {
     package func requireErasable(_ rows: [VersionRow], ground: String) async throws {
         guard let ground = ErasureGround(rawValue: ground) else {
             throw NodeError(
-                .badRequest, "the ground is not on the list",
+                .badRequest, "unknown erasure ground",
                 hint: ErasureGround.allCases.map(\.rawValue).joined(separator: ", "))
         }
 
@@ -30,7 +30,7 @@ extension Records {
             }
             guard !isHeld else {
                 throw NodeError(
-                    .conflict, "legal-hold: \(row.reference) must stay as long as a hold is on it",
+                    .conflict, "legal-hold: \(row.reference) is under a legal hold",
                     hint: "cairn erasure list names the officer who placed it")
             }
         }
@@ -56,7 +56,7 @@ extension Records {
                 guard let author, try isPatient(author, of: subjects) else {
                     throw NodeError(
                         .conflict, "author: \(row.reference) was not written by its patient alone",
-                        hint: "where the patient wants it gone all the same, the ground is "
+                        hint: "if the patient still wants it erased, use the ground "
                             + ErasureGround.patientRequest.rawValue)
                 }
             }
@@ -85,8 +85,10 @@ extension Records {
         throw NodeError(
             .conflict,
             "retention: \(row.reference) is kept \(when): \(rule.years) years from \(rule.trigger)",
-            hint: "the schedule is on the ledger; grounds that do not wait for it are listed in "
-                + "docs/guides/erasure.md")
+            hint:
+                "the schedule is on the ledger; grounds exempt from it are listed in "
+                + "docs/guides/erasure.md"
+        )
     }
 
     /// From when a rule's years count, milliseconds since 1970; `nil` where that has not come yet,
@@ -164,8 +166,8 @@ extension Records {
         guard left.isEmpty else {
             let names = Set(left.map(\.reference)).sorted().joined(separator: ", ")
             throw NodeError(
-                .conflict, "nobody asked for the files that go with these records: \(names)",
-                hint: "erase each of them first, then approve this")
+                .conflict, "the request omits files that these records reference: \(names)",
+                hint: "erase each file first, then approve this request")
         }
     }
 
@@ -194,7 +196,7 @@ extension Records {
                 continue
             }
             throw NodeError(
-                .forbidden, "patients and guardians ask for the erasure of records of their own",
+                .forbidden, "patients and guardians can request erasure only of their own records",
                 hint: "ask the member's privacy officer")
         }
     }

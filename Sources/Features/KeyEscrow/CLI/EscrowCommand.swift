@@ -9,11 +9,11 @@ import LedgerCore
 struct EscrowCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "escrow",
-        abstract: "Have other members keep this one's keys, and get them back.",
+        abstract: "Escrow this member's keys with other members, and recover them.",
         discussion: """
-            Each of the named members' nodes keeps the sealed keys and a part of what opens them. \
-            So many of them together give the keys back, and fewer can do nothing with theirs. \
-            `cairn backup --escrow` copies the data. docs/operations/backup.md shows the whole way.
+            Each holder's node stores the encrypted keys and one share of the secret that decrypts \
+            them. A threshold of holders can recover the keys; fewer cannot. `cairn backup \
+            --escrow` copies the data. See docs/operations/backup.md.
 
             """
                 + CommandStatus.discussion(
@@ -34,12 +34,12 @@ struct EscrowCommand: ParsableCommand {
 struct EscrowSetCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set",
-        abstract: "Name the members' nodes that keep this member's keys.",
+        abstract: "Set the nodes that hold this member's keys in escrow.",
         discussion: """
-            Run it on the node's machine, as the node's user, while the node runs. The addresses \
-            are those at which other members' nodes are reached (--peer-listen). The node that \
-            orders for the others needs a backup under an offline key as well: holders let keys go \
-            by a transaction, and without that node there is none.
+            Run this on the node's machine, as the node's user, while the node is running. Use the \
+            peer addresses of the other members' nodes (--peer-listen). The ordering node also \
+            needs a backup under an offline key: holders release their shares with a transaction, \
+            which is impossible without that node.
 
             """
                 + CommandStatus.discussion(
@@ -50,14 +50,17 @@ struct EscrowSetCommand: AsyncParsableCommand {
     @Option(help: "The node's data directory.")
     var data = "./data"
 
-    @Option(help: "So many holders together give the keys back, 2 or more and not all.")
+    @Option(help: "The number of holders needed to recover the keys: at least 2, and not all.")
     var threshold = 2
 
-    @Option(help: "The https address of another member's node; once for each.")
+    @Option(help: "The https address of another member's node; repeat for each holder.")
     var holder: [String]
 
     @Flag(
-        help: "They also keep what opens in an emergency while this node is away, of each patient.")
+        help:
+            "Also store each patient's emergency set, for break-glass access while this node is "
+            + "down."
+    )
     var emergencySets = false
 
     @OptionGroup package var output: OutputOptions
@@ -66,7 +69,7 @@ struct EscrowSetCommand: AsyncParsableCommand {
 
     func validate() throws {
         for text in holder where ServerAddress(text)?.scheme != "https" {
-            throw ValidationError("\(text) is no https address")
+            throw ValidationError("\(text) is not a valid https address")
         }
     }
 
@@ -86,7 +89,7 @@ struct EscrowSetCommand: AsyncParsableCommand {
 /// `cairn escrow status`
 struct EscrowStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "status", abstract: "Show who keeps this member's keys, and since when.",
+        commandName: "status", abstract: "Show the escrow holders and how current their keys are.",
         discussion: CommandStatus.discussion(examples: "  cairn escrow status --data ./data"))
 
     @Option(help: "The node's data directory.")
@@ -106,7 +109,8 @@ struct EscrowStatusCommand: AsyncParsableCommand {
 /// `cairn escrow end`
 struct EscrowEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "end", abstract: "Have all holders destroy what they keep of the keys.",
+        commandName: "end",
+        abstract: "End escrow and have all holders destroy their copies of the keys.",
         discussion: CommandStatus.discussion(examples: "  cairn escrow end --data ./data"))
 
     @Option(help: "The node's data directory.")
@@ -158,14 +162,14 @@ enum EscrowTelling {
     private static func lines(_ state: WireEscrowState?) -> [String] {
         guard let state, !state.holders.isEmpty else {
             return [
-                "nobody keeps this member's keys" + (state.map { ": \($0.problem)" } ?? "")
+                "this member's keys are not in escrow" + (state.map { ": \($0.problem)" } ?? "")
             ]
         }
         let first =
             "\(state.settled) of \(state.holders.count) holders have the keys as of "
-            + "\(FHIRTime.minute(Int64(clamping: state.createdMs))); \(state.threshold) together "
-            + "give them back"
-        let problem = state.problem.isEmpty ? [String]() : ["in the way: \(state.problem)"]
+            + "\(FHIRTime.minute(Int64(clamping: state.createdMs))); \(state.threshold) are needed "
+            + "for recovery"
+        let problem = state.problem.isEmpty ? [String]() : ["problem: \(state.problem)"]
         return [first] + problem
             + state.holders.map { holder in
                 "\(holder.url) \(words(holder))"
@@ -177,15 +181,15 @@ enum EscrowTelling {
         guard let sets else { return [] }
         let standing =
             sets.asOfMs == 0
-            ? "emergency sets are on their way"
-            : "emergency sets are there, as of \(FHIRTime.minute(Int64(clamping: sets.asOfMs)))"
+            ? "emergency sets are being uploaded"
+            : "emergency sets are stored, as of \(FHIRTime.minute(Int64(clamping: sets.asOfMs)))"
         return [standing + (sets.problem.isEmpty ? "" : ": \(sets.problem)")]
     }
 
     private static func words(_ holder: WireEscrowHolder) -> String {
-        if holder.dropped { return "is still to destroy what it has" }
+        if holder.dropped { return "has yet to destroy its copy" }
         if holder.settled { return "has the keys" }
-        return holder.has ? "has the keys, and older ones" : "has not got the newest keys"
+        return holder.has ? "has the keys, and older ones" : "does not have the newest keys"
     }
 
     /// For scripts.

@@ -11,11 +11,12 @@ import NodeSupport
 struct EscrowRecoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Make a lost node's folder again, from a backup and the keys that others keep.",
+        abstract: "Restore a lost node's data directory from a backup and escrowed keys.",
         discussion: """
-            It shows a key, and waits until administrators of enough holders have let their parts \
-            go to that: call them, and compare. It may be stopped and run again meanwhile. Then it \
-            restores as `cairn restore` does, without any key or passphrase of the old machine.
+            Prints a recovery key and waits until the administrators of enough holders have \
+            released their shares to it. Phone them and compare the key. You can stop and rerun \
+            the command meanwhile. It then restores like `cairn restore`, without any key or \
+            passphrase from the old machine.
 
             """
                 + CommandStatus.discussion(
@@ -23,13 +24,13 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
                           cairn escrow recover --from ../backup --data ./data
                         """))
 
-    @Option(help: "The folder of a backup that was made with --escrow.")
+    @Option(help: "The directory of a backup made with --escrow.")
     var from: String
 
-    @Option(help: "The data directory to make; it does not exist, or is empty.")
+    @Option(help: "The data directory to create; it must be absent or empty.")
     var data: String
 
-    @Option(help: "The https address of a holder's node, where it has moved; once for each.")
+    @Option(help: "The https address of a holder's node that has moved; repeat for each.")
     var holder: [String] = []
 
     @OptionGroup package var output: OutputOptions
@@ -38,7 +39,7 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
 
     func validate() throws {
         for text in holder where ServerAddress(text)?.scheme != "https" {
-            throw ValidationError("\(text) is no https address")
+            throw ValidationError("\(text) is not a valid https address")
         }
     }
 
@@ -60,8 +61,8 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
         }
         Output.error(
             """
-            These keys open with \(recovery.plan.threshold) of \(recovery.plan.holders.count) \
-            holders. Call their administrators, and let them run:
+            Recovery needs \(recovery.plan.threshold) of \(recovery.plan.holders.count) \
+            holders. Phone their administrators and ask them to run:
 
               cairn escrow release \(recovery.owner) \(recovery.keyName)
 
@@ -109,13 +110,15 @@ struct EscrowRecoverCommand: AsyncParsableCommand {
                 do {
                     let answer = try await EscrowWiring.post(
                         EscrowPath.request.text, recovery.request, client)
-                    if try recovery.take(answer, from: url) { tell("\(url) has let its part go") }
+                    if try recovery.take(answer, from: url) {
+                        tell("\(url) has released its share")
+                    }
                 } catch {
-                    tell("\(url): \((error as? NodeError)?.message ?? "its answer is none")")
+                    tell("\(url): \((error as? NodeError)?.message ?? "invalid response")")
                 }
             }
             for url in recovery.withoutKeys { tell("\(url) has no keys of this member") }
-            for url in recovery.altered { tell("\(url) gives a part that was altered") }
+            for url in recovery.altered { tell("\(url) returned an altered share") }
             if let found = try recovery.found() { return found }
             try await Task.sleep(for: .milliseconds(EscrowRecoverCommand.pauseMs))
         }

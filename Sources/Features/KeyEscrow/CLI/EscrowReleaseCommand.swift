@@ -9,12 +9,12 @@ import NodeSupport
 struct EscrowReleaseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "release",
-        abstract: "Let a member that lost its keys have this member's part of them.",
+        abstract: "Release this member's key share to a member that lost its keys.",
         discussion: """
-            For an administrator of a member that keeps them. MEMBER and KEY are what \
-            `cairn escrow recover` shows to whoever recovers. Call them, under a number that you \
-            know, and compare: whoever gets enough parts can read every record of that member. It \
-            stands on the ledger, for every member to see.
+            For an administrator of an escrow holder. `cairn escrow recover` shows MEMBER and KEY \
+            to the person recovering. Phone them on a number that you know and compare both: \
+            anyone with enough shares can read every record of that member. The release is \
+            recorded on the ledger, visible to every member.
 
 
             """
@@ -24,16 +24,16 @@ struct EscrowReleaseCommand: AsyncParsableCommand {
                           cairn escrow release 5d0c… 91ab… --withdraw
                         """))
 
-    @Argument(help: "The id of the member whose keys they are.")
+    @Argument(help: "The id of the member that owns the keys.")
     var member: String
 
-    @Argument(help: "The key to which the part goes.")
+    @Argument(help: "The recovery key to release the share to.")
     var key: String
 
-    @Flag(help: "Take it back. A part that was fetched before is not called back by that.")
+    @Flag(help: "Withdraw the release. This does not recall a share that was already fetched.")
     var withdraw = false
 
-    @Flag(help: "Do not ask whether it was compared.")
+    @Flag(help: "Do not ask for confirmation that the key was compared.")
     var yes = false
 
     @OptionGroup package var change: PeopleChange
@@ -43,7 +43,7 @@ struct EscrowReleaseCommand: AsyncParsableCommand {
     func validate() throws {
         guard Identifier(hex: member) != nil, Digest(hex: key) != nil else {
             throw ValidationError(
-                "a member's id has 32 and a key 64 hexadecimal digits, in lower case")
+                "the member id must be 32 and the key 64 lower-case hexadecimal digits")
         }
     }
 
@@ -52,12 +52,12 @@ struct EscrowReleaseCommand: AsyncParsableCommand {
         guard let owner = Identifier(hex: member) else { return }
         if !withdraw, !yes {
             Output.error(
-                "Does whoever recovers the keys of member \(member) see this key?\n  \(key)\n"
-                    + "Let your part go? [y/N] ")
+                "Does the person recovering the keys of member \(member) see this key?\n  \(key)\n"
+                    + "Release your share? [y/N] ")
             guard ["y", "yes"].contains(readLine()?.lowercased() ?? "") else {
                 throw CommandFailure(
-                    .refused, "not-released", "nothing was let go",
-                    hint: "compare the key first, over a channel that you know")
+                    .refused, "not-released", "the key share was not released",
+                    hint: "compare the key first, over a trusted channel")
             }
         }
         let name = EscrowRelease.attribute(of: owner)

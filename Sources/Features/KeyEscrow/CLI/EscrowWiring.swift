@@ -13,7 +13,7 @@ package enum EscrowWiring {
     package static func connect(_ node: CairnNode) -> HolderConnection.Connect {
         { url in
             guard let server = ServerAddress(url) else {
-                throw NodeError(.badRequest, "\(url) is no address")
+                throw NodeError(.badRequest, "\(url) is not a valid address")
             }
             let certificates = try PeerWiring.certificates(node.identity, hosts: [])
             let answering = Answering()
@@ -29,7 +29,7 @@ package enum EscrowWiring {
             }
             guard let peer = answering.node else {
                 await client.shutdown()
-                throw NodeError(.unavailable, "\(url) shows no certificate")
+                throw NodeError(.unavailable, "\(url) presented no certificate")
             }
             return HolderConnection(
                 node: peer, post: { try await post($0, $1, client) },
@@ -92,7 +92,7 @@ private final class Answering: Sendable {
     func note(_ node: PeerDirectory.Node) throws {
         try found.withLock { found in
             guard found == nil || found?.id == node.id else {
-                throw PeerRefusal(.unknownKey, "another node answers than before")
+                throw PeerRefusal(.unknownKey, "a different node responded than before")
             }
             found = node
         }

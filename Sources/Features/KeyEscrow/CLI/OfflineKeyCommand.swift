@@ -6,7 +6,7 @@ import Identity
 struct OfflineKeyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "offline-key",
-        abstract: "A key for a safe, which opens backups of keys.",
+        abstract: "Manage the offline key that decrypts key backups.",
         discussion: CommandStatus.discussion(
             examples: "  cairn escrow offline-key create --out safe.key --public offline.pub"),
         subcommands: [OfflineKeyCreateCommand.self])
@@ -16,12 +16,12 @@ struct OfflineKeyCommand: ParsableCommand {
 struct OfflineKeyCreateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create",
-        abstract: "Draw a key, and write its two halves.",
+        abstract: "Generate an offline key pair.",
         discussion: """
-            Print the file --out and put the paper into a safe, or carry it away on a stick; then \
-            remove it from this machine. The file --public stays: `cairn backup --keys FILE \
-            --offline-key offline.pub` seals keys to it without asking for a passphrase, and \
-            `cairn restore --keys FILE --offline-key safe.key` opens them.
+            Print the --out file and put it in a safe, or move it to removable media; then delete \
+            it from this machine. Keep the --public file: `cairn backup --keys FILE --offline-key \
+            offline.pub` encrypts the keys to it without a passphrase, and `cairn restore --keys \
+            FILE --offline-key safe.key` decrypts them.
 
 
             """
@@ -29,10 +29,10 @@ struct OfflineKeyCreateCommand: AsyncParsableCommand {
                     examples:
                         "  cairn escrow offline-key create --out safe.key --public offline.pub"))
 
-    @Option(help: "Where the secret half goes; nothing is overwritten.")
+    @Option(help: "The file for the private key; it must not exist.")
     var out: String
 
-    @Option(name: .customLong("public"), help: "Where the public half goes.")
+    @Option(name: .customLong("public"), help: "The file for the public key.")
     var publicFile: String
 
     @OptionGroup package var output: OutputOptions
@@ -44,7 +44,7 @@ struct OfflineKeyCreateCommand: AsyncParsableCommand {
         try key.write(to: out)
         try FileWriting.write(key.publicKey.bytes, to: publicFile)
         output.tell(
-            "print \(out), put it into a safe, and remove it here; \(publicFile) stays",
+            "print \(out), put it in a safe and delete it here; keep \(publicFile)",
             [("out", out), ("public", publicFile)])
     }
 }

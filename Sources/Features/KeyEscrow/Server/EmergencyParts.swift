@@ -24,14 +24,15 @@ extension BreakGlassService {
             try isOwn(glass, of: peer, keys, asking: custodian), glass.untilMs > clock()
         else {
             throw NodeError(
-                .forbidden, "node \(peer.id) names an emergency that is none of its own")
+                .forbidden, "node \(peer.id) sent a break-glass access that is not its own")
         }
         let isFinal = try await isFinal(
             glass.id, since: .now, within: BreakGlassService.silentForSet)
         guard try isFinal || keepEvidence(glass, of: peer.member) else {
             throw NodeError(
-                .busy, "node \(peer.id) names many emergencies that the ledger does not have",
-                hint: "this one counts as soon as the ledger has it")
+                .busy,
+                "node \(peer.id) sent too many break-glass accesses that are not on the ledger",
+                hint: "this one is accepted once it is on the ledger")
         }
         return try holdings.answer(request, about: glass.terms.wanted)
     }

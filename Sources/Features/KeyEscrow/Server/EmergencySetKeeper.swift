@@ -251,7 +251,7 @@ package struct EmergencySetKeeper: Sendable {
             return try work.state.holders.isEmpty ? files.endSets() : files.keep(work.state)
         }
         if let problem = try files.exclusion(of: work.connections, from: work.plan, draft.state) {
-            throw NodeError(.conflict, problem, hint: "name another holder")
+            throw NodeError(.conflict, problem, hint: "choose another holder")
         }
         let subjects = work.subjects.union(work.owed.map(\.subject))
         try await handOut(subjects, &work)

@@ -86,10 +86,10 @@ struct EmergencySetOpener: Sendable {
             throw NodeError(
                 .unavailable,
                 ([
-                    "\(found.numbers.count) of the \(own.holding.deposit.threshold) parts are here "
-                        + "that open the emergency set"
+                    "only \(found.numbers.count) of the \(own.holding.deposit.threshold) key "
+                        + "shares needed to decrypt the emergency set are available"
                 ] + problems.sorted()).joined(separator: "; "),
-                hint: "it opens as soon as another of these nodes answers")
+                hint: "the set opens as soon as another of these nodes responds")
         }
     }
 

@@ -123,8 +123,8 @@ struct EscrowDraft {
             else { continue }
             guard members.insert(member).inserted else {
                 throw NodeError(
-                    .conflict, "\(url) is a node of this member, or of one that is named already",
-                    hint: "each holder is another member: cairn escrow set")
+                    .conflict, "\(url) is a node of this member or of another listed holder",
+                    hint: "each holder must be a different member: cairn escrow set")
             }
             keys[url] = try XWingMLKEM768X25519.PublicKey(
                 rawRepresentation: node.description_p.sealingKey)
@@ -132,7 +132,7 @@ struct EscrowDraft {
         guard keys.count >= Int(plan.threshold) else {
             throw NodeError(
                 .unavailable,
-                "\(keys.count) of the holders have answered, and \(plan.threshold) are needed")
+                "\(keys.count) of the holders responded, but \(plan.threshold) are needed")
         }
         return keys
     }
@@ -150,7 +150,7 @@ struct EscrowDraft {
             _ = try backup.writeKeys(head, KeysBackup.passphrase(secret), .minimum)
             if try EscrowKeys(files, keys()) == before { return before }
         }
-        throw NodeError(.unavailable, "keys change one after the other")
+        throw NodeError(.unavailable, "the keys kept changing while they were being copied")
     }
 
     /// SHA-256 and length of a file.

@@ -29,7 +29,8 @@ extension EscrowHoldings {
         let folder = sets(owner)
         guard held.hasDeposit else { return try endSets(in: folder) }
         guard held.names.count <= EscrowLimit.names else {
-            throw NodeError(.tooLarge, "the emergency set has more names than a holder keeps")
+            throw NodeError(
+                .tooLarge, "the emergency set has more identifiers than a holder accepts")
         }
         let names = try held.names.map { try Digest(field: $0, of: "emergency set") }
         let secret = held.sealed.isEmpty ? nil : opened(held.deposit)
@@ -39,8 +40,9 @@ extension EscrowHoldings {
                     && Digest.sha256([UInt8](held.sealed)).bytes.field == held.deposit.file
         else {
             throw NodeError(
-                .badRequest, "the emergency set is not whole, or its part does not open",
-                hint: "hand it over again")
+                .badRequest,
+                "the emergency set is incomplete, or its key share cannot be decrypted",
+                hint: "send it again")
         }
         try requireSpace(bytes.count)
         try FileSystem.makeDirectory(folder, mode: 0o700)

@@ -42,7 +42,7 @@ package struct EscrowHoldings: Sendable {
         _ piece: [UInt8], at offset: UInt64, of deposit: Identifier, from owner: Identifier
     ) throws {
         guard piece.count <= EscrowLimit.pieceBytes, offset < EscrowLimit.fileBytes else {
-            throw NodeError(.tooLarge, "the keys are larger than a holder takes")
+            throw NodeError(.tooLarge, "the key file is larger than a holder accepts")
         }
         try requireSpace(piece.count)
         try FileSystem.makeDirectory(folder(owner), mode: 0o700)
@@ -52,7 +52,8 @@ package struct EscrowHoldings: Sendable {
         guard descriptor >= 0 else { throw FileStream.failure("cannot write", path) }
         defer { close(descriptor) }
         guard lseek(descriptor, 0, SEEK_END) >= off_t(offset) else {
-            throw NodeError(.conflict, "a piece of the keys is missing", hint: "begin again")
+            throw NodeError(
+                .conflict, "a chunk of the key file is missing", hint: "restart the upload")
         }
         guard pwrite(descriptor, piece, piece.count, off_t(offset)) == piece.count,
             fsync(descriptor) == 0
@@ -85,13 +86,14 @@ package struct EscrowHoldings: Sendable {
             WireEscrowDeposit.self, from: bytes, what: "deposit",
             limitBytes: EscrowLimit.messageBytes)
         guard let id = Identifier(wire.deposit), wire.owner == owner.bytes.field else {
-            throw NodeError(.badRequest, "the deposit is not of the member that sends it")
+            throw NodeError(.badRequest, "the deposit does not belong to the sending member")
         }
         let (digest, size) = try EscrowDraft.digest(file(owner, id))
         guard digest == wire.file, size == wire.fileBytes, let secret = opened(wire) else {
             throw NodeError(
-                .badRequest, "the deposit does not belong to its file, or its part does not open",
-                hint: "hand it over again")
+                .badRequest,
+                "the deposit does not match its file, or its key share cannot be decrypted",
+                hint: "send it again")
         }
         var holding = WireEscrowHolding()
         holding.deposit = wire
@@ -115,7 +117,7 @@ package struct EscrowHoldings: Sendable {
         let all = try holdings(of: owner)
         guard kept.isEmpty || all.contains(where: { $0.deposit.deposit == kept.field }) else {
             throw NodeError(
-                .notFound, "this node does not have that deposit", hint: "hand it over again")
+                .notFound, "this node does not have that deposit", hint: "send it again")
         }
         for holding in all where holding.deposit.deposit != kept.field {
             try destroy(holding, of: owner)
@@ -258,7 +260,7 @@ package struct EscrowHoldings: Sendable {
         _ request: WireEscrowRequest
     ) throws -> (kept: Int, deposits: [WireEscrowDeposit]) {
         guard let owner = Identifier(request.owner) else {
-            throw NodeError(.badRequest, "the request names no member")
+            throw NodeError(.badRequest, "the request does not specify a member")
         }
         let all = try holdings(of: owner)
         let key = EscrowRelease.name(of: [UInt8](request.key))
@@ -297,8 +299,8 @@ package struct EscrowHoldings: Sendable {
             deposits.contains(where: { $0.deposit == request.deposit })
         else {
             throw NodeError(
-                .forbidden, "nobody has let these keys go to this request",
-                hint: "an administrator here runs cairn escrow release")
+                .forbidden, "the key share has not been released to this recovery key",
+                hint: "an administrator of this holder must run cairn escrow release")
         }
         return try FileStream(reading: file(owner, id)).piece(
             at: request.offset, EscrowLimit.pieceBytes)

@@ -182,7 +182,7 @@ package struct EscrowKeeper: Sendable {
         refused.refusedMs = plan.wantedMs
         refused.problem = problem
         try files.keep(refused)
-        throw NodeError(.conflict, problem, hint: "name another holder")
+        throw NodeError(.conflict, problem, hint: "choose another holder")
     }
 
     /// What a holder signed, where it is what it should say.
@@ -270,8 +270,9 @@ private struct Round {
             guard try file.size <= EscrowLimit.fileBytes else {
                 throw NodeError(
                     .tooLarge,
-                    "the keys are more than the 4 GiB that a holder takes; run cairn escrow end, "
-                        + "and seal backups to an offline key")
+                    "the keys exceed the 4 GiB that a holder accepts; run cairn escrow end and "
+                        + "encrypt backups to an offline key"
+                )
             }
             var offset: UInt64 = 0
             while true {
@@ -301,7 +302,7 @@ private struct Round {
             let answer = try await connection.post(EscrowPath.settle.text, [UInt8](kept))
             guard connection.node.id == node,
                 try keeper.isReceipt(answer, by: node, for: kept)
-            else { throw NodeError(.damaged, "its receipt does not hold") }
+            else { throw NodeError(.damaged, "the holder's receipt is invalid") }
             state.holders[index].settled = true
             state.holders[index].receipt = answer.field
             try files.keep(state)
@@ -323,7 +324,7 @@ extension EscrowFiles {
             guard let member = connections[url]?.node.member,
                 let why = residency.excludes(try state.jurisdiction(of: member))
             else { continue }
-            return "\(url) gets no keys: its member is \(why)"
+            return "\(url) cannot hold keys: its member is \(why)"
         }
         return nil
     }

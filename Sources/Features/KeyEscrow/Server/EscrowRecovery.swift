@@ -50,8 +50,8 @@ package struct EscrowRecovery: Sendable {
         let manifest = try BackupTarget(path: DataDirectory(target).path).read()
         guard let manifest, let network = Digest(manifest.network) else {
             throw NodeError(
-                .notFound, "\(target) holds no whole backup",
-                hint: "name the folder that was given to cairn backup --to")
+                .notFound, "\(target) contains no complete backup",
+                hint: "specify the directory that was passed to cairn backup --to")
         }
         guard manifest.hasEscrow else {
             throw NodeError(
@@ -201,9 +201,9 @@ package struct EscrowRecovery: Sendable {
         unlink(path)
         throw NodeError(
             .damaged,
-            "no holder gives the keys' file as it was: "
+            "no holder returned an intact key file: "
                 + problems.joined(separator: "; "),
-            hint: "ask another holder to let the keys go, too")
+            hint: "ask another holder to release its share too")
     }
 
     /// Makes the node's folder from the backup and the keys.

@@ -8,10 +8,10 @@ import LedgerCore
 struct ApproveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "approve",
-        abstract: "Agree that a file leaves your member, or refuse it.",
+        abstract: "Approve or refuse the release of a file.",
         discussion: """
-            `cairn inbox` shows what awaits your answer, and `cairn release list` who asked and \
-            who has answered. One refusal ends it. What concerns the whole ledger is approved with \
+            `cairn inbox` shows requests that await your decision, and `cairn release list` shows \
+            who asked and who has decided. One refusal ends a request. For network proposals, use \
             `cairn network approve`.
 
 
@@ -27,7 +27,7 @@ struct ApproveCommand: AsyncParsableCommand {
 
     @Option(
         help: """
-            Refuse it, for a reason that stands on the ledger: lower-case letters, digits, hyphens.
+            Refuse, with a reason code for the ledger: lower-case letters, digits, hyphens.
             """)
     var refuse: String?
 
@@ -40,7 +40,7 @@ struct ApproveCommand: AsyncParsableCommand {
     func validate() throws {
         _ = try ReleaseID.read(id)
         guard refuse.map(Name.isValid) ?? true else {
-            throw ValidationError("a reason has lower-case letters, digits and hyphens")
+            throw ValidationError("the reason must be lower-case letters, digits and hyphens")
         }
     }
 
@@ -64,8 +64,8 @@ struct ApproveCommand: AsyncParsableCommand {
     private static func find(_ id: Digest, _ client: CairnHTTPClient) async throws -> JSONView {
         guard let found = try await ReleaseID.find(id, client) else {
             throw CommandFailure(
-                .refused, "unknown-release", "nobody asks you about \(id)",
-                hint: "`cairn release list` shows what you are asked about")
+                .refused, "unknown-release", "no release request \(id) is addressed to you",
+                hint: "`cairn release list` shows your release requests")
         }
         return found
     }

@@ -10,11 +10,11 @@ import LedgerCore
 struct ReleaseCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "release",
-        abstract: "Ask a member for a file that several people must agree to hand out.",
+        abstract: "Request a file whose release needs approval by several people.",
         discussion: """
-            They answer with `cairn approve`. One refusal ends it, and so does its last day. Once \
-            all have agreed, the file comes once, sealed to you, and `cairn open` opens it. \
-            docs/guides/releases.md has the rules.
+            Approvers respond with `cairn approve`. One refusal, or the deadline, ends the \
+            request. Once approved, the file can be fetched once, encrypted to you; `cairn open` \
+            decrypts it. See docs/guides/releases.md.
 
             """
                 + CommandStatus.discussion(
@@ -34,7 +34,7 @@ struct ReleaseCommand: ParsableCommand {
 struct ReleaseAskCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "ask",
-        abstract: "Ask for a record as it is now, or for a file.",
+        abstract: "Request a file or the current version of a record.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn release ask Binary/91c0 --purpose treat
@@ -45,10 +45,10 @@ struct ReleaseAskCommand: AsyncParsableCommand {
     var record: String
 
     @Option(
-        help: "What for: \(PurposeOfUse.allCases.map(\.rawValue).joined(separator: ", ")).")
+        help: "The purpose: \(PurposeOfUse.allCases.map(\.rawValue).joined(separator: ", ")).")
     var purpose = PurposeOfUse.treat.rawValue
 
-    @Option(help: "How many days they have to answer, 1 to 30.")
+    @Option(help: "Days that approvers have to respond, 1 to 30.")
     var days: UInt64 = 7
 
     @OptionGroup package var holder: HolderOptions
@@ -59,9 +59,9 @@ struct ReleaseAskCommand: AsyncParsableCommand {
     init() {}
 
     func validate() throws {
-        guard (1...30).contains(days) else { throw ValidationError("--days is 1 to 30") }
+        guard (1...30).contains(days) else { throw ValidationError("--days must be 1 to 30") }
         guard PurposeOfUse(rawValue: purpose) != nil else {
-            throw ValidationError("\(purpose) is no purpose; --help lists them")
+            throw ValidationError("\(purpose) is not a valid purpose; --help lists them")
         }
     }
 
@@ -85,7 +85,7 @@ struct ReleaseAskCommand: AsyncParsableCommand {
 struct ReleaseListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List what you asked for, and what you are asked about.",
+        abstract: "List release requests made by you or addressed to you.",
         discussion: CommandStatus.discussion(examples: "  cairn release list"))
 
     @OptionGroup package var server: ServerOptions
@@ -96,9 +96,9 @@ struct ReleaseListCommand: AsyncParsableCommand {
     func run() async throws {
         try await server.list(
             "releases", at: "/api/v1/releases", output,
-            nothing: "nobody asks you for a file, nor did you ask"
+            nothing: "you have no release requests"
         ) { release in
-            let awaits = release["awaitsYou"]?.bool == true ? " Your answer is awaited." : ""
+            let awaits = release["awaitsYou"]?.bool == true ? " Awaiting your decision." : ""
             return "\(release["id"]?.string ?? "")  \(release["text"]?.string ?? "")\(awaits)"
         }
     }
@@ -108,17 +108,17 @@ struct ReleaseListCommand: AsyncParsableCommand {
 struct ReleaseFetchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "fetch",
-        abstract: "Fetch a file that all agreed to hand out: it comes once.",
+        abstract: "Fetch an approved file. It can be fetched only once.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn release fetch 07be… --out report.sealed
                   cairn open report.sealed --out report.pdf
                 """))
 
-    @Argument(help: "Its id, as `cairn release list` shows it.")
+    @Argument(help: "The release's id, from `cairn release list`.")
     var id: String
 
-    @Option(help: "The file to write, which `cairn open` opens.")
+    @Option(help: "The file to write; decrypt it with `cairn open`.")
     var out: String
 
     @OptionGroup package var holder: HolderOptions
@@ -138,7 +138,7 @@ struct ReleaseFetchCommand: AsyncParsableCommand {
                 try await $0.fetchRelease(id) { try file.write($0) }
             }
             try file.finish()
-            output.tell("\(out): sealed to you; `cairn open` opens it", [("file", out)])
+            output.tell("\(out): encrypted to you; decrypt it with `cairn open`", [("file", out)])
         }
     }
 }
@@ -147,11 +147,11 @@ struct ReleaseFetchCommand: AsyncParsableCommand {
 struct ReleasePolicyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "policy",
-        abstract: "Say who must agree before a file leaves your member.",
+        abstract: "Set who must approve the release of this member's files.",
         discussion: """
-            It takes an administrator. Without a policy nobody can ask. Whoever asks counts as one \
-            who agrees, where the policy names them. `cairn network --help` has the words. Where \
-            there is a policy, those whom it names agree to the next one with `cairn approve`; \
+            Requires an administrator. Without a policy, nobody can request a release. A requester \
+            who matches the policy counts as an approver. See `cairn network --help` for the \
+            syntax. Changing a policy needs approval under the current one, with `cairn approve`; \
             patients are not asked.
 
             """
@@ -160,7 +160,7 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
                           cairn release policy "and(role:patient, role:administrator)"
                         """))
 
-    @Argument(help: "Whose stamps a release takes.")
+    @Argument(help: "The signature policy that a release must satisfy.")
     var policy: String
 
     @Option(help: "How many days an approved file can be fetched, 1 to 30.")
@@ -173,7 +173,9 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
     init() {}
 
     func validate() throws {
-        guard (1...30).contains(openDays) else { throw ValidationError("--open-days is 1 to 30") }
+        guard (1...30).contains(openDays) else {
+            throw ValidationError("--open-days must be 1 to 30")
+        }
     }
 
     func run() async throws {
@@ -191,8 +193,8 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
             let isWaiting = try await ReleaseID.find(id, client)?["standing"]?.string == "pending"
             output.tell(
                 isWaiting
-                    ? "others must agree before files take \(text): cairn approve \(id)"
-                    : "files take \(text)",
+                    ? "the release policy \(text) awaits approval: cairn approve \(id)"
+                    : "the release policy is \(text)",
                 [("policy", policy.text()), ("release", "\(id)")])
         }
     }
@@ -202,7 +204,7 @@ struct ReleasePolicyCommand: AsyncParsableCommand {
 struct HolderOptions: ParsableArguments {
     @Option(
         name: .customLong("at"),
-        help: "The address of a node of the member that has it. (default: your own member's)")
+        help: "The address of the custodian's node. (default: your own member's)")
     var address: String?
 
     init() {}
@@ -214,7 +216,7 @@ struct HolderOptions: ParsableArguments {
         guard let address else { return try await body(own) }
         guard let server = ServerAddress(address) else {
             throw CommandFailure.usage(
-                "\(address) is no server address", hint: "write it as http://host:port")
+                "\(address) is not a valid server address", hint: "write it as http://host:port")
         }
         return try await CairnHTTPClient.with(
             server: server, credentials: .wallet(wallet), body: body)
@@ -224,7 +226,7 @@ struct HolderOptions: ParsableArguments {
 enum ReleaseID {
     static func read(_ text: String) throws -> Digest {
         guard let id = Digest(hex: text) else {
-            throw ValidationError("an id has 64 hexadecimal digits, in lower case")
+            throw ValidationError("the id must be 64 lower-case hexadecimal digits")
         }
         return id
     }

@@ -53,15 +53,15 @@ extension Notice.Kind {
     /// One's answer is awaited: a release's id.
     package static let releaseAwaits = Notice.Kind(
         "release-awaits", isAwaited: true,
-        headline: "A file, or who must agree to such, awaits your answer under “Asked for”"
+        headline: "A file release or release policy awaits your decision under “Asked for”"
     ) { about in
-        "a file, or who must agree to such, awaits your answer: cairn approve \(about)"
+        "a file release or release policy awaits your decision: cairn approve \(about)"
     }
     /// A file that one asked for was approved, refused or given, or is too late: its id.
     package static let releaseDecided = Notice.Kind(
-        "release-decided", headline: "It was decided about a file that you asked for"
+        "release-decided", headline: "Your release request was decided"
     ) { about in
-        "the file that you asked for: cairn release list, \(about)"
+        "your release request was decided: cairn release list, \(about)"
     }
 }
 

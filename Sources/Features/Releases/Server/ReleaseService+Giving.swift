@@ -30,30 +30,32 @@ extension ReleaseService {
         let person = request.caller.person
         guard var entry = try state.release(id), Identifier(entry.person) == person else {
             throw NodeError(
-                .notFound, "you asked for no file under this id",
-                hint: "`cairn release list` shows what you asked for")
+                .notFound, "you have no release request with this id",
+                hint: "`cairn release list` shows your requests")
         }
         // What others agreed to for people of a member ends with its part in the network.
         guard try state.member(request.caller.member)?.isStruck != true else {
-            throw NodeError(.forbidden, "your member takes no part in the network any more")
+            throw NodeError(.forbidden, "your member was removed from the network")
         }
         // Then nothing went out, whatever the ledger took.
         if unheard.withLock({ $0.contains(id) }) { entry.givenMs = 0 }
         try requireOpen(entry)
         guard let terms = try terms(entry) else {
             throw NodeError(
-                .notFound, "this node was not asked for the file",
-                hint: "fetch it from the node that was: --at")
+                .notFound, "this release was requested at another node",
+                hint: "fetch the file from that node with --at")
         }
         let wanted = try self.file(terms)
         // First: the ledger takes any patient for the one concerned, also one who asked and does
         // not know whether there is such a record.
         let isPatients = try await requireAgreement(entry, wanted)
-        guard let file = wanted else { throw NodeError(.gone, "there is no such record here") }
+        guard let file = wanted else {
+            throw NodeError(.gone, "the requested record does not exist on this node")
+        }
         guard let card = try? card([UInt8](terms.card), of: person) else {
             throw NodeError(
-                .gone, "the key is not yours any more with which you asked for this file",
-                hint: "ask for the file again")
+                .gone, "the key with which you requested this file is no longer yours",
+                hint: "request the file again")
         }
         try await requirePermitted(entry, id, file, isPatients, request)
         let content = try await content(of: file.found, version: file.version)
@@ -91,14 +93,16 @@ extension ReleaseService {
         case .approved: return
         case .pending:
             throw NodeError(
-                .conflict, "not all have agreed yet", hint: "`cairn release list` shows who has")
-        case .refused: throw NodeError(.forbidden, "somebody refused to hand this file out")
+                .conflict, "this release is not approved yet",
+                hint: "`cairn release list` shows who has agreed")
+        case .refused: throw NodeError(.forbidden, "this release request was refused")
         case .expired:
-            throw NodeError(.gone, "the time for this is over", hint: "ask for the file again")
+            throw NodeError(
+                .gone, "this release request has expired", hint: "request the file again")
         case .given:
             throw NodeError(
-                .gone, "this file was handed out, which is done once",
-                hint: "ask for it again, where it did not arrive")
+                .gone, "this file was already fetched, and can be fetched only once",
+                hint: "if it did not arrive, request it again")
         }
     }
 
@@ -124,9 +128,11 @@ extension ReleaseService {
         try await trail.settle(reader.request)
         guard isPermitted else {
             throw NodeError(
-                .forbidden, "this record takes the patient's agreement, or they forbid it",
-                hint: "ask the patient; the member's policy can name them, too. A file also takes "
-                    + "a record that names it")
+                .forbidden, "this record needs the patient's approval, or the patient objects",
+                hint:
+                    "ask the patient, whom the release policy can name as an approver; a file "
+                    + "must also be referenced by a record"
+            )
         }
     }
 
@@ -162,7 +168,7 @@ extension ReleaseService {
         let stored = try await records.open(row, isDecided: true)
         guard row.type == "Binary" || stored.sidecar.patient == file.data.subject else {
             throw NodeError(
-                .conflict, "the record is about somebody else by now", hint: "ask for it again")
+                .conflict, "the record now belongs to another patient", hint: "request it again")
         }
         return ReleasedContent(try stored.served())
     }

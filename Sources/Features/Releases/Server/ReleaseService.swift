@@ -65,7 +65,7 @@ package final class ReleaseService: Sendable {
         let parts = reference.split(separator: "/", omittingEmptySubsequences: false)
         guard parts.count == 2, parts.allSatisfy({ !$0.isEmpty }) else {
             throw NodeError(
-                .badRequest, "it is not said which record is wanted", hint: "write Type/id")
+                .badRequest, "no record is specified", hint: "write Type/id")
         }
         let own = try self.card(card, of: person)
         // Some cards have a key to which nothing can be sealed.
@@ -183,9 +183,11 @@ package final class ReleaseService: Sendable {
         let file = try terms(entry).flatMap(self.file)
         guard try await isAsked(intent.author, entry, file) else {
             throw NodeError(
-                .forbidden, "nobody asks you about this file",
-                hint: "answer at the node that was asked for it; `cairn release list` shows what "
-                    + "awaits you there")
+                .forbidden, "you are not an approver of this release",
+                hint:
+                    "respond at the node that received the request; `cairn release list` there "
+                    + "shows what awaits your decision"
+            )
         }
         // Where all had agreed, the ledger opens a file anew for each who agrees later. It knows an
         // answer that is sent again because no reply came.
@@ -194,8 +196,8 @@ package final class ReleaseService: Sendable {
         else { return }
         guard try await asked(id, entry, for: intent.author)?.standing == .pending else {
             throw NodeError(
-                .conflict, "all have agreed already whom this takes",
-                hint: "where the file was not fetched in time, it is asked for again")
+                .conflict, "this release already has all required approvals",
+                hint: "if the file was not fetched in time, it must be requested again")
         }
     }
 
@@ -245,8 +247,8 @@ package final class ReleaseService: Sendable {
         }
         guard try entry.isApproved(by: signers) else {
             throw NodeError(
-                .forbidden, "somebody who agreed may not speak for this patient, or not any more",
-                hint: "others can still agree; or ask for the file again")
+                .forbidden, "an approver is not, or is no longer, entitled to act for this patient",
+                hint: "others can still approve; or request the file again")
         }
         return signers.contains { $0.roles.contains(where: ReleaseService.patients.contains) }
     }
@@ -269,8 +271,8 @@ package final class ReleaseService: Sendable {
     }
 
     private static let badCard = NodeError(
-        .badRequest, "the card is none of yours",
-        hint: "make one with `cairn wallet card`, by a key that is on the ledger")
+        .badRequest, "the card does not belong to you",
+        hint: "create one with `cairn wallet card`, using a key that is on the ledger")
 
     // MARK: Terms
 

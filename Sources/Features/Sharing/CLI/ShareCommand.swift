@@ -12,9 +12,9 @@ struct ShareCommand: ParsableCommand {
         commandName: "share",
         abstract: "Share a patient's records with another member.",
         discussion: """
-            That member's people read them through their own node, as copies that say whose they \
-            are and cannot be changed there. It takes the role practitioner or privacy-officer. \
-            docs/guides/sharing.md says what the other members see of it.
+            That member's staff read the records on their own node, as read-only copies that name \
+            their custodian. Requires the practitioner or privacy-officer role. \
+            docs/guides/sharing.md explains what other members can see.
 
             """
                 + CommandStatus.discussion(
@@ -32,7 +32,7 @@ struct ShareCommand: ParsableCommand {
 struct ShareOpenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open",
-        abstract: "Share records: all that is said of a patient, later records too, or some.",
+        abstract: "Share all of a patient's records, including future ones, or a selection.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn share open 41 --with Clinic
@@ -45,13 +45,13 @@ struct ShareOpenCommand: AsyncParsableCommand {
     @Option(name: .customLong("with"), help: "The other member: its name or id.")
     var member: String
 
-    @Option(help: "These records alone, with the files that they name: Type/ID, by commas.")
+    @Option(help: "Only these records and their files: Type/ID, comma-separated.")
     var records: String?
 
-    @Option(help: "The last day, as 2027-06-30 (UTC). (default: until it is ended)")
+    @Option(help: "The last day, such as 2027-06-30 (UTC). (default: no end date)")
     var until: String?
 
-    @Option(help: "What for: \(SharePurpose.allCases.map(\.rawValue).joined(separator: ", ")).")
+    @Option(help: "The purpose: \(SharePurpose.allCases.map(\.rawValue).joined(separator: ", ")).")
     var purpose = SharePurpose.treat.rawValue
 
     @OptionGroup package var channel: ChannelOptions
@@ -62,7 +62,8 @@ struct ShareOpenCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard SharePurpose(rawValue: purpose) != nil else {
-            throw ValidationError("\(purpose) is no purpose; `cairn share open --help` lists them")
+            throw ValidationError(
+                "\(purpose) is not a valid purpose; `cairn share open --help` lists them")
         }
         _ = try (untilMs(), OptionList.parts(records))
     }
@@ -70,7 +71,7 @@ struct ShareOpenCommand: AsyncParsableCommand {
     private func untilMs() throws -> UInt64? {
         try until.map {
             guard let end = FHIRTime.range($0)?.highMs, end > 0 else {
-                throw ValidationError("\($0) is no day; write it as 2027-06-30")
+                throw ValidationError("\($0) is not a valid date; write it as 2027-06-30")
             }
             return UInt64(end)
         }
@@ -99,7 +100,7 @@ struct ShareOpenCommand: AsyncParsableCommand {
 struct ShareListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List what this member shares with others, and they with it.",
+        abstract: "List this member's outgoing and incoming shares.",
         discussion: CommandStatus.discussion(examples: "  cairn share list"))
 
     @OptionGroup package var server: ServerOptions
@@ -116,17 +117,17 @@ struct ShareListCommand: AsyncParsableCommand {
 struct ShareEndCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "end",
-        abstract: "End a share: nobody reads under it any more, and the copies are destroyed.",
+        abstract: "End a share: access under it stops and the copies are destroyed.",
         discussion: """
-            Either member can end it. What somebody read, printed or took over into a record of \
-            their own stays with them.
+            Either member can end a share. Anything already read, printed or copied into another \
+            record remains.
 
             """ + CommandStatus.discussion(examples: "  cairn share end 07be… --reason moved-away"))
 
-    @Argument(help: "Its id, as `cairn share list` shows it.")
+    @Argument(help: "The share's id, from `cairn share list`.")
     var id: String
 
-    @Option(help: "A code that stands on the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: "A reason code for the ledger: lower-case letters, digits, hyphens.")
     var reason = "withdrawn"
 
     @OptionGroup package var channel: ChannelOptions
@@ -137,10 +138,10 @@ struct ShareEndCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard Digest(hex: id) != nil else {
-            throw ValidationError("an id has 64 hexadecimal digits, in lower case")
+            throw ValidationError("the id must be 64 lower-case hexadecimal digits")
         }
         guard Name.isValid(reason) else {
-            throw ValidationError("a reason has lower-case letters, digits and hyphens")
+            throw ValidationError("the reason must be lower-case letters, digits and hyphens")
         }
     }
 

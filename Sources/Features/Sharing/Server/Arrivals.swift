@@ -93,7 +93,7 @@ struct Arrivals {
             return pass(wire, place)
         }
         guard Identifier(entry.custodian) == custodian, let segment = wire.segments.first else {
-            throw refusal(place, "its custodian is another")
+            throw refusal(place, "it has a different custodian")
         }
         let keys = try ArrivingVersion(
             slot: [UInt8](wire.slot), locator: place.locator, ring: ring)
@@ -107,7 +107,7 @@ struct Arrivals {
         }
         let content: [UInt8]
         do { content = try keys.open(segment) } catch {
-            throw refusal(place, "its content does not open")
+            throw refusal(place, "its content cannot be decrypted")
         }
         if segment.number == 0, segment.final {
             try add(place, keys, try beside(wire, keys, place), content)
@@ -146,7 +146,7 @@ struct Arrivals {
                     && $0.previous + 1 == wire.version
             })
         else {
-            throw NodeError(.unprocessable, "the ledger does not know a version that is shared")
+            throw NodeError(.unprocessable, "a shared version is not on the ledger")
         }
         return Place(
             record: record, version: wire.version,
@@ -158,7 +158,7 @@ struct Arrivals {
         _ wire: WireSharedVersion, _ keys: ArrivingVersion, _ place: Place
     ) throws -> WireSharedSidecar {
         guard let bytes = try? keys.openBeside([UInt8](wire.beside)) else {
-            throw refusal(place, "what stands beside its content does not open")
+            throw refusal(place, "its metadata cannot be decrypted")
         }
         return try Wire.decode(
             WireSharedSidecar.self, from: bytes, what: "shared version",
@@ -174,7 +174,7 @@ struct Arrivals {
             ElementLines.visit(content, $0)
         }
         guard isOpened, beside.contentBytes == UInt64(content.count) else {
-            throw refusal(place, "its content is not what was committed to")
+            throw refusal(place, "its content does not match its commitment")
         }
         try append(place, keys, beside, content, held: held, isSealed: false)
     }
@@ -187,7 +187,7 @@ struct Arrivals {
         let type = made.sidecar.type
         // The index would refuse it, once its bytes are in the vault.
         guard copies.allSatisfy({ $0.held.record != place.record || $0.sidecar.type == type })
-        else { throw refusal(place, "its type is another than before") }
+        else { throw refusal(place, "its resource type has changed") }
         copies.append(
             ArrivedCopy(
                 held: held ?? newCopy(place), sidecar: made.sidecar, content: content,
@@ -247,7 +247,7 @@ struct Arrivals {
             arrival.content += content
             guard arrival.content.count <= Arrivals.contentBytesMax else {
                 await taker.abandon(share)
-                throw refusal(place, "it is larger than any resource")
+                throw refusal(place, "it exceeds the maximum resource size")
             }
         }
         taker.arriving[share] = arrival
@@ -267,13 +267,13 @@ struct Arrivals {
         }
         do {
             guard arrival.beside.contentBytes == UInt64(arrival.sizeBytes) else {
-                throw refusal(place, "its content has another size")
+                throw refusal(place, "its content has the wrong size")
             }
             try append(place, keys, arrival.beside, [], held: arrival.held, isSealed: true)
             guard let copy = copies.last else { return }
             let sealed = try await upload.seal(sidecar: copy.sidecar.bytes)
             guard sealed.commitment == place.commitment else {
-                throw refusal(place, "its content is not what was committed to")
+                throw refusal(place, "its content does not match its commitment")
             }
             try taker.vault.keystore.note([copy.held])
             try await upload.finish()
@@ -286,8 +286,8 @@ struct Arrivals {
     private func refusal(_ place: Place, _ why: String) -> NodeError {
         NodeError(
             .unprocessable,
-            "record \(place.record), version \(place.version), that is shared is refused: \(why)",
-            hint: "its custodian can look with cairn verify")
+            "shared record \(place.record), version \(place.version), is refused: \(why)",
+            hint: "its custodian can check it with cairn verify")
     }
 }
 

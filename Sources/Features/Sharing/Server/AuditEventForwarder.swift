@@ -162,7 +162,7 @@ final class AuditEventForwarder: Sendable {
                 read.isSound
             else {
                 throw NodeError(
-                    .forbidden, "node \(peer.id) tells of a read that is none of its own")
+                    .forbidden, "node \(peer.id) reported a read that is not its own")
             }
             receipts.append(try receipt(signed, read, of: peer.member))
             last = read.place

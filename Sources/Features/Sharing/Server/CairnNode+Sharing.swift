@@ -23,7 +23,7 @@ extension CairnNode {
         do {
             return try await sharing.taker.take(batch, from: peer.member)
         } catch let fault as KeyringFault {
-            throw NodeError(.forbidden, "\(fault): what was handed over is refused")
+            throw NodeError(.forbidden, "\(fault): the shared batch is refused")
         }
     }
 }

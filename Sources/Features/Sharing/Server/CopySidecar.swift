@@ -140,7 +140,7 @@ struct CopySidecar {
 
     private var refusal: NodeError {
         NodeError(
-            .unprocessable, "record \(record) that is shared is not what it says of itself",
-            hint: "its custodian can look with cairn verify")
+            .unprocessable, "shared record \(record) does not match its metadata",
+            hint: "its custodian can check it with cairn verify")
     }
 }

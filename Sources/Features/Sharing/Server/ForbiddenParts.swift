@@ -95,7 +95,7 @@ extension ShareReceiver {
     /// Takes note of what the patient behind a share forbids this member.
     func note(forbidden batch: WireShareBatch, of id: Digest, _ earlier: WireKeptShare) throws {
         guard batch.forbidden.sizeBytes <= ShareReceiver.forbiddenBytesMax else {
-            throw NodeError(.tooLarge, "more is forbidden of a share than any node tells")
+            throw NodeError(.tooLarge, "the share's objections exceed the size limit")
         }
         var kept = earlier
         kept.progress.withheld = batch.withheld

@@ -166,8 +166,9 @@ final class Relationships: Sendable {
             else { continue }
             throw NodeError(
                 .unavailable,
-                "no treatment opens records to another member while an objection is lost with a "
-                    + "backup. Have it said anew, then end this one: \(id)")
+                "relationship-based sharing is suspended because an objection was lost in a "
+                    + "restore; have the patient repeat it, then end the lost one: \(id)"
+            )
         }
     }
 

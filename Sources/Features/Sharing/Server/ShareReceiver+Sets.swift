@@ -24,7 +24,7 @@ extension ShareReceiver {
         defer { turn.end() }
         guard let share = try state.share(glass.id), !share.isOver(atMs: clock()) else {
             throw NodeError(
-                .unavailable, "the emergency is over, or has not begun for this node",
+                .unavailable, "the break-glass access has ended, or this node has not seen it yet",
                 hint: "try again in a moment")
         }
         let handle = try Identifier(field: set.handle, of: "emergency set")
@@ -36,8 +36,8 @@ extension ShareReceiver {
             guard try glass.terms.wanted.isMet(by: JSONDocument(parsing: patient.content).root)
             else {
                 throw NodeError(
-                    .notFound, "the custodian's patient with this identifier is somebody else",
-                    hint: "look at the kind of identifier, and at the date of birth")
+                    .notFound, "the custodian's patient with this identifier is a different person",
+                    hint: "check the identifier's system and the date of birth")
             }
         }
         var kept = try vault.keystore.kept(glass.id) ?? WireKeptShare()

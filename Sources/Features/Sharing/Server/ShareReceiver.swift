@@ -145,7 +145,7 @@ package final class ShareReceiver: Sendable {
     ) async throws {
         // Everybody's copies wait for these, also in an emergency.
         guard batch.versions.count <= ShareSender.versionsMax else {
-            throw NodeError(.tooLarge, "more records come at once than any node hands over")
+            throw NodeError(.tooLarge, "the shared batch contains too many versions")
         }
         let turn = await turns.take(Eraser.copies)
         defer { turn.end() }

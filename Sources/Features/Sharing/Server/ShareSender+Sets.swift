@@ -106,7 +106,7 @@ extension ShareSender {
             var problem = VaultProblem.error(error)
             // It would be waited for as for what is out of reach.
             if try await vault.isLost(row.locator) {
-                problem = NodeError(.damaged, "too little is left of \(row.reference)")
+                problem = NodeError(.damaged, "too few fragments remain of \(row.reference)")
             }
             // What is damaged keeps the rest from nobody, but a set says whose it is.
             guard (problem as? NodeError)?.code == .damaged, row.type != "Patient" else {

@@ -229,8 +229,8 @@ package final class ShareSender: Sendable {
         if let known = troubled.withLock({ $0.min { $0.key < $1.key }?.value }) { return known }
         let lost = table.lost
         return lost.first.map { first in
-            "consents and objections that were stamped after the backup from which this node came "
-                + "do not hold: \(lost.count). Have them said anew, then end these; the first is "
+            "consents and objections signed after this node's backup were lost in the restore: "
+                + "\(lost.count). Have patients repeat them, then end the lost ones; the first is "
                 + "\(first)"
         }
     }

@@ -6,15 +6,19 @@ extension APIOperation {
             ("application/x-www-form-urlencoded", APISchema.emergencyForm)
         ]
         return APIOperation(
-            summary: "Where a person without a key signs in anew to open them.", body: form,
+            summary:
+                "Returns the URL at which a person without a key signs in again to confirm "
+                + "break-glass access.",
+            body: form,
             answers: [(200, [(json, APISchema.object([("location", APISchema.string)]))])],
             problems: [404, 413, 429, 503])
     }
 
     static var emergencies: APIOperation {
         one(
-            "Emergencies of this member, or for its records, and how many the network had in a "
-                + "year.", json,
+            "Break-glass accesses by this member or to its records, and the network's yearly "
+                + "counts.",
+            json,
             APISchema.named("Emergencies"))
     }
 
@@ -23,8 +27,9 @@ extension APIOperation {
             ("application/x-www-form-urlencoded", APISchema.emergencyForm)
         ]
         return APIOperation(
-            summary: "Opens a patient's records in an emergency; the event stands on the "
-                + "ledger. It takes the person's own key.",
+            summary:
+                "Grants break-glass access to a patient's records and records the event on the "
+                + "ledger. Requires the person's own key.",
             body: form, answers: [(201, [(json, APISchema.named("BrokenGlass"))])],
             problems: [413, 429, 503, 507])
     }

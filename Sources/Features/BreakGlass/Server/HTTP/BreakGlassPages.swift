@@ -22,7 +22,7 @@ extension BreakGlassFeature: PageContributor {
         case .refusedPatient(let id):
             let form = try EmergencyForm(
                 caller, node, hasAccounts: hasAccounts, words: "Patient/\(id)",
-                label: "The patient of this page, or an identifier as on a card or wristband")
+                label: "This patient, or an identifier from a card or wristband")
             return form.map { form in { form.write(&$0, isOpen: true) } }
         case .network:
             let now = handlers.clock()
@@ -48,6 +48,6 @@ extension BreakGlassFeature {
         html.element(
             "p", [("class", "quiet"), ("id", "emergencies")],
             "Records opened in an emergency within a year: \(all) (\(reasons)). "
-                + (waiting == 0 ? "Somebody else reviewed each." : "Not reviewed yet: \(waiting)."))
+                + (waiting == 0 ? "All have been reviewed." : "Not reviewed yet: \(waiting)."))
     }
 }

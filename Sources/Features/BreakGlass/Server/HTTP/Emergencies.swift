@@ -46,7 +46,8 @@ extension Handlers {
                 let pairs = try? QueryString.pairs(form)
             else {
                 throw NodeError(
-                    .badRequest, "the body is no form", hint: "send identifier=VALUE&reason=CODE")
+                    .badRequest, "the body is not a valid form",
+                    hint: "send identifier=VALUE&reason=CODE")
             }
             return FHIRParameters(pairs)
         }
@@ -58,8 +59,8 @@ extension Handlers {
         let custodian = try form.value("custodian").map {
             guard let id = Identifier(hex: $0) else {
                 throw NodeError(
-                    .badRequest, "the custodian is no member's id",
-                    hint: "leave it out, or take it from the network page")
+                    .badRequest, "the custodian is not a valid member id",
+                    hint: "omit it, or copy the id from the network page")
             }
             return id
         }

@@ -70,13 +70,14 @@ struct EmergencyForm {
                 }
                 html.element(
                     "p",
-                    "The records open for you, for a day. That you opened them stands on the "
-                        + "ledger, and somebody else reviews it.")
+                    "You get access for one day. The access is recorded on the ledger and "
+                        + "reviewed by another person."
+                )
                 let hasKey = !stamping.passkeys.isEmpty || !stamping.keys.isEmpty
                 if !hasKey, !hasAccounts {
                     html.element("p") { html in
                         html.text(
-                            "Your device confirms that it is you. It has no key yet: make one ")
+                            "Your device confirms your identity. It has no key yet: create one ")
                         html.text("before you need it, under ")
                         html.element("a", [("href", "/keys")], "Your keys")
                         html.text(".")

@@ -2,13 +2,14 @@ import HTTPKit
 
 extension APIOperation {
     static var patientConsents: APIOperation {
-        page("What a patient permits and forbids.", problems: [404, 410, 429, 503, 507])
+        page("A patient's consents and objections.", problems: [404, 410, 429, 503, 507])
     }
 
     static var consents: APIOperation {
         one(
-            "A patient's consents and objections that are in force, or will be, as FHIR "
-                + "Consents; for the patient, guardians and staff.", json,
+            "A patient's current and future consents and objections as FHIR Consents; for the "
+                + "patient, guardians and staff.",
+            json,
             APISchema.object([("consents", APISchema.list(APISchema.any))]),
             query: [
                 Parameter(
@@ -19,9 +20,9 @@ extension APIOperation {
 
     static var prepareConsent: APIOperation {
         APIOperation(
-            summary: "Keeps the terms of a FHIR Consent"
-                + "; it begins with a transaction of the contract basis that opens what "
-                + "`command` holds (docs/guides/consent.md).",
+            summary:
+                "Stores the terms of a FHIR Consent. It takes effect once `command` is submitted "
+                + "in a transaction of the basis contract (docs/guides/consent.md).",
             body: [(json, APISchema.any)],
             answers: [
                 (
@@ -40,7 +41,7 @@ extension APIOperation {
 
     static var duties: APIOperation {
         one(
-            "What laws demand of this member's records, with the statutes.", json,
+            "The legal duties on this member's records, with their statutes.", json,
             APISchema.object([
                 (
                     "duties",
@@ -56,13 +57,13 @@ extension APIOperation {
 
     static var prepareDuty: APIOperation {
         APIOperation(
-            summary: "Keeps the terms of a FHIR Consent"
-                + " that a law demands"
-                + "; it begins with a transaction of the contract basis that opens what "
-                + "`command` holds (docs/guides/consent.md).",
+            summary:
+                "Stores the terms of a legal duty, given as a FHIR Consent. It takes effect once "
+                + "`command` is submitted in a transaction of the basis contract "
+                + "(docs/guides/consent.md).",
             query: [
                 Parameter(
-                    name: "statute", summary: "Its code, which stands on the ledger.",
+                    name: "statute", summary: "The statute's code, recorded on the ledger.",
                     schema: APISchema.pattern("^[a-z0-9-]{1,64}$"), isRequired: true)
             ],
             body: [(json, APISchema.any)],

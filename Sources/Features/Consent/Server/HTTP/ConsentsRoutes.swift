@@ -19,7 +19,8 @@ extension Handlers {
             limitBytes: GatewayLimits.consentBodyBytesMax
         ) { body in
             guard let document = try? JSONDocument(parsing: body) else {
-                throw NodeError(.badRequest, "the body is no JSON", hint: "send a FHIR Consent")
+                throw NodeError(
+                    .badRequest, "the body is not valid JSON", hint: "send a FHIR Consent")
             }
             return try ConsentDocument.read(document.root) {
                 try node.access.consents.actor($0, for: reader)
@@ -79,7 +80,9 @@ extension Handlers {
         let parameters = FHIRParameters(try call.parameters())
         try parameters.requireOnly(["subject"])
         guard let subject = parameters.value("subject") else {
-            throw NodeError(.badRequest, "whose consents?", hint: "subject=ID of a patient")
+            throw NodeError(
+                .badRequest, "the subject parameter is missing", hint: "add subject=ID of a patient"
+            )
         }
         let person = try call.requireCaller().person
         let reader = try reader(call)

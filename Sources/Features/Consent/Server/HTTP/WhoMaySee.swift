@@ -33,8 +33,9 @@ extension Handlers {
                 html.element("h1", "Who may see these records")
                 html.element(
                     "p", [("class", "lead")],
-                    "What is said here holds at once. What is forbidden wins over everything but "
-                        + "an emergency, the law, and an order with its result.")
+                    "Changes take effect immediately. If you forbid access, the only exceptions "
+                        + "are emergencies, legal duties, and orders with their results."
+                )
                 html.element("ul", [("id", "known")]) { html in
                     for consent in known {
                         html.element("li") { html in
@@ -47,11 +48,11 @@ extension Handlers {
                                 [
                                     ("type", "button"), ("class", "plain"),
                                     ("data-end", "\(consent.id)"),
-                                ], "Take back")
+                                ], "Withdraw")
                         }
                     }
                 }
-                if known.isEmpty { html.element("p", "Nothing is said yet.") }
+                if known.isEmpty { html.element("p", "There are no consent rules yet.") }
                 guard speaks else { return }
                 if !known.isEmpty { html.element("p", [("class", "quiet")], ConsentWords.end) }
                 ConsentForm.write(
@@ -83,10 +84,10 @@ enum ConsentForm {
                     + choices.map { ($0.value, $0.name + ($0.place.map { ", \($0)" } ?? "")) })
             html.select("of", "member", members)
             html.element("label") { html in
-                html.text("to see my records, until (or leave it empty)")
+                html.text("to see my records, until (optional)")
                 html.void("input", [("name", "until"), ("type", "date")])
             }
-            html.element("button", [("class", "first")], "Stamp it")
+            html.element("button", [("class", "first")], "Sign and save")
             html.element("p", [("role", "status"), ("id", "state")], "")
         }
     }
@@ -96,17 +97,17 @@ enum ConsentForm {
 enum ConsentWords {
     /// What somebody should know before they take something back.
     static let end =
-        "What you take back holds no more from that moment on, and copies that another member got "
-        + "by it are destroyed. What somebody read, printed or took over into a record of their "
-        + "own stays with them."
+        "A rule that you withdraw ends immediately, and copies that another member received under "
+        + "it are destroyed. Anything already read, printed or copied into another record "
+        + "remains."
 
     /// Who said it, where it was not the patient.
     static func speaker(_ consent: Consents.Known) -> String {
         switch (Capacity(rawValue: consent.basis.opened.capacity), consent.draft.legal) {
-        case (.guardian, "prn"), (.guardian, "mth"), (.guardian, "fth"): " A parent said it."
-        case (.guardian, "guard"), (.guardian, ""): " A guardian said it."
-        case (.guardian, _): " Somebody with a power of attorney said it."
-        case (.witnessed, _): " Two of the staff wrote it down."
+        case (.guardian, "prn"), (.guardian, "mth"), (.guardian, "fth"): " Signed by a parent."
+        case (.guardian, "guard"), (.guardian, ""): " Signed by a guardian."
+        case (.guardian, _): " Signed under a power of attorney."
+        case (.witnessed, _): " Recorded by two staff members."
         default: ""
         }
     }
@@ -128,20 +129,20 @@ enum ConsentWords {
             words += ", for \(codes(provision.purposes))"
         }
         if !provision.sensitivity.isEmpty {
-            words += draft.forbids ? ", as far as they are " : ", also what is "
+            words += draft.forbids ? ", if they are labelled " : ", including those labelled "
             words +=
                 provision.sensitivity == Choice<Sensitivity>.all.codes
                 ? "sensitive" : codes(provision.sensitivity)
         }
-        if draft.isOfSome { words += ", and only some of them" }
+        if draft.isOfSome { words += ", limited to selected records" }
         if provision.dataFromMs != 0 || provision.dataUntilMs != 0 {
-            words += ", and only those of a certain time"
+            words += ", limited to records from a certain period"
         }
         if draft.hasExceptions {
             words += ", with exceptions"
         }
         if !draft.untouched.isEmpty {
-            words += ", which says nothing of what is \(codes(draft.untouched))"
+            words += ", not covering records labelled \(codes(draft.untouched))"
         }
         if draft.fromMs != 0 { words += ", from \(FHIRTime.day(Int64(clamping: draft.fromMs)))" }
         if draft.untilMs != 0 {

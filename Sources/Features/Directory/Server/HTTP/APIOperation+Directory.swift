@@ -4,8 +4,9 @@ import HTTPKit
 extension APIOperation {
     static var directory: APIOperation {
         one(
-            "Members, their nodes, people and care teams, as FHIR has them "
-                + "(docs/guides/network.md).", "application/fhir+json",
+            "Members, their nodes, people and care teams as FHIR resources "
+                + "(docs/guides/network.md).",
+            "application/fhir+json",
             APISchema.named("Resource"),
             problems: [404, 406], form: .outcome)
     }

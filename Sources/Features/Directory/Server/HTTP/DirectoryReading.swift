@@ -23,7 +23,7 @@ extension Handlers {
     /// GET /directory/{type}/{id}
     func directoryEntry(_ call: Call) async throws -> Response {
         guard try call.fhirParameters().rest.isEmpty else {
-            throw NodeError(.badRequest, "one entry takes no parameters")
+            throw NodeError(.badRequest, "reading a directory entry takes no parameters")
         }
         let page = try await findInDirectory(call, [("_id", try call.resourceID())])
         guard let entry = page.entries.first else {
@@ -67,13 +67,13 @@ extension Handlers {
         let type = try call.resourceType()
         guard CareDirectory.types.contains(type) else {
             throw NodeError(
-                .notFound, "the directory has none of these",
-                hint: "it has " + CareDirectory.types.joined(separator: ", "))
+                .notFound, "the directory has no resources of type \(type)",
+                hint: "supported types: " + CareDirectory.types.joined(separator: ", "))
         }
         if let scope = try call.requireCaller().scope, try !scope.allows(type, .reading) {
             throw NodeError(
                 .forbidden, "the application may not read the directory's \(type)",
-                hint: "let it ask for a scope that reaches them, as system/\(type).read")
+                hint: "request a scope that covers this type, such as system/\(type).read")
         }
         let query: LinkedQuery
         do throws(SearchError) {

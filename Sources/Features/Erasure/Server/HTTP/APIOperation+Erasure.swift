@@ -9,17 +9,17 @@ extension APIOperation {
 
     static var erasures: APIOperation {
         one(
-            "Erasures that are open, legal holds, and how long records are kept.", json,
+            "Open erasures, legal holds and the retention schedule.", json,
             APISchema.named("Erasures"))
     }
 
     static var erasureScope: APIOperation {
         one(
-            "The records that an erasure takes.", json, APISchema.named("ErasureScope"),
+            "The records that an erasure would cover.", json, APISchema.named("ErasureScope"),
             query: [
                 text("record", "Type/id, or a record's id."),
-                text("subject", "A patient's id: all that is said of them."),
-                text("ground", "Answer only where nothing stands in the way of this ground."),
+                text("subject", "A patient's id; selects all their records."),
+                text("ground", "Fail if anything blocks erasure on this ground."),
             ],
             problems: [404, 409, 410, 503])
     }
@@ -30,17 +30,18 @@ extension APIOperation {
 
     static var erasureCertificate: APIOperation {
         one(
-            "The certificate of an erasure that is done (docs/guides/erasure.md).", octets,
+            "The certificate of a completed erasure (docs/guides/erasure.md).", octets,
             APISchema.binary, problems: [404, 409, 410, 503])
     }
 
     static var erasureAbsence: APIOperation {
         one(
-            "What this node has left of what a certificate names, signed now.", octets,
+            "A freshly signed statement of what remains on this node of a certificate's records.",
+            octets,
             APISchema.binary,
             query: [
                 Parameter(
-                    name: "nonce", summary: "Goes into the answer, which is then no older one.",
+                    name: "nonce", summary: "Included in the signed response to prevent replay.",
                     schema: APISchema.id, isRequired: true)
             ],
             problems: [404, 429])

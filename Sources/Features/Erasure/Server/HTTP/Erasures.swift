@@ -40,7 +40,7 @@ extension Handlers {
         try requireNoQuery(call)
         let id = try erasureID(call)
         guard let erasure = try node.engine.state.erasure(id) else {
-            throw NodeError(.notFound, "the ledger knows no erasure with this id")
+            throw NodeError(.notFound, "the ledger has no erasure with this id")
         }
         var writer = JSONWriter(capacityBytes: 2_048)
         write(erasure, id, to: &writer)
@@ -93,8 +93,8 @@ extension Handlers {
     private func erasureID(_ call: Call) throws -> Digest {
         guard let id = Digest(hex: call.argument(0)) else {
             throw NodeError(
-                .badRequest, "this is no erasure's id",
-                hint: "it is the id of the transaction that asked: 64 lowercase hex digits")
+                .badRequest, "invalid erasure id",
+                hint: "use the id of the requesting transaction: 64 lowercase hex digits")
         }
         return id
     }

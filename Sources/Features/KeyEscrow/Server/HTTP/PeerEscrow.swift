@@ -28,7 +28,7 @@ extension PeerResponder {
             // The whole file is read once more, for seconds.
             try await alone(peer) { try holdings.take(deposit: deposit, from: peer.member) }
             logger.notice(
-                "keeps a member's keys", metadata: ["member": "\(peer.member)"])
+                "stored a member's keys in escrow", metadata: ["member": "\(peer.member)"])
         case .settle:
             let kept = try await bytes(request, limitBytes: Identifier.size)
             let receipt = try holdings.settle(kept, for: peer.member)

@@ -18,19 +18,21 @@ extension APIOperation {
     ])
 
     static var askedFiles: APIOperation {
-        page("Files that several people must agree to hand out.", problems: [429, 503, 507])
+        page(
+            "File release requests, which several people must approve.", problems: [429, 503, 507])
     }
 
     static var releases: APIOperation {
         one(
-            "Files that the caller asked for, and those that they are asked about.", json,
+            "Release requests made by the caller or addressed to them.", json,
             APISchema.object([("releases", APISchema.list(release))]))
     }
 
     static var askRelease: APIOperation {
         APIOperation(
-            summary: "Keeps what somebody is about to ask for; they ask with a transaction of "
-                + "the contract release that names `terms` (docs/guides/releases.md).",
+            summary:
+                "Stores the terms of a release request. Submit the request as a transaction of "
+                + "the release contract that references `terms` (docs/guides/releases.md).",
             body: [
                 (
                     json,
@@ -56,7 +58,7 @@ extension APIOperation {
 
     static var openRelease: APIOperation {
         one(
-            "The file that all agreed to hand out, once, sealed to who asked for it.",
+            "The approved file, encrypted to the requester. It can be fetched once.",
             "application/vnd.cairn.sealed", APISchema.binary,
             problems: [404, 409, 410, 413, 429, 503, 507])
     }

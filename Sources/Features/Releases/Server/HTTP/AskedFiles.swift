@@ -23,14 +23,15 @@ extension Handlers {
         let page = await page(call, title: "Asked for", kind: "releases")
         return Answer.page(
             page.html { html in
-                html.element("h1", "Files that are asked for")
+                html.element("h1", "File release requests")
                 html.element(
                     "p", [("class", "lead")],
                     sorted.isEmpty
-                        ? "Nobody asks you for a file. Who wants one that takes your word shows up "
+                        ? "You have no release requests. Requests that need your approval appear "
                             + "here."
-                        : "A file leaves when enough of those have agreed whom the member asks. "
-                            + "One refusal ends it.")
+                        : "A file is released once enough of the member's approvers agree. One "
+                            + "refusal ends the request."
+                )
                 html.element("ul", [("id", "asked"), ("class", "people")]) { html in
                     for request in sorted { request.write(to: &html) }
                 }
@@ -67,13 +68,14 @@ struct FileRequest {
 
     private static let purposes: [PurposeOfUse: String] = [
         .treat: "treatment", .etreat: "treatment in an emergency", .hpaymt: "payment",
-        .hoperat: "the running of the organisation", .hresch: "research",
-        .pubhlth: "public health", .patrqt: "the patient, who wishes it",
+        .hoperat: "healthcare operations", .hresch: "research",
+        .pubhlth: "public health", .patrqt: "the patient, at their request",
     ]
     /// Codes that stand on the ledger, as `cairn approve --refuse` takes them.
     private static let reasons = [
-        ("not-needed", "it is not needed for that"), ("not-for-them", "they may not have it"),
-        ("other", "of something else"),
+        ("not-needed", "it is not needed for this purpose"),
+        ("not-for-them", "the requester may not have it"),
+        ("other", "of another reason"),
     ]
 
     private func name(_ person: some Sequence<UInt8>) -> String {
@@ -89,7 +91,7 @@ struct FileRequest {
         let who = isOwn ? "You ask" : "\(name(entry.person)) of \(member ?? "a member") asks"
         if entry.hasNext {
             let policy = (try? SignaturePolicy(entry.next.policy))?.text() ?? "nobody"
-            return "\(who) that from now on files take \(policy)."
+            return "\(who) to change the release policy to \(policy)."
         }
         let file = asked.file.map { $0.replacing("/_history/", with: ", version ") }
         return "\(who) for \(file ?? "a file"), for \(words)."
@@ -106,9 +108,9 @@ struct FileRequest {
         case .pending: return "\(all). Open until \(minute(entry.asked.untilMs))."
         case .approved: return "\(all). It can be fetched until \(minute(entry.openUntilMs))."
         case .given where entry.hasNext:
-            return "\(all). It holds since \(minute(entry.givenMs))."
+            return "\(all). In effect since \(minute(entry.givenMs))."
         case .given: return "\(all). It was fetched on \(minute(entry.givenMs))."
-        case .expired: return "\(all). It is too late: ask again."
+        case .expired: return "\(all). The request has expired: make a new one."
         case .refused:
             guard let refusal = entry.stamps.first(where: { !$0.refusal.isEmpty }) else {
                 return "Refused."

@@ -22,7 +22,7 @@ extension Handlers {
                 let record = root["record"]?.string, let card = root["card"]?.string
             else {
                 throw NodeError(
-                    .badRequest, "the body does not say what is wanted",
+                    .badRequest, "the body must specify a record and a card",
                     hint: #"send {"record": "Type/id", "card": "-----BEGIN CAIRN CARD-----…"}"#)
             }
             return (record, Array(card.utf8))
@@ -42,7 +42,7 @@ extension Handlers {
         try requireNoQuery(call)
         try call.body.requireNone()
         guard let id = Digest(hex: call.argument(0)) else {
-            throw NodeError(.notFound, "this is no release's id", hint: "it has 64 digits")
+            throw NodeError(.notFound, "invalid release id", hint: "expected 64 hexadecimal digits")
         }
         let file = try await node.access.releases.open(id, by: try reader(call).request)
         return Answer.file(

@@ -3,14 +3,15 @@ import HTTPKit
 extension APIOperation {
     static var shares: APIOperation {
         one(
-            "What this member shares with others, and they with it.", json,
+            "This member's outgoing and incoming shares.", json,
             APISchema.named("Shares"))
     }
 
     static var prepareShare: APIOperation {
         one(
-            "Keeps the terms of a share; it begins with a transaction of the contract sharing "
-                + "that names them (docs/guides/sharing.md).", json,
+            "Stores the terms of a share. It takes effect with a transaction of the sharing "
+                + "contract that references them (docs/guides/sharing.md).",
+            json,
             APISchema.named("PreparedShare"),
             status: 201,
             query: [
@@ -20,8 +21,9 @@ extension APIOperation {
                 Parameter(
                     name: "record",
                     summary:
-                        "Type/id, or a record's id, once for each; without any, all that is "
-                        + "said of the patient, later records too.", schema: APISchema.string),
+                        "Type/id or a record's id; repeat for each record. If omitted, all of the "
+                        + "patient's records, including future ones.",
+                    schema: APISchema.string),
             ],
             problems: [404, 410, 413, 422, 503, 507])
     }

@@ -71,7 +71,8 @@ extension Handlers {
         try parameters.requireOnly(["subject", "record"])
         guard let subject = parameters.value("subject") else {
             throw NodeError(
-                .badRequest, "whose records are shared?", hint: "subject=ID of a patient")
+                .badRequest, "the subject parameter is missing", hint: "add subject=ID of a patient"
+            )
         }
         let names = parameters.rest.filter { $0.name == "record" }.map(\.value)
         let reader = try reader(call)
