@@ -17,15 +17,16 @@ package struct ClientFileOptions: ParsableArguments {
         let directory = DataDirectory(data)
         guard FileSystem.exists(directory.path) else {
             throw CommandFailure.usage(
-                "there is no folder \(data)", hint: "name the node's with --data DIR")
+                "directory \(data) does not exist",
+                hint: "specify the node's data directory with --data DIR")
         }
         guard FileSystem.exists(directory.clientsFile) else { return ClientRegistry() }
         let bytes = try FileWriting.read(
             directory.clientsFile, bytesMax: ClientRegistry.bytesMax)
         guard let registry = try? ClientRegistry(json: bytes) else {
             throw CommandFailure.usage(
-                "\(directory.clientsFile) is not as cairn client writes it",
-                hint: "move it away, and add the applications anew")
+                "\(directory.clientsFile) is not a valid client registry",
+                hint: "move the file aside and register the applications again")
         }
         return registry
     }
@@ -37,7 +38,7 @@ package struct ClientFileOptions: ParsableArguments {
         let bytes = try registry.json()
         guard bytes.count <= ClientRegistry.bytesMax else {
             throw CommandFailure.usage(
-                "there are too many applications", hint: "remove those that nobody uses")
+                "too many applications are registered", hint: "remove unused applications")
         }
         let directory = DataDirectory(data)
         try FileWriting.write(bytes, to: directory.clientsFile)

@@ -48,21 +48,21 @@ enum DataChecking {
                 + "\(Counted.text(report.versions, "version")), rebuilt from fragments")
         if report.erased > 0 {
             Output.line(
-                "\(Counted.text(report.erased, "erased version")) without keys, as it must be")
+                "\(Counted.text(report.erased, "erased version")) without keys, as expected")
         }
         if report.orphans > 0 {
             Output.line(
-                "\(Counted.text(report.orphans, "sealed version")) without a transaction: the node "
-                    + "collects what is not accepted once its window has ended")
+                "\(Counted.text(report.orphans, "encrypted version")) without a transaction: "
+                    + "the node collects orphans once their validity window has ended")
         }
         if let beginning = report.beginning {
             Output.line(
-                "began with a snapshot: the state at height \(beginning.stateHeight) leads to the "
-                    + "root in a header; blocks up to there were not run again, and of those "
-                    + "before \(beginning.firstBody) only headers and leaves are here")
+                "started from a snapshot: the state at height \(beginning.stateHeight) matches "
+                    + "a header's root; blocks up to that height were not re-executed, and blocks "
+                    + "before \(beginning.firstBody) have only headers and leaves")
         }
         if !report.head.isEmpty { Output.line("head \(report.head)") }
-        Output.line(report.isSound ? "everything holds" : "something does not hold")
+        Output.line(report.isSound ? "all checks passed" : "some checks failed")
     }
 
     private static func json(_ report: VerificationReport) -> [UInt8] {

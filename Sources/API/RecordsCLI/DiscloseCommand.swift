@@ -8,15 +8,14 @@ import LedgerCore
 struct DiscloseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "disclose",
-        abstract: "Save some elements of a record with the proof of their stamp, and nothing else.",
+        abstract: "Save selected elements of a record with a proof, hiding the rest.",
         discussion: """
-            Whoever gets the file can check offline who stamped these elements and when, and \
-            learns nothing of the others but how many there are at most. The type of the resource \
-            always goes along.
+            The recipient can verify offline who signed these elements and when, and learns only \
+            an upper bound on the number of hidden elements. The resource type is always included.
 
-            A path is written as in FHIRPath. It takes everything below it, and all elements of a \
-            list unless it gives a number, from 0 on. What is left out can change what is shown: \
-            take `status` and modifier elements along where the reader needs them.
+            Paths use FHIRPath syntax. A path includes everything below it, and every item of a \
+            list unless it has a zero-based index. Omissions can change the meaning: include \
+            `status` and modifier elements where the reader needs them.
 
 
             """
@@ -27,16 +26,16 @@ struct DiscloseCommand: AsyncParsableCommand {
                           cairn verify --disclosure bp.part --trust members.keys
                         """))
 
-    @Argument(help: "Type/ID, or a record's 32 hexadecimal digits.")
+    @Argument(help: "Type/ID, or a record id of 32 hexadecimal digits.")
     var record: String
 
-    @Option(parsing: .upToNextOption, help: "Paths of the elements to show.")
+    @Option(parsing: .upToNextOption, help: "Paths of the elements to disclose.")
     var only: [String]
 
     @Option(help: "The file to write.")
     var out: String
 
-    @Option(help: "A version; without it the newest.")
+    @Option(help: "The record version (default: the latest).")
     var version: Int?
 
     @OptionGroup package var server: ServerOptions
@@ -45,12 +44,14 @@ struct DiscloseCommand: AsyncParsableCommand {
     init() {}
 
     func validate() throws {
-        guard !only.isEmpty else { throw ValidationError("name what to show with --only") }
+        guard !only.isEmpty else {
+            throw ValidationError("specify the elements to disclose with --only")
+        }
         if case .relative(_, _, nil) = ReferenceTarget(record) {
         } else if Identifier(hex: record) == nil {
             throw ValidationError("\(record) is neither Type/ID nor 32 hexadecimal digits")
         }
-        if let version, version < 1 { throw ValidationError("versions begin at 1") }
+        if let version, version < 1 { throw ValidationError("--version must be at least 1") }
     }
 
     func run() async throws {
@@ -94,18 +95,18 @@ struct DiscloseCommand: AsyncParsableCommand {
             case .notByElements:
                 throw CommandFailure(
                     .usage, "not-by-elements",
-                    "this version was stamped as a whole: no part of it can be shown alone",
+                    "this version was signed as a whole and cannot be disclosed in part",
                     hint:
-                        "write it anew where the ledger runs version 2 of records, or give all of "
-                        + "it away with cairn proof --with-content")
+                        "write it again once version 2 of the records contract is active, or share "
+                        + "the whole record with cairn proof --with-content")
             case .notOpened:
                 throw CommandFailure(
                     .checkFailed, "opening-mismatch",
-                    "the server sent another content than was stamped",
+                    "the content from the server does not match the signed commitment",
                     hint: "run cairn verify on the node's data")
             }
         } catch is MalformedBytes {
-            throw ClientError.unexpected(what: "it is no proof")
+            throw ClientError.unexpected(what: "the body is not a valid proof")
         }
     }
 }

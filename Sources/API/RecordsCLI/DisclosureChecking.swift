@@ -13,8 +13,8 @@ enum DisclosureChecking {
         guard record == nil || record == report.proof.record else {
             throw CommandFailure(
                 .checkFailed, "another-record",
-                "the disclosure holds, but of record \(report.proof.record)",
-                hint: "ask for one of the record that you mean")
+                "the disclosure is valid, but is for record \(report.proof.record)",
+                hint: "request a disclosure of the expected record")
         }
         guard !output.json else { return Output.json(json(report)) }
         // Of the whole content nothing is said here.
@@ -22,7 +22,7 @@ enum DisclosureChecking {
             Output.line("ok  \(step.name): \(step.value)")
         }
         Output.line("ok  elements: \(report.shown) shown, of at most \(report.leaves)")
-        Output.line("the disclosure holds, and shows:")
+        Output.line("the disclosure is valid and shows:")
         Output.json(PrettyJSON.format(try JSONDocument(parsing: report.resource).root))
     }
 
@@ -38,7 +38,7 @@ enum DisclosureChecking {
         } catch let refusal as DisclosureRefusal {
             throw CommandFailure(
                 .checkFailed, refusal.reason.rawValue,
-                "the disclosure does not hold: \(refusal.message)",
+                "the disclosure is invalid: \(refusal.message)",
                 hint: "do not rely on it; ask for a new one")
         }
     }

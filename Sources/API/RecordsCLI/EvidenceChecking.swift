@@ -26,7 +26,7 @@ enum EvidenceChecking {
             })
         guard output.json else {
             Output.line(
-                "the evidence holds: node \(finding.node) of member \(finding.member) "
+                "the evidence is valid: node \(finding.node) of member \(finding.member) "
                     + "(\(finding.memberName)) signed \(finding.words)")
             return
         }
@@ -52,14 +52,14 @@ enum EvidenceChecking {
     ) throws -> Finding {
         guard let genesis = try? Genesis(bytes: file) else {
             throw CommandFailure.usage(
-                "\(trust) is no genesis file",
-                hint: "a member's administrator has DIR/genesis.cairn")
+                "\(trust) is not a valid genesis file",
+                hint: "ask a member's administrator for DIR/genesis.cairn")
         }
         guard let evidence = try? Evidence(file: bytes) else {
-            throw failure("evidence-malformed", "it does not read back")
+            throw failure("evidence-malformed", "the file is malformed")
         }
         guard evidence.network == genesis.digest else {
-            throw failure(Evidence.Problem.mixed.rawValue, "it is of another network")
+            throw failure(Evidence.Problem.mixed.rawValue, "it belongs to another network")
         }
         // The node that orders is a founder's.
         guard
@@ -69,7 +69,7 @@ enum EvidenceChecking {
             let stampKey = try? PublicKey(node.stampKey), let id = Identifier(member.id)
         else {
             throw failure(
-                "evidence-signer-unknown", "the node that it names is none of the genesis file")
+                "evidence-signer-unknown", "the accused node is not in the genesis file")
         }
         let origin = Checkpoint.origin(
             network: genesis.digest, channel: evidence.first.header.channel)
@@ -90,16 +90,16 @@ enum EvidenceChecking {
             throw failure(
                 error.rawValue, words(error),
                 hint: error == .unsigned && proof == nil
-                    ? "where the node's keys were replaced since the genesis, add --proof with any "
+                    ? "if the node's keys were replaced since the genesis, add --proof with any "
                         + "newer proof" : nil)
         }
     }
 
     private static func words(_ problem: Evidence.Problem) -> String {
         switch problem {
-        case .mixed: "its statements are not of one network and channel"
-        case .unsigned: "a signature does not hold, or is not of the node that it names"
-        case .consistent: "both of its statements can be true"
+        case .mixed: "its statements belong to different networks or channels"
+        case .unsigned: "a signature is invalid or was not made by the accused node"
+        case .consistent: "its two statements do not contradict each other"
         }
     }
 
@@ -107,8 +107,8 @@ enum EvidenceChecking {
         _ code: String, _ why: String, hint: String? = nil
     ) -> CommandFailure {
         CommandFailure(
-            .checkFailed, code, "the evidence does not hold: \(why)",
+            .checkFailed, code, "the evidence is invalid: \(why)",
             hint: hint
-                ?? "it shows nothing against anybody; ask for the file that the node wrote")
+                ?? "it proves no misbehaviour; ask for the original file that the node wrote")
     }
 }

@@ -9,13 +9,13 @@ import NodeSupport
 struct FindCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "find",
-        abstract: "Read a patient's records when the node's own index is lost.",
+        abstract: "Read a patient's records when the node's search index is lost.",
         discussion: """
-            For the hours in which a node does not start, or builds its index again. Where \
-            DIR/providers.json names another member's node as the holder of a token index, that \
-            node finds the patient without learning whom; the records open with the keys in DIR. \
-            A FHIR Bundle goes to stdout, once a receipt of it is kept in DIR: the node takes it \
-            over, and the patient sees it.
+            Use this while a node cannot start or is rebuilding its index. If DIR/providers.json \
+            names a peer that stores a token index, the peer looks up the patient without learning \
+            their identity, and the records are decrypted with the keys in DIR. A FHIR Bundle is \
+            written to stdout after an audit event is saved in DIR. The node later imports that \
+            event, so the patient sees the read.
 
             """
                 + CommandStatus.discussion(
@@ -54,13 +54,13 @@ struct FindCommand: AsyncParsableCommand {
         }
         Output.json(PrettyJSON.format(try JSONDocument(parsing: Self.bundle(found)).root))
         Output.error(
-            "as of \(FHIRTime.minute(Int64(clamping: found.timeMs))); later records are not in it\n"
+            "as of \(FHIRTime.minute(Int64(clamping: found.timeMs))); later records are omitted\n"
         )
         for file in found.files {
-            Output.error("not shown, for it is a file: \(TerminalText.escaped(file))\n")
+            Output.error("file omitted: \(TerminalText.escaped(file))\n")
         }
         for problem in found.unopened {
-            Output.error("does not open: \(TerminalText.escaped(problem))\n")
+            Output.error("cannot decrypt: \(TerminalText.escaped(problem))\n")
         }
         if !found.unopened.isEmpty { throw QuietExit(status: .checkFailed) }
     }

@@ -15,10 +15,10 @@ struct GetCommand: AsyncParsableCommand {
                   cairn get Binary/91c0 > scan.dcm
                 """))
 
-    @Argument(help: "Type/ID, with /_history/VERSION for an earlier one.")
+    @Argument(help: "Type/ID, with /_history/VERSION for an earlier version.")
     var resource: String
 
-    @Flag(help: "The bytes exactly as the server sends them.")
+    @Flag(help: "Print the bytes exactly as the server sends them.")
     var raw = false
 
     @OptionGroup package var server: ServerOptions
@@ -55,7 +55,7 @@ struct GetCommand: AsyncParsableCommand {
         // Whoever sent the file could write over the screen.
         guard !Output.isTerminal || TerminalText.isPlain(piece) else {
             throw CommandFailure.usage(
-                "\(name) is more than text, and not for a terminal",
+                "\(name) is not plain text and cannot be printed to a terminal",
                 hint: "write it to a file: cairn get \(name) > FILE")
         }
         Output.raw(piece)

@@ -9,13 +9,13 @@ import LedgerCore
 struct HandOverCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "hand-over",
-        abstract: "Give a record into somebody's hands, of this member or another.",
+        abstract: "Hand a record over to a person at this or another member.",
         discussion: """
-            The ledger then has a next version with the same content, and says who holds it; \
-            `cairn verify` shows every hop up to there. Giver and receivers stamp a file that says \
-            nothing of the content: it goes to each of them and back to the giver, whose command \
-            waits for it, within nine minutes. Whoever accepts can hand on at once. It gives \
-            nobody the right to read.
+            The ledger records a new version with the same content and its new holder; `cairn \
+            verify` shows every hop up to that version. The sender and receivers sign a file that \
+            reveals no content. It must pass through each receiver and return to the sender's \
+            waiting command within nine minutes. A receiver can hand the record on when accepting \
+            it. A hand-over grants no read access.
 
             """
                 + CommandStatus.discussion(
@@ -32,17 +32,17 @@ struct HandOverCommand: ParsableCommand {
 struct HandOverGiveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "give",
-        abstract: "Hand a resource over, and wait until that is accepted.",
+        abstract: "Hand a resource over and wait for acceptance.",
         discussion: CommandStatus.discussion(
             examples: "  cairn hand-over give MedicationDispense/7f3a --to 90d1… --out batch.file"))
 
     @Argument(help: "Type/ID of a resource of this member.")
     var resource: String
 
-    @Option(help: "The receiver's key: its id, as `cairn wallet show FILE` prints it.")
+    @Option(help: "The receiver's key id, as printed by `cairn wallet show FILE`.")
     var to: String
 
-    @Option(help: "The file that goes to the receiver and back.")
+    @Option(help: "The hand-over file, which the receiver signs and returns.")
     var out: String
 
     @OptionGroup package var channel: ChannelOptions
@@ -56,7 +56,8 @@ struct HandOverGiveCommand: AsyncParsableCommand {
             throw ValidationError("\(resource) is not of the form Type/ID")
         }
         guard !resource.hasPrefix("Binary/") else {
-            throw ValidationError("a file is not handed over, but the document that names it")
+            throw ValidationError(
+                "a Binary cannot be handed over; use the document that references it")
         }
         _ = try ReceiverKey.read(to)
     }
@@ -71,8 +72,8 @@ struct HandOverGiveCommand: AsyncParsableCommand {
                     "records", HandOver.recordsVersion)
             else {
                 throw CommandFailure(
-                    .refused, "version-not-active", "the ledger takes no hand-overs yet",
-                    hint: "`cairn network activate` begins them")
+                    .refused, "version-not-active", "hand-overs are not yet active on this ledger",
+                    hint: "enable them with `cairn network activate`")
             }
             var given = try await client.handOver(
                 resource, to: receiver, by: wallet, channel: channel,
@@ -80,8 +81,8 @@ struct HandOverGiveCommand: AsyncParsableCommand {
             try FileWriting.write(given.act.bytes, to: out)
             Output.error(
                 TerminalText.escaped(
-                    "wrote \(out); the receiver runs `cairn hand-over accept` on it, and this "
-                        + "waits until the file is back") + "\n")
+                    "wrote \(out); the receiver must run `cairn hand-over accept` on it; "
+                        + "waiting for the file to be returned") + "\n")
             given.act = try await HandOverGiveCommand.accepted(given.act, in: out)
             _ = try await client.submit([given.stamped], channel: channel)
             let hops = try given.act.chain?.hops.count ?? 0
@@ -105,15 +106,16 @@ struct HandOverGiveCommand: AsyncParsableCommand {
                 } catch {
                     throw CommandFailure(
                         .checkFailed, error.kind.rawValue,
-                        "the hand-over in \(file) does not hold: stamp \(error.stamp + 1), "
-                            + error.kind.rawValue, hint: "hand it over again")
+                        "the hand-over in \(file) is invalid: signature \(error.stamp + 1), "
+                            + error.kind.rawValue, hint: "start a new hand-over")
                 }
             }
             try await Task.sleep(for: .milliseconds(200))
         }
         throw CommandFailure(
-            .refused, "not-accepted", "nobody accepted it in time; nothing was handed over",
-            hint: "hand it over again")
+            .refused, "not-accepted",
+            "the hand-over expired before it was accepted; nothing changed",
+            hint: "start a new hand-over")
     }
 }
 
@@ -121,17 +123,17 @@ struct HandOverGiveCommand: AsyncParsableCommand {
 struct HandOverAcceptCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "accept",
-        abstract: "Accept what is handed over to the wallet's key, and hand it on if you like.",
+        abstract: "Accept a hand-over to this wallet's key, and optionally hand it on.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn hand-over accept batch.file
                   cairn hand-over accept batch.file --to 5b7c…
                 """))
 
-    @Argument(help: "The file that the giver's command wrote.")
+    @Argument(help: "The hand-over file from the sender.")
     var file: String
 
-    @Option(help: "The key of whoever receives it next.")
+    @Option(help: "The key id of the next receiver.")
     var to: String?
 
     @OptionGroup package var server: ServerOptions
@@ -146,26 +148,26 @@ struct HandOverAcceptCommand: ParsableCommand {
         let bytes = try FileWriting.read(file, bytesMax: CollectedAct.bytesMax)
         guard var act = try? CollectedAct(file: bytes), let receiver = try? act.receiver else {
             throw CommandFailure.usage(
-                "\(file) has nothing that waits to be accepted",
-                hint: "`cairn hand-over TYPE/ID --to KEY --out FILE` makes such a file")
+                "\(file) contains no pending hand-over",
+                hint: "create one with `cairn hand-over TYPE/ID --to KEY --out FILE`")
         }
         let wallet = try server.openWallet()
         guard wallet.network == act.intent.network, wallet.defaultKey.id == receiver else {
             throw CommandFailure(
-                .refused, "hand-over-redirected", "it is handed over to the key \(receiver)",
+                .refused, "hand-over-redirected", "the hand-over is addressed to key \(receiver)",
                 hint: "use the wallet with that key; `cairn wallet show FILE` prints its keys")
         }
         let writes = (try? RecordsCommand.writes(act.intent.command)) ?? []
         if let next { try ReceiverKey.refuse(next, ownOf: wallet) }
         let records = writes.map { "record \($0.record)" }.joined(separator: ", ")
         Output.error(
-            TerminalText.escaped("accepting \(records), of person \(act.intent.author)") + "\n")
+            TerminalText.escaped("accepting \(records) from person \(act.intent.author)") + "\n")
         try act.accept(by: wallet)
         if let next { try act.handOver(to: next, by: wallet) }
         try FileWriting.write(act.bytes, to: file)
         output.tell(
-            next.map { "accepted, and handed on to \($0), who is next to get \(file)" }
-                ?? "accepted; give \(file) back", [("transaction", "\(act.id)")])
+            next.map { "accepted and handed on to \($0); send \(file) to that receiver" }
+                ?? "accepted; return \(file) to the sender", [("transaction", "\(act.id)")])
     }
 }
 
@@ -173,7 +175,7 @@ struct HandOverAcceptCommand: ParsableCommand {
 private enum ReceiverKey {
     static func read(_ text: String) throws -> Digest {
         guard let id = Digest(hex: text) else {
-            throw ValidationError("a key's id has 64 hexadecimal digits, in lower case")
+            throw ValidationError("a key id must be 64 lower-case hexadecimal digits")
         }
         return id
     }
@@ -182,6 +184,6 @@ private enum ReceiverKey {
         guard receiver == wallet.defaultKey.id else { return }
         throw CommandFailure.usage(
             "the key \(receiver) is your own",
-            hint: "name the receiver's, which `cairn wallet show FILE` prints of their wallet")
+            hint: "specify the receiver's key id; they can print it with `cairn wallet show FILE`")
     }
 }

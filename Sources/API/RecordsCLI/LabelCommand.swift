@@ -8,10 +8,11 @@ import FHIR
 struct LabelCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "label",
-        abstract: "Say how sensitive records are that are there already.",
+        abstract: "Set sensitivity labels on existing records.",
         discussion: """
-            Every record is labelled when it is written. To change that takes a privacy officer \
-            who may write records, too. docs/guides/sensitivity.md says what a label does.
+            Every record is labelled when it is written. Changing a label requires a privacy \
+            officer who may also write records. See docs/guides/sensitivity.md for the effect of \
+            labels.
 
 
             """
@@ -28,7 +29,7 @@ struct LabelCommand: ParsableCommand {
 struct LabelSetCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "set",
-        abstract: "Say of one record how sensitive it is; what is derived from it follows.",
+        abstract: "Set the sensitivity label of a record and of records derived from it.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn label set Observation/7f3a hiv,psy
@@ -40,7 +41,7 @@ struct LabelSetCommand: AsyncParsableCommand {
 
     @Argument(
         help: """
-            Its classes, by commas: \
+            Comma-separated sensitivity classes: \
             \(Sensitivity.allCases.map(\.rawValue).joined(separator: ", ")); or none.
             """)
     var classes: String
@@ -67,7 +68,7 @@ struct LabelSetCommand: AsyncParsableCommand {
             guard !asJSON else { return Output.json(answer.body) }
             let lines = try Relabelling.lines(JSONDocument(parsing: answer.body).root)
             for line in lines { Output.line(line) }
-            if lines.isEmpty { Output.error("it has that label already\n") }
+            if lines.isEmpty { Output.error("the record already has that label\n") }
         }
     }
 
@@ -80,7 +81,7 @@ struct LabelSetCommand: AsyncParsableCommand {
 struct LabelShowCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "show",
-        abstract: "Show who said when how sensitive a record is.",
+        abstract: "Show a record's sensitivity labels, who set them and when.",
         discussion: CommandStatus.discussion(examples: "  cairn label show Observation/7f3a"))
 
     @Argument(help: "Type/ID.")
@@ -93,7 +94,7 @@ struct LabelShowCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard case .relative(_, _, nil) = ReferenceTarget(record) else {
-            throw ValidationError("\(record) names no record; write it as Type/ID")
+            throw ValidationError("\(record) is not a valid record reference; expected Type/ID")
         }
     }
 
@@ -106,10 +107,10 @@ struct LabelShowCommand: AsyncParsableCommand {
 struct LabelRenewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "renew",
-        abstract: "Judge all records anew, as after a change of the rules.",
+        abstract: "Recompute the labels of all records, for example after a rule change.",
         discussion: """
-            The rules change with `cairn person policy --unknown`, and with a new version of \
-            Cairn. What was said by hand stays. It may be stopped and run again at any time.
+            The rules change with `cairn person policy --unknown` and with new versions of Cairn. \
+            Manually set labels are kept. The command can be interrupted and rerun at any time.
 
 
             """ + CommandStatus.discussion(examples: "  cairn label renew"))

@@ -7,11 +7,11 @@ import Identity
 struct OpenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "open",
-        abstract: "Open a file that was sealed to you.",
+        abstract: "Decrypt a file that was encrypted to you.",
         discussion: """
-            It asks no server. Whoever has your card can seal something to you: the file itself \
-            does not say who did. With --proof and --trust, the file is taken out of a proof \
-            (`cairn proof Binary/ID --with-content`), and the command tells who stamped it.
+            Works offline. Anyone who has your card can encrypt a file to you, and the file does \
+            not identify its sender. With --proof and --trust, the file is extracted from a proof \
+            (`cairn proof Binary/ID --with-content`) and the command shows who signed it.
 
 
             """
@@ -22,10 +22,10 @@ struct OpenCommand: ParsableCommand {
                           cairn open --proof report.proof --trust genesis.cairn --out report.pdf
                         """))
 
-    @Argument(help: "The sealed file.")
+    @Argument(help: "The encrypted file.")
     var file: String?
 
-    @Option(help: "A proof with the sealed file in it, instead.")
+    @Option(help: "A proof that contains the encrypted file, instead of the file itself.")
     var proof: String?
 
     @Option(help: "With --proof: the genesis file, or a file of checkpoint keys.")
@@ -34,7 +34,7 @@ struct OpenCommand: ParsableCommand {
     @Option(help: "The file to write.")
     var out: String
 
-    @Option(help: "The wallet to which it was sealed (CAIRN_WALLET).")
+    @Option(help: "The recipient's wallet (CAIRN_WALLET).")
     var wallet: String?
 
     @OptionGroup package var output: OutputOptions
@@ -43,10 +43,10 @@ struct OpenCommand: ParsableCommand {
 
     func validate() throws {
         guard (file == nil) != (proof == nil) else {
-            throw ValidationError("name a sealed file, or --proof FILE")
+            throw ValidationError("specify either an encrypted file or --proof FILE")
         }
         guard (proof == nil) == (trust == nil) else {
-            throw ValidationError("--proof and --trust go together")
+            throw ValidationError("--proof and --trust must be used together")
         }
     }
 
@@ -56,8 +56,8 @@ struct OpenCommand: ParsableCommand {
             let report = try ProofChecking.check(proof: proof, trust: trust, record: nil)
             guard let content = report.content else {
                 throw CommandFailure.usage(
-                    "\(proof) has no content in it",
-                    hint: "ask for one that has: cairn proof Binary/ID --with-content --out FILE")
+                    "\(proof) does not include the content",
+                    hint: "request one that does: cairn proof Binary/ID --with-content --out FILE")
             }
             var rest = content[...]
             try open(with: wallet) { count in
@@ -68,12 +68,12 @@ struct OpenCommand: ParsableCommand {
                 for step in report.steps { Output.line("ok  \(step.name): \(step.value)") }
             }
             return output.tell(
-                "\(out): opened, as the ledger has it",
+                "\(out): decrypted and verified against the ledger",
                 [("file", out), ("record", report.record), ("author", report.author)])
         }
         guard let file else { return }
         try open(with: wallet, FileReading(try OpenFile(file)).next)
-        output.tell("\(out): opened", [("file", out)])
+        output.tell("\(out): decrypted", [("file", out)])
     }
 
     private func open(with wallet: Wallet, _ read: (Int) throws -> [UInt8]) throws {

@@ -15,8 +15,9 @@ enum ProofChecking {
             .verify(bytes, notBeforeMs: notBeforeMs)
         guard record == nil || record == report.record else {
             throw CommandFailure(
-                .checkFailed, "another-record", "the proof holds, but of record \(report.record)",
-                hint: "ask for a proof of the record that you mean")
+                .checkFailed, "another-record",
+                "the proof is valid, but is for record \(report.record)",
+                hint: "request a proof of the expected record")
         }
         return report
     }

@@ -12,14 +12,14 @@ struct ProofCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "proof",
         abstract:
-            "Save a proof of a record, or of what the ledger's state holds, for offline checks.",
+            "Save a proof of a record or a ledger state entry for offline verification.",
         discussion: """
-            With --state, the proof shows what an entry of the state was, or that none existed: \
-            \(StateEntryText.kinds.map(\.rawValue).joined(separator: ", ")), by its id in \
-            hexadecimal digits (of the parameters: network).
+            With --state, the proof shows the value or absence of a state entry. KIND is one of \
+            \(StateEntryText.kinds.map(\.rawValue).joined(separator: ", ")). ID is \
+            hexadecimal, or `network` for the parameters.
 
-            With --since, the proof shows that the log goes on from a checkpoint that was kept: \
-            its file, or its number of leaves. `cairn verify --checkpoint` asks for it.
+            With --since, the proof shows that the log extends a saved checkpoint, given as a file \
+            or a number of leaves. `cairn verify --checkpoint` requires such a proof.
 
             """
                 + CommandStatus.discussion(
@@ -33,30 +33,30 @@ struct ProofCommand: AsyncParsableCommand {
                           cairn verify --proof patient.proof --trust members.keys
                         """))
 
-    @Argument(help: "Type/ID, or a record's 32 hexadecimal digits.")
+    @Argument(help: "Type/ID, or a record id of 32 hexadecimal digits.")
     var record: String?
 
     @Option(
-        parsing: .upToNextOption, help: "An entry of the state instead of a record: KIND and ID.")
+        parsing: .upToNextOption, help: "Prove a state entry instead of a record: KIND and ID.")
     var state: [String] = []
 
-    @Option(help: "With --state: after which block; without it the newest.")
+    @Option(help: "With --state: the block height (default: the latest).")
     var height: UInt64?
 
     @Option(help: "The file to write.")
     var out: String
 
-    @Option(help: "A version; without it the newest.")
+    @Option(help: "The record version (default: the latest).")
     var version: Int?
 
-    @Flag(help: "Put the content and its secret into the proof: whoever has it can read it.")
+    @Flag(help: "Include the content and its secret. Anyone with the proof can read it.")
     var withContent = false
 
-    @Flag(help: "Put what the state holds of the record into the proof: whether it is the newest.")
+    @Flag(help: "Include the record's state entry, which shows whether this version is the latest.")
     var withState = false
 
     @Option(
-        help: "A checkpoint's file, or its number of leaves: show that the log goes on from it.")
+        help: "Prove that the log extends this checkpoint: a file or a number of leaves.")
     var since: String?
 
     @OptionGroup package var server: ServerOptions
@@ -66,21 +66,21 @@ struct ProofCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard (record == nil) != state.isEmpty else {
-            throw ValidationError("name a record, or --state KIND ID")
+            throw ValidationError("specify either a record or --state KIND ID")
         }
         guard record != nil || version == nil && !withContent && !withState else {
-            throw ValidationError("--version, --with-content and --with-state are about a record")
+            throw ValidationError("--version, --with-content and --with-state require a record")
         }
         guard height == nil || !state.isEmpty else {
-            throw ValidationError("--height is about --state")
+            throw ValidationError("--height requires --state")
         }
         guard target != nil else {
             throw ValidationError(
                 record.map { "\($0) is neither Type/ID nor 32 hexadecimal digits" }
-                    ?? "\(state.joined(separator: " ")) is no kind of entry with an id of that kind"
+                    ?? "\(state.joined(separator: " ")) is not a valid state entry KIND and ID"
             )
         }
-        if let version, version < 1 { throw ValidationError("versions begin at 1") }
+        if let version, version < 1 { throw ValidationError("--version must be at least 1") }
     }
 
     /// The path and query that ask for it.
@@ -129,7 +129,7 @@ struct ProofCommand: AsyncParsableCommand {
         try await server.withClient { client, _ in
             let answer = try await client.send(ClientRequest(.get, target))
             guard (try? ProofFile.read(answer.body)) != nil else {
-                throw ClientError.unexpected(what: "it is no proof")
+                throw ClientError.unexpected(what: "the body is not a valid proof")
             }
             try FileWriting.write(answer.body, to: out, isPrivate: withContent)
             guard asJSON else { return Output.line("\(out): \(answer.body.count) bytes") }

@@ -12,9 +12,9 @@ struct PutCommand: AsyncParsableCommand {
         commandName: "put",
         abstract: "Store one file of any size as a Binary.",
         discussion: """
-            The file goes in parts, and goes on where the connection or the server broke off. \
-            Should this command end before it is done, --resume goes on with the same file; the \
-            upload's id is told at the beginning.
+            The file is uploaded in parts and resumes automatically after a connection or server \
+            failure. If this command is interrupted, rerun it on the same file with --resume and \
+            the upload id printed at the start.
 
 
             """
@@ -28,13 +28,13 @@ struct PutCommand: AsyncParsableCommand {
     @Argument(help: "The file.")
     var file: String
 
-    @Option(help: "The Binary's FHIR id; one that exists gets another version.")
+    @Option(help: "The Binary's FHIR id; an existing Binary gets a new version.")
     var id: String?
 
-    @Option(help: "The media type; without it, what bytes and name look like.")
+    @Option(help: "The media type (default: detected from the content and file name).")
     var type: String?
 
-    @Option(help: "An unfinished upload of this file to go on with.")
+    @Option(help: "The id of an unfinished upload of this file to resume.")
     var resume: String?
 
     @OptionGroup package var server: ServerOptions
@@ -44,10 +44,10 @@ struct PutCommand: AsyncParsableCommand {
 
     func validate() throws {
         if let id, !ReferenceTarget.isID(id) {
-            throw ValidationError("--id is a FHIR id, without `Binary/`")
+            throw ValidationError("--id must be a FHIR id, without `Binary/`")
         }
         guard resume == nil || id == nil && type == nil else {
-            throw ValidationError("--resume goes without --id and --type: the upload has them")
+            throw ValidationError("--resume cannot be combined with --id or --type")
         }
     }
 
@@ -62,7 +62,7 @@ struct PutCommand: AsyncParsableCommand {
             let network = try await client.discover()
             guard network.network == wallet.network else {
                 throw CommandFailure.usage(
-                    "the wallet belongs to another network than the server",
+                    "the wallet and the server belong to different networks",
                     hint: "choose another --wallet or --server")
             }
             let sender = FileSender(
@@ -75,7 +75,7 @@ struct PutCommand: AsyncParsableCommand {
         }
         let parts = (answer.header("location") ?? "").split(separator: "/").map(String.init)
         guard parts.count == 5 else {
-            throw ClientError.unexpected(what: "a stored file has no Location")
+            throw ClientError.unexpected(what: "the Location header of the stored file is missing")
         }
         guard asJSON else { return Output.line("\(parts[1])/\(parts[2]), version \(parts[4])") }
         var writer = JSONWriter()
@@ -104,7 +104,7 @@ private final class PutDisplay: Sendable {
         if !isBegun.exchange(true, ordering: .relaxed) {
             let command = TerminalText.escaped(
                 "cairn put \(TerminalText.argument(file)) --resume \(progress.upload)")
-            Output.error("should it break off: \(command)\n")
+            Output.error("to resume if interrupted: \(command)\n")
         }
         guard Output.isErrorTerminal, progress.totalBytes > 0 else { return }
         let share = progress.sentBytes * 100 / progress.totalBytes

@@ -8,15 +8,15 @@ import LedgerCore
 struct SealCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "seal",
-        abstract: "Seal a file to people, so that no node can read it.",
+        abstract: "Encrypt a file end to end, so that no node can read it.",
         discussion: """
-            They give you their cards (`cairn wallet card`). What comes out is stored, proved and \
-            shared like any file, with `cairn put` or `cairn load`, and opened with `cairn open`. \
-            Nobody else can open it, nor can you: add your own card where you want to.
+            Each recipient gives you their card (`cairn wallet card`). Store the output with \
+            `cairn put` or `cairn load`, then prove and share it like any file. Recipients decrypt \
+            it with `cairn open`. Nobody else can, including you, unless you add your own card.
 
-            Each card's key must be its person's on the ledger, for which the node has to show a \
-            proof. Compare the keys that this command names with the people whom you mean: an \
-            administrator can put a further key of a person on the ledger.
+            The node must prove that each card's key is registered to its person on the ledger. \
+            Confirm the printed keys with the intended recipients, because an administrator can \
+            register an additional key for a person.
 
 
             """
@@ -35,7 +35,7 @@ struct SealCommand: AsyncParsableCommand {
     @Option(help: "The file to write.")
     var out: String
 
-    @Flag(help: "Ask no node whether the cards' keys are on the ledger.")
+    @Flag(help: "Skip checking that the cards' keys are on the ledger.")
     var offline = false
 
     @OptionGroup package var server: ServerOptions
@@ -49,8 +49,8 @@ struct SealCommand: AsyncParsableCommand {
             let card = try SealingCard.read(path)
             guard card.network == cards.first?.network ?? card.network else {
                 throw CommandFailure.usage(
-                    "\(path) is a card of another network than \(to[0])",
-                    hint: "seal once for each network")
+                    "the cards \(path) and \(to[0]) belong to different networks",
+                    hint: "encrypt the file separately for each network")
             }
             cards.append(card)
         }
@@ -64,7 +64,7 @@ struct SealCommand: AsyncParsableCommand {
         guard !output.json else {
             return output.tell(out, [("file", out), ("recipients", "\(cards.count)")])
         }
-        for card in cards { Output.line("\(out): sealed to \(card.words)") }
+        for card in cards { Output.line("\(out): encrypted to \(card.words)") }
     }
 
     /// Refuses unless each card is signed by a key that is its person's on the ledger.
@@ -75,7 +75,7 @@ struct SealCommand: AsyncParsableCommand {
             for (path, card) in zip(paths, cards) {
                 guard card.network == wallet.network else {
                     throw CommandFailure.usage(
-                        "\(path) is a card of another network than the wallet's",
+                        "the card \(path) and the wallet belong to different networks",
                         hint: "choose another --wallet and --server")
                 }
                 let standing = try await client.standing(
@@ -87,7 +87,7 @@ struct SealCommand: AsyncParsableCommand {
                     .checkFailed, isRevoked ? "key-revoked" : "key-unknown",
                     isRevoked
                         ? "\(path) is signed by a key that was revoked"
-                        : "\(path) is signed by a key that is not this person's on the ledger",
+                        : "\(path) is signed by a key that is not registered to this person",
                     hint: "ask the person for a new card")
             }
         }

@@ -7,10 +7,10 @@ import FHIR
 struct SearchCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "search",
-        abstract: "Find resources; one line for each, or a Bundle with --json.",
+        abstract: "Search for resources; print one per line, or a Bundle with --json.",
         discussion: """
-            A day without a time zone is a day in UTC. For a local one, say when it begins and \
-            ends, with the zone; %2B stands for the plus sign.
+            A date without a time zone is interpreted as UTC. For a local day, give its start and \
+            end with a zone offset; write the plus sign as %2B.
 
             """
                 + CommandStatus.discussion(
@@ -21,10 +21,10 @@ struct SearchCommand: AsyncParsableCommand {
                           cairn search --json 'Patient?_summary=count'
                         """))
 
-    @Argument(help: "Type?parameters, as after the server's address.")
+    @Argument(help: "The FHIR query, as Type?parameters.")
     var query: String
 
-    @Flag(help: "Follow the pages to the end.")
+    @Flag(help: "Fetch all result pages.")
     var all = false
 
     @OptionGroup package var server: ServerOptions
@@ -38,7 +38,7 @@ struct SearchCommand: AsyncParsableCommand {
             throw ValidationError("the resource type is missing; write 'Type?parameters'")
         }
         guard case .search = Interaction(method: .get, path: String(path)) else {
-            throw ValidationError("\(path) is no resource type; write 'Type?parameters'")
+            throw ValidationError("\(path) is not a valid resource type; write 'Type?parameters'")
         }
     }
 

@@ -8,28 +8,26 @@ import LedgerCore
 struct VerifyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify",
-        abstract: "Check a proof, or a node's whole data directory, offline.",
+        abstract: "Verify a proof, or a node's whole data directory, offline.",
         discussion: """
-            With --data, everything a stopped node keeps is checked again, and no file is changed: \
-            the chain with all its stamps and roots, the state, the catalogue, every fragment, \
-            that each committed version can be rebuilt from fragments and is what its commitment \
-            names, and the index. While a node runs on the directory the command ends with 2.
+            With --data, all data of a stopped node is verified without changing any file: the \
+            chain with its signatures and roots, the state, the catalogue, every fragment and the \
+            index. Each committed version is rebuilt from fragments and compared with its \
+            commitment. If a node is running on the directory, the command exits with 2.
 
-            With --proof, no server and no data directory is needed. The trust file has the \
-            members' checkpoint keys, one on each line, as `cairn network keys` prints them; or it \
-            is the network's genesis. It must have come by another way than the proof. With the \
-            genesis alone, those who founded the network could show a log of their own: name a \
-            witness outside of it as well. With --checkpoint, the proof's log must go on from a \
-            checkpoint that was kept (a signed note, the text of \
-            /api/v1/ledger/main/log/checkpoint); the proof shows that where it was asked for \
-            with `cairn proof --since`.
+            With --proof, no server or data directory is needed. The trust file is either the \
+            members' checkpoint keys, one per line as printed by `cairn network keys`, or the \
+            network's genesis file. Obtain it independently of the proof. With only the genesis, \
+            the founders could present a different log, so also specify an external witness. With \
+            --checkpoint, the proof's log must extend a saved checkpoint (a signed note, from \
+            /api/v1/ledger/main/log/checkpoint); request such a proof with `cairn proof --since`.
 
-            With --disclosure, a file that shows some elements of a record is checked like a \
-            proof, and what it shows is printed.
+            With --disclosure, a disclosure file is verified like a proof, and the disclosed \
+            elements are printed.
 
-            With --evidence, two signed statements that a node kept as contradictory are checked: \
-            that one node signed both, and that both cannot be true. Where its keys were replaced \
-            since the genesis, --proof names any newer proof of the ledger, which has them.
+            With --evidence, the command verifies that one node signed both statements in an \
+            evidence file and that they contradict each other. If that node's keys were replaced \
+            since the genesis, pass any newer proof from the ledger with --proof to supply them.
 
 
             """
@@ -59,24 +57,24 @@ struct VerifyCommand: AsyncParsableCommand {
     @Option(
         help: ArgumentHelp(
             """
-            KEY of a witness outside of the network that must have cosigned the proof's \
-            checkpoint; may stand several times.
+            The key of an external witness that must have cosigned the proof's checkpoint; may be \
+            repeated.
             """, valueName: "key"),
         transform: VerifyCommand.witnessKey)
     var witness: [NoteKey] = []
 
-    @Option(help: "The record that the proof must be of, 32 hexadecimal digits.")
+    @Option(help: "The expected record id, 32 hexadecimal digits.")
     var record: String?
 
     @Option(
-        help: "Refuse a proof whose checkpoint or state is older, as 2026-01-31T08:00:00Z.",
+        help: "Reject a checkpoint or state older than this, e.g. 2026-01-31T08:00:00Z.",
         transform: VerifyCommand.instant)
     var notBefore: UInt64?
 
-    @Option(help: "A checkpoint that was kept, a signed note: the proof's log must go on from it.")
+    @Option(help: "A saved checkpoint (a signed note) that the proof's log must extend.")
     var checkpoint: String?
 
-    @Option(help: "Evidence that a node wrote in DIR/evidence; --trust names the genesis.")
+    @Option(help: "An evidence file from DIR/evidence; --trust must be the genesis file.")
     var evidence: String?
 
     @OptionGroup package var keys: KeyOptions
@@ -88,25 +86,27 @@ struct VerifyCommand: AsyncParsableCommand {
         if evidence != nil {
             guard data == nil, disclosure == nil, trust != nil, !asksOfProof else {
                 throw ValidationError(
-                    "name --evidence FILE and --trust GENESIS, and --proof FILE where keys changed")
+                    "specify --evidence FILE and --trust GENESIS, plus --proof FILE if keys changed"
+                )
             }
             return
         }
         if data != nil {
             guard proof == nil, disclosure == nil, trust == nil, !asksOfProof else {
-                throw ValidationError("name --data DIR alone, or --proof FILE and --trust FILE")
+                throw ValidationError(
+                    "specify either --data DIR alone, or --proof FILE and --trust FILE")
             }
             return
         }
         guard (proof == nil) != (disclosure == nil), trust != nil else {
             throw ValidationError(
-                "name --data DIR, or --proof FILE or --disclosure FILE, and --trust FILE")
+                "specify --data DIR, or --trust FILE with --proof FILE or --disclosure FILE")
         }
         guard disclosure == nil || checkpoint == nil else {
-            throw ValidationError("--checkpoint is about a proof")
+            throw ValidationError("--checkpoint cannot be used with --disclosure")
         }
         if let record, Identifier(hex: record) == nil {
-            throw ValidationError("--record has 32 hexadecimal digits, in lower case")
+            throw ValidationError("--record must be 32 lower-case hexadecimal digits")
         }
     }
 
@@ -133,7 +133,7 @@ struct VerifyCommand: AsyncParsableCommand {
             Output.json(ProofChecking.json(report))
         } else {
             for step in report.steps { Output.line("ok  \(step.name): \(step.value)") }
-            Output.line("the proof holds")
+            Output.line("the proof is valid")
         }
     }
 }
@@ -143,7 +143,7 @@ extension VerifyCommand {
     static func witnessKey(_ text: String) throws -> NoteKey {
         guard let key = try? NoteKey(text: text), key.algorithm == .cosignature else {
             throw ValidationError(
-                "a witness's key is name+hash+base64 of algorithm 4, as the witness tells it")
+                "a witness key must have the form name+hash+base64, with algorithm 4")
         }
         return key
     }
@@ -151,7 +151,7 @@ extension VerifyCommand {
     /// Milliseconds since 1970 of a moment in ISO 8601.
     static func instant(_ text: String) throws -> UInt64 {
         guard let date = try? Date(text, strategy: .iso8601), date.timeIntervalSince1970 >= 0 else {
-            throw ValidationError("write the time as 2026-01-31T08:00:00Z")
+            throw ValidationError("the time must have the form 2026-01-31T08:00:00Z")
         }
         return UInt64(date.timeIntervalSince1970 * 1_000)
     }

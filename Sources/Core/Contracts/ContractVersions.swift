@@ -171,8 +171,8 @@ package struct LackedVersion: Error, Hashable, Sendable {
 
     /// What is lacked, and where to get it.
     package var message: String {
-        let needed = release.isEmpty ? "" : "; Cairn \(release) has it"
-        return "version \(version) of the contract \(contract) is not in this program\(needed)"
+        let needed = release.isEmpty ? "" : "; Cairn \(release) supports it"
+        return "this build lacks version \(version) of the contract \(contract)\(needed)"
     }
 }
 

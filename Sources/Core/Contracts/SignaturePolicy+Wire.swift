@@ -21,10 +21,10 @@ extension SignaturePolicy {
     package enum Problem: String, Error, Sendable {
         case tooDeep = "it is nested too deeply"
         case tooLarge = "it has too many parts"
-        case emptyList = "a list has no part"
-        case badCount = "outOf asks for none, or for more than there are"
+        case emptyList = "a list is empty"
+        case badCount = "the outOf count is zero or exceeds the number of parts"
         case badDeadline = "a deadline is zero, too long, or set twice on one part"
-        case malformed = "a part cannot be read"
+        case malformed = "a part is malformed"
     }
 
     /// Why this policy may not stand on the ledger; `nil` where it may.

@@ -77,7 +77,8 @@ package final class KeyValueStore: Sendable {
     package func write(_ batch: borrowing WriteBatch, durable: Bool) throws {
         guard connection.families.apart == nil else {
             throw KeyValueError(
-                .failed, path: path, detail: "keys lie apart here: use write(durable:_:)")
+                .failed, path: path,
+                detail: "the store has several column families: use write(durable:_:)")
         }
         try connection.use { try apply(batch, durable: durable) }
     }

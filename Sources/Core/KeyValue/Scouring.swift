@@ -39,7 +39,7 @@ extension KeyValueStore {
             // A flush or a merge that is under way keeps them.
             usleep(UInt32(Self.removalPauseMs) * 1_000)
         }
-        throw KeyValueError(.failed, path: path, detail: "old files are still there")
+        throw KeyValueError(.failed, path: path, detail: "old files remain after compaction")
     }
 
     private func requireSpace(_ bytes: Int) throws {
@@ -47,7 +47,7 @@ extension KeyValueStore {
         guard statvfs(path, &status) == 0,
             Int(status.f_bavail) * Int(status.f_frsize) < bytes + Self.sparedBytes
         else { return }
-        throw KeyValueError(.full, path: path, detail: "no room to write all of it anew")
+        throw KeyValueError(.full, path: path, detail: "not enough disk space to rewrite the store")
     }
 
     /// RocksDB removes files by and by; the second call does it now.

@@ -37,7 +37,7 @@ package final class Snapshot: Sendable {
         try snapshot.withLock { snapshot in
             guard let snapshot = OpaquePointer(bitPattern: snapshot) else {
                 throw KeyValueError(
-                    .closed, path: connection.path, detail: "the moment was given back")
+                    .closed, path: connection.path, detail: "the snapshot was released")
             }
             try connection.use { try scan(prefix: prefix, of: snapshot, visit) }
         }

@@ -70,7 +70,7 @@ package enum AccessListFile {
 
     /// Reads a file; any altered byte is refused here already.
     package static func read(_ bytes: [UInt8]) throws(MalformedBytes) -> WireAccessList {
-        let what = "list of reads"
+        let what = "access list"
         guard bytes.count <= bytesMax else { throw MalformedBytes(what, .oversize) }
         let end = bytes.count - Digest.size
         guard end > magic.count, bytes.starts(with: magic) else {

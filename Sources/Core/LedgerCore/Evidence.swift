@@ -105,7 +105,7 @@ package struct Evidence: Sendable {
         }
         if other.height > 0, other.height - 1 == one.height, other.previous != first.hash {
             return "a block of height \(one.height), \(first.hash), and one of height "
-                + "\(other.height) that follows another, \(other.previous)"
+                + "\(other.height) whose previous block is \(other.previous)"
         }
         throw .consistent
     }

@@ -103,7 +103,8 @@ package struct SnapshotBlock: Sendable {
         self.firstLeaf = firstLeaf
         let malformed = SnapshotRefusal(.damaged, "a block in the snapshot is malformed")
         guard wire.block.isEmpty != isWhole, wire.header.isEmpty == isWhole else {
-            throw SnapshotRefusal(.bodyMissing, "a block is whole or not against the manifest")
+            throw SnapshotRefusal(
+                .bodyMissing, "a block body is missing or present contrary to the manifest")
         }
         do {
             if isWhole {
@@ -136,7 +137,7 @@ package struct SnapshotBlock: Sendable {
 
     private static func mismatch(_ header: Header) -> SnapshotRefusal {
         SnapshotRefusal(
-            .blockMismatch, "the block at height \(header.height) is not what its header says")
+            .blockMismatch, "the block at height \(header.height) does not match its header")
     }
 
     /// The lists of a block that is not whole.

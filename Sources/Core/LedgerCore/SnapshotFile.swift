@@ -120,7 +120,7 @@ package struct SnapshotChunks {
     package init(read: @escaping (Int) throws -> [UInt8]) throws {
         self.read = read
         guard try read(SnapshotFile.magic.count) == SnapshotFile.magic else {
-            throw SnapshotRefusal(.damaged, "this is no snapshot of a version that is known")
+            throw SnapshotRefusal(.damaged, "the file is not a snapshot of a supported version")
         }
     }
 
@@ -128,13 +128,13 @@ package struct SnapshotChunks {
     package mutating func next() throws -> WireSnapshotChunk.OneOf_Part {
         let length = try whole(4).reduce(0) { $0 << 8 | Int($1) }
         guard (1...SnapshotFile.chunkBytesMax).contains(length) else {
-            throw SnapshotRefusal(.damaged, "chunk \(count + 1) has an impossible length")
+            throw SnapshotRefusal(.damaged, "chunk \(count + 1) has an invalid length")
         }
         let payload = try whole(length)
         let digest = SnapshotFile.digest(payload, after: previous)
         guard try whole(Digest.size) == digest.bytes else {
             throw SnapshotRefusal(
-                .damaged, "chunk \(count + 1) was altered, or is not in its place")
+                .damaged, "chunk \(count + 1) was altered or is out of order")
         }
         let part: WireSnapshotChunk.OneOf_Part?
         do {
@@ -154,7 +154,7 @@ package struct SnapshotChunks {
     /// Refuses whatever follows.
     func requireEnd() throws {
         guard try read(1).isEmpty else {
-            throw SnapshotRefusal(.trailing, "something follows the snapshot's end")
+            throw SnapshotRefusal(.trailing, "the snapshot has trailing data")
         }
     }
 

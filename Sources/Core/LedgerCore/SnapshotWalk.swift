@@ -17,13 +17,13 @@ package struct SnapshotManifest: Sendable {
         guard wire.version == SnapshotFile.version else {
             throw SnapshotRefusal(
                 .versionUnknown,
-                "the snapshot has version \(wire.version), known is "
+                "the snapshot has version \(wire.version), expected "
                     + "\(SnapshotFile.version)")
         }
         do {
             genesis = try Genesis(bytes: [UInt8](wire.genesis))
         } catch {
-            throw SnapshotRefusal(.genesisInvalid, "the genesis in the snapshot does not hold")
+            throw SnapshotRefusal(.genesisInvalid, "the genesis in the snapshot is invalid")
         }
         guard let note = String(validating: wire.checkpoint, as: UTF8.self),
             let checkpoint = try? Checkpoint(note: note)
@@ -31,7 +31,7 @@ package struct SnapshotManifest: Sendable {
         let origin = Checkpoint.origin(network: genesis.digest, channel: wire.channel)
         guard checkpoint.origin == origin,
             genesis.body.channels.contains(where: { $0.name == wire.channel })
-        else { throw SnapshotRefusal(.checkpointInvalid, "the checkpoint is of another log") }
+        else { throw SnapshotRefusal(.checkpointInvalid, "the checkpoint belongs to another log") }
         guard wire.firstBody <= wire.stateHeight, wire.stateHeight <= wire.rootHeight,
             wire.rootHeight <= wire.height, wire.height < UInt64(Int64.max)
         else { throw SnapshotRefusal(.outOfOrder, "the snapshot's heights contradict each other") }
@@ -139,18 +139,19 @@ package struct SnapshotWalk {
             case .end(let end):
                 try requireBlocks(manifest, position)
                 guard end.entries == entries, end.chunks == chunks.count else {
-                    throw SnapshotRefusal(.truncated, "the snapshot's end counts other parts")
+                    throw SnapshotRefusal(
+                        .truncated, "the snapshot's final counts do not match its contents")
                 }
                 try chunks.requireEnd()
                 guard let sealed = position.stateRoot, sealed == root.root else {
                     throw SnapshotRefusal(
-                        .stateMismatch, "the entries do not lead to the header's state root")
+                        .stateMismatch, "the entries do not match the header's state root")
                 }
                 return Summary(
                     manifest: manifest, leaves: position.log.size,
                     transactions: position.transactions, entries: entries, stateRoot: sealed,
                     timeMs: position.timeMs, hash: position.hash)
-            default: throw SnapshotRefusal(.outOfOrder, "a chunk is not in its place")
+            default: throw SnapshotRefusal(.outOfOrder, "a chunk is out of order")
             }
         }
     }
@@ -158,7 +159,7 @@ package struct SnapshotWalk {
     private static func entry(_ wire: WireSnapshotEntry) throws(SnapshotRefusal) -> SnapshotEntry {
         guard (1...SnapshotFile.keyBytesMax).contains(wire.key.count),
             wire.value.count <= SnapshotFile.valueBytesMax
-        else { throw SnapshotRefusal(.damaged, "an entry is longer than entries are") }
+        else { throw SnapshotRefusal(.damaged, "an entry exceeds the maximum length") }
         let key = [UInt8](wire.key)
         let value = [UInt8](wire.value)
         let path = StateTree.path(of: key)
@@ -181,12 +182,12 @@ package struct SnapshotWalk {
             height == 0 || header.timeMs > position.timeMs
         else {
             throw SnapshotRefusal(
-                .headerBroken, "the header at height \(height) does not follow the one before")
+                .headerBroken, "the header at height \(height) does not link to the previous one")
         }
         block.tiles = position.log.append(block.accepted.map(\.digest))
         guard header.logSize == position.log.size, header.logRoot == position.log.root else {
             throw SnapshotRefusal(
-                .logMismatch, "the header at height \(height) names another log than its leaves")
+                .logMismatch, "the header at height \(height) does not match the log's leaves")
         }
         block.tiles += position.log.append([block.hash])
         block.log = position.log
@@ -195,7 +196,7 @@ package struct SnapshotWalk {
             let (endMs, overflows) = lightMs.addingReportingOverflow(manifest.windowMs)
             guard !overflows, endMs <= header.timeMs else {
                 throw SnapshotRefusal(
-                    .bodyMissing, "a block whose transactions could come again is not whole")
+                    .bodyMissing, "a block within the replay window has no body")
             }
         }
         if height == manifest.rootHeight {
@@ -203,7 +204,7 @@ package struct SnapshotWalk {
                 header.stateLag == manifest.rootHeight - manifest.stateHeight
             else {
                 throw SnapshotRefusal(
-                    .stateMismatch, "the header at height \(height) carries no root of that state")
+                    .stateMismatch, "the header at height \(height) has no root for that state")
             }
             position.stateRoot = root
         }
@@ -219,12 +220,12 @@ package struct SnapshotWalk {
         _ manifest: SnapshotManifest, _ position: Position
     ) throws(SnapshotRefusal) {
         guard position.next == manifest.height + 1 else {
-            throw SnapshotRefusal(.outOfOrder, "the blocks end at another height than it says")
+            throw SnapshotRefusal(.outOfOrder, "the blocks do not end at the manifest's height")
         }
         guard manifest.checkpoint.size == position.log.size,
             manifest.checkpoint.root == position.log.root
         else {
-            throw SnapshotRefusal(.logMismatch, "the checkpoint is of another log than the leaves")
+            throw SnapshotRefusal(.logMismatch, "the checkpoint does not match the log's leaves")
         }
     }
 }

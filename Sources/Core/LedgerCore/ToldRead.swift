@@ -21,7 +21,7 @@ extension WireSignedToldRead {
 
     fileprivate func said() throws(MalformedBytes) -> WireToldRead {
         try Wire.decode(
-            WireToldRead.self, from: [UInt8](read), what: "read that was told",
+            WireToldRead.self, from: [UInt8](read), what: "forwarded audit event",
             limitBytes: Self.readBytesMax)
     }
 }

@@ -54,7 +54,7 @@ package final class IndexCopy: Sendable {
         let fresh = try DatabaseQueue()
         try IndexSchema.migrator.migrate(fresh)
         let expected = try fresh.read(schema)
-        return try schema(db) == expected ? [] : ["its tables are not defined as they must be"]
+        return try schema(db) == expected ? [] : ["the table definitions do not match the schema"]
     }
 
     private static func schema(_ db: Database) throws -> [Row] {
@@ -79,7 +79,7 @@ package final class IndexCopy: Sendable {
             let count = try Int.fetchOne(
                 db, sql: "SELECT count(*) FROM \(table) WHERE typeof(\(name)) NOT IN (\(types))",
                 arguments: [column[2] as String])
-            return count == 0 ? nil : "\(count ?? 0) values of \(table).\(name) are of no use"
+            return count == 0 ? nil : "\(count ?? 0) values of \(table).\(name) have the wrong type"
         }
     }
 
@@ -90,7 +90,7 @@ package final class IndexCopy: Sendable {
         while let row = try strings.next() {
             if IndexText.fold(row[0]) != row[1] as String { folded += 1 }
         }
-        if folded > 0 { problems.append("\(folded) folded strings are not those of their values") }
+        if folded > 0 { problems.append("\(folded) folded strings do not match their values") }
         let systems = try Int.fetchOne(
             db,
             sql: """
@@ -98,7 +98,7 @@ package final class IndexCopy: Sendable {
                     EXCEPT SELECT type, parameter, system FROM token_systems)
                 """)
         if let systems, systems > 0 {
-            problems.append("\(systems) systems of tokens are not listed")
+            problems.append("\(systems) token systems are not listed")
         }
         return problems
     }

@@ -146,14 +146,15 @@ package enum IndexError: Error, Sendable, Equatable, CustomStringConvertible {
         case .malformed(let table, let row): "index: row \(row) of \(table) is malformed"
         case .newerVersion: "the index was written by a newer version of the server"
         case .altered:
-            "the index was altered on the disk, or is damaged: a page of it does not open; "
-                + "once its file \(Index.fileName) is removed, the next start builds it again"
+            "the index was altered on disk or is damaged: a page cannot be decrypted; "
+                + "remove \(Index.fileName) and the next start rebuilds it"
         case .full: "no space is left for the index"
         case .uncopied(let folder):
-            "\(folder) has no room for a copy of it: name another folder in TMPDIR"
-        case .clear: "an earlier version wrote it in the clear; the next start builds it sealed"
-        case .foreign: "it is sealed under another key; the next start builds it again"
-        case .unsealable: "this system's SQLite cannot seal an index: it was built without USE_URI"
+            "\(folder) has no space for a copy of the index: set TMPDIR to another directory"
+        case .clear: "an earlier version wrote it unencrypted; the next start rebuilds it encrypted"
+        case .foreign: "the index is encrypted under another key; the next start rebuilds it"
+        case .unsealable:
+            "this system's SQLite cannot encrypt an index: it was built without USE_URI"
         }
     }
 

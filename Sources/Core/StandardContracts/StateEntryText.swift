@@ -35,7 +35,7 @@ package enum StateEntryText {
         .parameters,
         kind("member", "m", Identifier.size) { (member: WireMemberState) in
             "since block \(member.since)"
-                + (member.isStruck ? ", struck in block \(member.until)" : "")
+                + (member.isStruck ? ", removed in block \(member.until)" : "")
         },
         .node,
         kind("person", "p", Identifier.size) { (person: WirePersonState) in text(person) },
@@ -63,7 +63,7 @@ package enum StateEntryText {
         },
         StateEntryKind("access-policy", prefix: [UInt8(ascii: "i")], idBytes: Identifier.size),
         kind("access-root", "w", Identifier.size) { (root: WireAccessRootState) in
-            "\(root.receipts) receipts, root \(Hex.encode(root.root))"
+            "\(root.receipts) audit events, root \(Hex.encode(root.root))"
         },
     ]
 
@@ -91,12 +91,12 @@ package enum StateEntryText {
     private static func text(_ erasure: WireErasureState) -> String {
         let standing =
             switch erasure.standing {
-            case .asked: "asked for"
+            case .asked: "requested"
             case .refused: "refused"
             case .appealed: "appealed"
             case .approved: "approved"
             case .done: "done"
-            case .unspecified, .UNRECOGNIZED: "of unknown standing"
+            case .unspecified, .UNRECOGNIZED: "status unknown"
             }
         return "\(standing), \(erasure.records.count) records, ground \(erasure.ground)"
     }
@@ -108,7 +108,7 @@ package enum StateEntryText {
             } else if !share.endedBy.isEmpty {
                 "ended"
             } else {
-                share.isOver(atMs: timeMs) ? "over" : "in force"
+                share.isOver(atMs: timeMs) ? "expired" : "in force"
             }
         return "of member \(Hex.encode(share.custodian)) "
             + "with member \(Hex.encode(share.grantee)), \(standing)"
@@ -123,9 +123,9 @@ package enum StateEntryText {
     private static func text(_ proposal: WireProposalState) -> String {
         switch proposal.standing {
         case .pending: "pending"
-        case .run: "carried out"
+        case .run: "executed"
         case .refused: "refused"
-        case .unspecified, .UNRECOGNIZED: "of unknown standing"
+        case .unspecified, .UNRECOGNIZED: "status unknown"
         }
     }
 }

@@ -54,26 +54,26 @@ package struct AuditDiff {
                 shown = try Checkpoint(note: String(decoding: head.checkpoint, as: UTF8.self))
             }
         } catch {
-            throw AuditRefusal(.damaged, "what the node sent is malformed")
+            throw AuditRefusal(.damaged, "the node's response is malformed")
         }
         let origin = Checkpoint.origin(network: genesis.digest, channel: head.channel)
         for checkpoint in [known.from, known.to, shown].compactMap({ $0 })
         where checkpoint.origin != origin {
             throw AuditRefusal(
-                .otherLog, "a checkpoint is of \(checkpoint.origin), not of \(origin)")
+                .otherLog, "a checkpoint has origin \(checkpoint.origin), expected \(origin)")
         }
         if case .genesis(let trusted) = known.trust, trusted != genesis.bytes {
-            throw AuditRefusal(.otherLog, "the ledger is of another network than the trusted one")
+            throw AuditRefusal(.otherLog, "the ledger does not belong to the trusted network")
         }
         let edge = head.edge.compactMap { Digest($0) }
         guard header.network == genesis.digest, header.channel == head.channel,
             header.height == head.fromHeight, head.fromHeight <= head.toHeight,
             head.toHeight < .max, header.logSize < UInt64(Int64.max), edge.count == head.edge.count,
             let log = LogTree(size: header.logSize + 1, edge: edge)
-        else { throw AuditRefusal(.damaged, "what the node sent contradicts itself") }
+        else { throw AuditRefusal(.damaged, "the node's response is inconsistent") }
         if let from = known.from, from.size != log.size || from.root != log.root {
             throw AuditRefusal(
-                .fork, "the node's log of \(log.size) leaves is not that of the first checkpoint")
+                .fork, "the node's log of \(log.size) leaves does not match the first checkpoint")
         }
         self.known = known
         self.log = log
@@ -101,7 +101,7 @@ package struct AuditDiff {
     package mutating func add(_ bytes: [UInt8]) throws(AuditRefusal) {
         let height = next
         let mismatch = AuditRefusal(
-            .blockMismatch, "the block at height \(height) is not what its header says")
+            .blockMismatch, "the block at height \(height) does not match its header")
         let block: Block
         let header: Header
         let submissions: [[UInt8]]
@@ -117,7 +117,7 @@ package struct AuditDiff {
             header.channel == report.channel
         else {
             throw AuditRefusal(
-                .fork, "the block at height \(height) does not follow the one before")
+                .fork, "the block at height \(height) does not link to the previous block")
         }
         guard Domain.batch.digest(block.batchBytes) == header.batch else { throw mismatch }
         var accepted = [Digest]()
@@ -149,7 +149,7 @@ package struct AuditDiff {
         _ = log.append(accepted)
         guard log.size == header.logSize, log.root == header.logRoot else {
             throw AuditRefusal(
-                .fork, "the log at height \(height) does not go on from the older one")
+                .fork, "the log at height \(height) does not extend the older log")
         }
         let hash = block.hash
         _ = log.append([hash])
@@ -182,12 +182,12 @@ package struct AuditDiff {
     /// Compares the log that came of it with the newer checkpoint, and checks signatures.
     package mutating func finish() throws(AuditRefusal) -> AuditReport {
         guard !wantsMore else {
-            throw AuditRefusal(.damaged, "the node's answer ends before height \(toHeight)")
+            throw AuditRefusal(.damaged, "the node's response ends before height \(toHeight)")
         }
         if let checkpoint, checkpoint.size != log.size || checkpoint.root != log.root {
             throw AuditRefusal(
                 .fork,
-                "the log that goes on from the first state to \(log.size) leaves is not that of "
+                "the log extended from the first state to \(log.size) leaves does not match "
                     + "the second checkpoint\(bothSigned(checkpoint))")
         }
         // Without them a minority could pass for a quorum.
@@ -195,7 +195,7 @@ package struct AuditDiff {
             if let member = directory.note(signersOf: signed) {
                 throw AuditRefusal(
                     .damaged,
-                    "the node leaves out the admission of member \(member), who signed the "
+                    "the node omitted the admission of member \(member), who signed the "
                         + "checkpoint of \(signed.size) leaves")
             }
         }
@@ -205,7 +205,7 @@ package struct AuditDiff {
                 checkpoint, by: directory.keys, isGiven: known.to != nil))
         report.from.signatures =
             known.from == nil
-            ? "none given: it is in the newer state"
+            ? "none given: included in the newer state"
             : try signatures(known.from, by: olderKeys, isGiven: true)
         report.lines = lines.sorted { $0.key < $1.key }.map(\.value)
         report.names = directory.names
@@ -227,7 +227,7 @@ package struct AuditDiff {
         guard let checkpoint else {
             throw AuditRefusal(
                 .notTrusted,
-                "the node shows no checkpoint of \(log.size) leaves; name head")
+                "the node has no checkpoint of \(log.size) leaves; specify head instead")
         }
         let keys: [NoteKey]
         switch trust {

@@ -72,7 +72,8 @@ struct AuditDirectory {
                     leaf: membership.transaction.digest, index: membership.leaf, size: size,
                     path: path) == root
             else {
-                throw AuditRefusal(.damaged, "an admission that the node shows is not in the log")
+                throw AuditRefusal(
+                    .damaged, "a member admission reported by the node is not in the log")
             }
             read[membership.transaction.id] = membership.submission
             _ = take(membership.transaction, from: membership.submission.node)

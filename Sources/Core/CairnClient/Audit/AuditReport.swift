@@ -54,11 +54,11 @@ package struct AuditReport: Sendable {
 
     /// What the report rests on, and what it does not say.
     package static let basis = [
-        "the newer log was worked out, leaf by leaf, from the older one and the blocks between",
-        "every count is of transactions in those blocks; refusals are under their headers",
-        "a member is the one whose node handed a transaction in, as the log has its admission",
-        "members from before the first state are those that the node showed; from block 0, all",
-        "not run again: contracts, stamps, state; acts by proposal count under approvals",
-        "so with a genesis as --trust, forged changes of members and keys count: name keys",
+        "the newer log was recomputed, leaf by leaf, from the older log and the blocks between",
+        "counts cover the transactions in those blocks; block headers commit to the refusals",
+        "a transaction counts for the member whose node submitted it, as admitted in the log",
+        "members before the first state are as the node reports them; complete from block 0",
+        "not rechecked: contracts, signatures, state; actions by proposal count under approvals",
+        "so a genesis file as --trust accepts forged member and key changes: use a key file",
     ]
 }

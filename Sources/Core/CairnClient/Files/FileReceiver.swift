@@ -68,6 +68,6 @@ package struct FileReceiver: Sendable {
         }
         guard answer.status == 206,
             answer.header("content-range")?.hasPrefix("bytes \(state.bytes)-") == true
-        else { throw ClientError.unexpected(what: "the file has changed since it was begun") }
+        else { throw ClientError.unexpected(what: "the file changed during the download") }
     }
 }

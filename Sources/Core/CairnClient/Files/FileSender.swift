@@ -106,7 +106,8 @@ package struct FileSender: Sendable {
             do {
                 let location = try await client.send(request).header("location")
                 guard let id = location?.split(separator: "/").last else {
-                    throw ClientError.unexpected(what: "a begun upload has no Location")
+                    throw ClientError.unexpected(
+                        what: "the Location header of the new upload is missing")
                 }
                 return Sending(id: String(id), offset: 0, stamp: stamp, commitment: commitment)
             } catch ClientError.follows(let record, let version, let answer) {
@@ -123,7 +124,7 @@ package struct FileSender: Sendable {
         let status = try await status(id)
         guard let stamp = status.stamp else {
             throw ClientError.unexpected(
-                what: "the upload was begun without a stamp, or is complete")
+                what: "the upload was started without a signature, or is already complete")
         }
         let pending = stamps.begin(again: stamp)
         return Sending(
@@ -135,7 +136,7 @@ package struct FileSender: Sendable {
     private func status(_ id: String) async throws -> (offset: Int, stamp: StampedRequest?) {
         let answer = try await client.send(ClientRequest(.get, Self.target(id)))
         guard let offset = answer.header("upload-offset").flatMap({ Int($0) }), offset >= 0 else {
-            throw ClientError.unexpected(what: "an upload has no Upload-Offset")
+            throw ClientError.unexpected(what: "the Upload-Offset header is missing")
         }
         return (offset, try answer.header("cairn-stamp").map { try StampedRequest(header: $0) })
     }
@@ -149,7 +150,7 @@ package struct FileSender: Sendable {
         let isLast = end >= file.sizeBytes
         // Otherwise nothing would be sent, for ever.
         guard isLast || !part.isEmpty else {
-            throw ClientError.file(path: file.path, cause: "was cut while it was sent")
+            throw ClientError.file(path: file.path, cause: "was truncated during the upload")
         }
         var headers = [
             (name: "Content-Type", value: "application/partial-upload"),

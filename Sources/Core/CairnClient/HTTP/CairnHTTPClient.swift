@@ -177,7 +177,7 @@ package struct CairnHTTPClient: Sendable {
                 if case .file(let path, _, _) = request.body,
                     (error as? HTTPClientError) == .bodyLengthMismatch
                 {
-                    throw ClientError.file(path: path, cause: "changed while it was sent")
+                    throw ClientError.file(path: path, cause: "changed during the upload")
                 }
                 throw unreachable(error)
             }
@@ -203,7 +203,7 @@ package struct CairnHTTPClient: Sendable {
         } catch let error as HTTPClientError {
             throw unreachable(error)
         } catch is NIOTooManyBytesError {
-            throw ClientError.unexpected(what: "it is larger than 64 MiB")
+            throw ClientError.unexpected(what: "the body is larger than 64 MiB")
         } catch let error as IOError {
             throw unreachable(error)
         } catch let error as ChannelError {
@@ -256,12 +256,13 @@ package struct CairnHTTPClient: Sendable {
         switch status {
         case 300..<400:
             // A proxy's, such as one that sends http to https. The node has heard nothing.
-            let place = headers.first(name: "location").map { ", to \($0.prefix(200))" } ?? ""
+            let place = headers.first(name: "location").map { " to \($0.prefix(200))" } ?? ""
             return .refused(
                 status: status,
                 .init(
-                    code: "moved", message: "nothing was done: the server sends elsewhere\(place)",
-                    hint: "name that address, up to its first path, with --server or CAIRN_SERVER"))
+                    code: "moved",
+                    message: "nothing was done: the server redirected the request\(place)",
+                    hint: "pass that address, without its path, in --server or CAIRN_SERVER"))
         case 404, 410: return .notFound(status: status, answer)
         case 429, 500...: return .server(status: status, answer)
         default: return .refused(status: status, answer)

@@ -34,12 +34,12 @@ package enum ClientError: Error, Sendable {
     /// One line for a person.
     package var message: String {
         switch self {
-        case .unreachable(let server, let cause): "\(server) does not answer: \(cause)"
+        case .unreachable(let server, let cause): "no response from \(server): \(cause)"
         case .server(let status, let answer): "the server failed (\(status)): \(answer.message)"
         case .refused(let status, let answer), .notFound(let status, let answer):
             "\(answer.message) (\(status))"
-        case .follows(_, let version, _): "the record exists already, in version \(version)"
-        case .unexpected(let what): "the server's answer cannot be understood: \(what)"
+        case .follows(_, let version, _): "the record already exists at version \(version)"
+        case .unexpected(let what): "unexpected server response: \(what)"
         case .file(let path, let cause): "\(path): \(cause)"
         }
     }
@@ -48,16 +48,16 @@ package enum ClientError: Error, Sendable {
     package var hint: String {
         switch self {
         case .unreachable:
-            "check that the server runs, and its address: --server, CAIRN_SERVER or the wallet's"
+            "check that the server is running, and its address (--server, CAIRN_SERVER or wallet)"
         case .server(let status, let answer):
             answer.hint.isEmpty
                 ? (status == 507 ? "the server's disk is full" : "try again; see the server's log")
                 : answer.hint
         case .refused(let status, let answer), .notFound(let status, let answer):
             answer.hint.isEmpty ? ClientError.hint(status) : answer.hint
-        case .follows: "read the newest version and write after it"
-        case .unexpected: "check that the address is a Cairn server's, of a version like this one's"
-        case .file: "check the name and who may read it"
+        case .follows: "read the latest version and base the write on it"
+        case .unexpected: "check that the address points to a Cairn server of a compatible version"
+        case .file: "check the file's path and permissions"
         }
     }
 
@@ -78,10 +78,10 @@ package enum ClientError: Error, Sendable {
         case 401: "is this wallet's key registered? `cairn person list` shows it to administrators"
         case 403: "an administrator grants roles with `cairn person grant`"
         case 404, 410: "check the id"
-        case 409, 412: "read the newest version and repeat the change on it"
+        case 409, 412: "read the latest version and reapply the change"
         case 413: "split it into smaller parts"
         case 429: "try again in a moment"
-        default: "correct what is named, then send it again"
+        default: "correct the reported problem and resend the request"
         }
     }
 }

@@ -7,38 +7,38 @@ import NIOSSL
 enum ConnectionFault {
     static func text(_ error: any Error) -> String {
         switch error {
-        case is CancellationError: return "it was interrupted"
+        case is CancellationError: return "the request was cancelled"
         case let error as HTTPClientError: return text(error)
         case let error as IOError: return words(error.errnoCode) ?? "the connection failed"
         case let error as NIOConnectionError:
             if let first = error.connectionErrors.first { return text(first.error) }
             return "the name \(error.host) does not resolve"
-        case is ChannelError: return "the connection broke"
+        case is ChannelError: return "the connection was lost"
         case let error as NIOSSLError where error == .uncleanShutdown:
-            return "it closed the connection"
+            return "the server closed the connection"
         case is NIOSSLError, is NIOSSLExtraError:
-            return "it speaks no TLS, or its certificate is none that this machine trusts"
+            return "the server does not support TLS, or its certificate is not trusted"
         default: return "the connection failed"
         }
     }
 
     private static func text(_ error: HTTPClientError) -> String {
         switch error {
-        case .connectTimeout: "connecting took too long"
-        case .readTimeout, .deadlineExceeded: "it took too long"
-        case .remoteConnectionClosed: "it closed the connection"
-        case .cancelled: "it was interrupted"
-        case .invalidURL, .emptyHost: "the address is none"
+        case .connectTimeout: "the connection attempt timed out"
+        case .readTimeout, .deadlineExceeded: "the request timed out"
+        case .remoteConnectionClosed: "the server closed the connection"
+        case .cancelled: "the request was cancelled"
+        case .invalidURL, .emptyHost: "the address is invalid"
         default: "the connection failed"
         }
     }
 
     private static func words(_ code: CInt) -> String? {
         switch code {
-        case ECONNREFUSED: "nobody listens there"
-        case ECONNRESET, EPIPE: "it closed the connection"
-        case ETIMEDOUT: "nothing came back"
-        case EHOSTUNREACH, ENETUNREACH: "there is no way to it"
+        case ECONNREFUSED: "connection refused"
+        case ECONNRESET, EPIPE: "the server closed the connection"
+        case ETIMEDOUT: "the connection timed out"
+        case EHOSTUNREACH, ENETUNREACH: "no route to host"
         default: nil
         }
     }

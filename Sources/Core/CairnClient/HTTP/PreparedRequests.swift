@@ -48,7 +48,7 @@ package struct PreparedRequests: Sendable {
         take: @escaping @Sendable (Int, Answer) throws -> Void
     ) async throws {
         guard server.scheme == "http", let (host, port) = place else {
-            throw ClientError.unexpected(what: "measuring goes to http://HOST:PORT alone")
+            throw ClientError.unexpected(what: "benchmarks support only http://HOST:PORT addresses")
         }
         var fields = HTTPHeaders([("Host", server.authority)])
         for (name, value) in headers { fields.add(name: name, value: value) }
@@ -151,7 +151,7 @@ private final class Exchange: ChannelInboundHandler {
         case .body(let piece): body.append(contentsOf: piece.readableBytesView)
         case .end:
             guard let sent, body.count <= CairnHTTPClient.answerBytesMax else {
-                return fail(ClientError.unexpected(what: "it was not asked for"), context)
+                return fail(ClientError.unexpected(what: "no request was pending"), context)
             }
             do {
                 try take(

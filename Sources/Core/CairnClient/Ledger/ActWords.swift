@@ -30,7 +30,7 @@ package enum ActWords {
             return "admit \(admit.member.name), member \(Hex.encode(admit.member.id))"
         case .addNode(let add): return "add node \(Hex.encode(add.node.id))"
         case .retireNode(let retire): return "retire node \(Hex.encode(retire.node))"
-        case .strike(let strike): return "strike member \(Hex.encode(strike.member))"
+        case .strike(let strike): return "remove member \(Hex.encode(strike.member))"
         case .role(let role):
             return role.like.isEmpty
                 ? "retire the role \(role.name)"
@@ -38,7 +38,7 @@ package enum ActWords {
         case .replaceKey(let replace):
             return "replace the \(kind(replace.key)) key of node \(Hex.encode(replace.node))"
         case .endKey(let end):
-            return "end an older \(kind(end.key)) key of node \(Hex.encode(end.node))"
+            return "retire an older \(kind(end.key)) key of node \(Hex.encode(end.node))"
         case nil: return nil
         }
     }
@@ -59,16 +59,16 @@ package enum ActWords {
             return "revoke key \(Hex.encode(revoke.key)) of \(Hex.encode(revoke.person))"
         case .grantRole(let grant): return "grant \(grant.role) to \(Hex.encode(grant.person))"
         case .revokeRole(let revoke):
-            return "take \(revoke.role) from \(Hex.encode(revoke.person))"
+            return "revoke \(revoke.role) from \(Hex.encode(revoke.person))"
         case .grantAttribute(let grant):
             return "grant \(grant.name)=\(grant.value) to \(Hex.encode(grant.person))"
         case .revokeAttribute(let revoke):
-            return "take \(revoke.name)=\(revoke.value) from \(Hex.encode(revoke.person))"
+            return "revoke \(revoke.name)=\(revoke.value) from \(Hex.encode(revoke.person))"
         case .leave(let leave):
-            return "end all keys, roles and attributes of \(Hex.encode(leave.person))"
+            return "revoke all keys, roles and attributes of \(Hex.encode(leave.person))"
         case .plan(let plan):
             let count = plan.trustees.count + plan.members.count
-            return "let \(plan.threshold) of \(count) give"
+            return "let \(plan.threshold) of \(count) trustees give"
                 + " \(Hex.encode(plan.person)) a new key"
         case .authorities(let authorities):
             let members = authorities.members.map { Hex.encode($0) }
@@ -82,6 +82,6 @@ package enum ActWords {
     }
 
     private static func id(of key: WirePublicKey) -> String {
-        (try? PublicKey(key))?.id.description ?? "that is none"
+        (try? PublicKey(key))?.id.description ?? "(invalid key)"
     }
 }

@@ -41,7 +41,7 @@ extension CairnHTTPClient {
             let command = try? Wire.decode(
                 WireOpenBasis.self, from: bytes, what: "command",
                 limitBytes: WireLimit.intentBytes)
-        else { throw ClientError.unexpected(what: "it names no command") }
+        else { throw ClientError.unexpected(what: "the command is missing") }
         return (command, root["subject"]?.string ?? "")
     }
 }

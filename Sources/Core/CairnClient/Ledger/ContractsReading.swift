@@ -106,7 +106,7 @@ package struct Proposal: Sendable {
             guard let bytes = Base64.decode(text), Intent.id(of: bytes) == id,
                 let intent = try? Intent(bytes: bytes)
             else {
-                throw ClientError.unexpected(what: "a proposal's intent is not what its id names")
+                throw ClientError.unexpected(what: "a proposal's intent does not match its id")
             }
             self.intent = intent
         } else {
@@ -137,7 +137,7 @@ extension CairnHTTPClient {
     package func proposal(_ id: Digest, channel: String) async throws -> Proposal {
         let proposal = try Proposal(try await ledger(channel, "proposals/\(id)"))
         guard proposal.id == id else {
-            throw ClientError.unexpected(what: "it is another proposal")
+            throw ClientError.unexpected(what: "the server returned a different proposal")
         }
         return proposal
     }
@@ -146,7 +146,7 @@ extension CairnHTTPClient {
         let target = "/api/v1/ledger/\(RequestTarget.segment(channel))/\(what)"
         let answer = try await send(ClientRequest(.get, target))
         guard let root = try? JSONDocument(parsing: answer.body).root else {
-            throw ClientError.unexpected(what: "it is no JSON")
+            throw ClientError.unexpected(what: "the body is not valid JSON")
         }
         return root
     }

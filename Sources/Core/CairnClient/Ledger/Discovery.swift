@@ -18,10 +18,10 @@ extension CairnHTTPClient {
         let response = try await send(ClientRequest(.get, "/.well-known/cairn"))
         guard let root = try? JSONDocument(parsing: response.body).root,
             let network = root["network"]?.string.flatMap({ Digest(hex: $0) })
-        else { throw ClientError.unexpected(what: "/.well-known/cairn names no network") }
+        else { throw ClientError.unexpected(what: "/.well-known/cairn lists no network") }
         let channel = root["channel"]?.string ?? "main"
         guard Name.isValid(channel) else {
-            throw ClientError.unexpected(what: "/.well-known/cairn names no channel")
+            throw ClientError.unexpected(what: "/.well-known/cairn lists no channel")
         }
         return Discovery(
             name: root["name"]?.string ?? "", network: network, channel: channel,
@@ -36,7 +36,7 @@ extension CairnHTTPClient {
         let response = try await send(request)
         guard let root = try? JSONDocument(parsing: response.body).root,
             let token = root["access_token"]?.string
-        else { throw ClientError.unexpected(what: "it holds no access_token") }
+        else { throw ClientError.unexpected(what: "access_token is missing") }
         return (token, root["expires_in"]?.numberText.flatMap { Int($0) } ?? 0)
     }
 }

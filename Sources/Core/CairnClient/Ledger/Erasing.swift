@@ -67,7 +67,7 @@ extension CairnHTTPClient {
         let answer = try await send(ClientRequest(.get, target))
         guard let root = try? JSONDocument(parsing: answer.body).root,
             let records = root["records"]
-        else { throw ClientError.unexpected(what: "it names no records") }
+        else { throw ClientError.unexpected(what: "the list of records is missing") }
         return try records.elements.map { view in
             guard let record = view["record"]?.string.flatMap({ Identifier(hex: $0) }) else {
                 throw ClientError.unexpected(what: "a record has no id")
@@ -82,7 +82,9 @@ extension CairnHTTPClient {
             ClientRequest(.get, "/api/v1/erasures/\(id)/certificate"))
         guard let certificate = try? CertificateFile.read(answer.body),
             Digest(certificate.erasure) == id
-        else { throw ClientError.unexpected(what: "it is no certificate of this erasure") }
+        else {
+            throw ClientError.unexpected(what: "the body is not a certificate for this erasure")
+        }
         return answer.body
     }
 

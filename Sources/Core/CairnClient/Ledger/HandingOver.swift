@@ -99,13 +99,13 @@ extension CairnHTTPClient {
                 status: 403,
                 .init(
                     code: "forbidden",
-                    message: "this is a copy of a record that another member keeps",
-                    hint: "that member's people can hand it over"))
+                    message: "this is a shared copy of another member's record",
+                    hint: "only people at the custodian member can hand it over"))
         }
         guard let record = answer.header("Cairn-Record").flatMap({ Identifier(hex: $0) }),
             let document = try? JSONDocument(parsing: answer.body),
             let version = document.root["meta"]?["versionId"]?.string.flatMap({ UInt32($0) })
-        else { throw ClientError.unexpected(what: "it does not say which record it is") }
+        else { throw ClientError.unexpected(what: "the record id is missing") }
         var made = try HandOver(
             record, previous: version, resource: answer.body, by: wallet, channel: channel,
             nowMs: nowMs)

@@ -41,15 +41,15 @@ extension CairnHTTPClient {
         of key: Digest, person: Identifier, network: Digest, proof bytes: [UInt8]
     ) throws -> KeyStanding {
         guard let proof = try? ProofFile.read(bytes) else {
-            throw ClientError.unexpected(what: "it is no proof")
+            throw ClientError.unexpected(what: "the body is not a valid proof")
         }
         let genesis = [UInt8](proof.genesis)
         guard (try? Genesis(bytes: genesis))?.digest == network else {
-            throw ClientError.unexpected(what: "the proof is of another network")
+            throw ClientError.unexpected(what: "the proof belongs to another network")
         }
         let report = try ProofVerifier(trust: .genesis(genesis)).verify(bytes)
         guard let entry = report.state, entry.key == StateEntryKind.key.key(key.bytes) else {
-            throw ClientError.unexpected(what: "the proof is about something else")
+            throw ClientError.unexpected(what: "the proof is not for the requested key")
         }
         let state = try? entry.value.map {
             try Wire.decode(

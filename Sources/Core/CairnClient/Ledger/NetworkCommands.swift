@@ -20,7 +20,7 @@ extension CairnHTTPClient {
         guard let root = try? JSONDocument(parsing: answer.body).root,
             let url = root["url"]?.string,
             let invitation = root["invitation"]?.string.flatMap({ Invitation(text: $0) })
-        else { throw ClientError.unexpected(what: "it holds no invitation") }
+        else { throw ClientError.unexpected(what: "the invitation is missing") }
         return (url, invitation, root["expiresMs"]?.numberText.flatMap { Int($0) } ?? 0)
     }
 
@@ -29,7 +29,7 @@ extension CairnHTTPClient {
         let answer = try await send(ClientRequest(.get, "/api/v1/network/requests"))
         guard let root = try? JSONDocument(parsing: answer.body).root,
             let requests = root["requests"]
-        else { throw ClientError.unexpected(what: "it holds no requests") }
+        else { throw ClientError.unexpected(what: "the list of join requests is missing") }
         return try requests.elements.map { entry in
             guard let member = entry["member"]?.string.flatMap({ Identifier(hex: $0) }),
                 let admit = entry["admit"]?.string.flatMap({ Base64.decode($0) }),
@@ -37,7 +37,7 @@ extension CairnHTTPClient {
                     WireAdmitMember.self, from: admit, what: "request",
                     limitBytes: WireLimit.intentBytes),
                 [UInt8](decoded.member.id) == member.bytes
-            else { throw ClientError.unexpected(what: "a request to join is malformed") }
+            else { throw ClientError.unexpected(what: "a join request is malformed") }
             // What is shown is what is stamped, not what the node says beside it.
             var command = WireMembersCommand()
             command.admit = decoded

@@ -57,7 +57,7 @@ extension CairnHTTPClient {
         guard let root = try? JSONDocument(parsing: answer.body).root,
             let holder = root["holder"]?.string.flatMap({ Identifier(hex: $0) }),
             let terms = root["terms"]?.string.flatMap({ Digest(hex: $0) })
-        else { throw ClientError.unexpected(what: "it names no terms") }
+        else { throw ClientError.unexpected(what: "the release terms are missing") }
         return PreparedRelease(holder: holder, terms: terms)
     }
 

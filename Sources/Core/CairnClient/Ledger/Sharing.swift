@@ -53,7 +53,7 @@ extension CairnHTTPClient {
             let handles = root["handles"]?.elements.compactMap({
                 $0.string.flatMap { Identifier(hex: $0) }
             }), !handles.isEmpty
-        else { throw ClientError.unexpected(what: "it names no terms") }
+        else { throw ClientError.unexpected(what: "the share terms are missing") }
         return PreparedShare(
             handles: handles, terms: terms, subject: root["subject"]?.string ?? "",
             count: root["records"]?.numberText.flatMap { Int($0) } ?? 0)

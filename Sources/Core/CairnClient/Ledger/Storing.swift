@@ -18,7 +18,7 @@ extension CairnHTTPClient {
         let answer = try await send(ClientRequest(.post, "/api/v1/storage/scrub"))
         let began = try JSONDocument(parsing: answer.body).root["beganMs"]?.numberText
         guard let began = began.flatMap({ Int($0) }) else {
-            throw ClientError.unexpected(what: "it does not say when the scrub began")
+            throw ClientError.unexpected(what: "the start time of the scrub is missing")
         }
         return began
     }

@@ -143,13 +143,14 @@ extension CairnHTTPClient {
         guard result.hasReceipt, let receipt = try? WriteReceipt(result.receipt),
             receipt.transaction == intent.id
         else {
-            throw ClientError.unexpected(what: "a receipt is missing or of another transaction")
+            throw ClientError.unexpected(
+                what: "a receipt is missing or belongs to another transaction")
         }
         if let reason = receipt.refused, !isAgain || reason != "duplicate" {
             throw ClientError.refused(
                 status: 409,
                 .init(
-                    code: reason, message: "the ledger refused it: \(reason)",
+                    code: reason, message: "the ledger refused the transaction: \(reason)",
                     hint: PeopleHint.text(reason)))
         }
         return receipt
@@ -172,45 +173,47 @@ enum PeopleHint {
     static func text(_ reason: String) -> String {
         switch reason {
         case "policy-not-met":
-            "this needs the role administrator at that member; about erasures, privacy-officer; "
-                + "for sharing, that or practitioner"
-        case "already-exists": "it is so already"
+            "this requires the administrator role at that member; erasures require "
+                + "privacy-officer, and sharing requires privacy-officer or practitioner"
+        case "already-exists": "the entry already exists; no change is needed"
         case "unknown-subject": "`cairn person list` shows people, their roles and keys"
         case "unknown-role": "use a role that the network defines, for example practitioner"
-        case "last-administrator": "make somebody else administrator first"
+        case "last-administrator": "grant the administrator role to another person first"
         case "member-orders":
-            "a node of this member orders for all, and no other can take its place yet"
+            "this member runs the ordering node, which cannot be replaced yet"
         case "key-revoked": "this wallet's key was revoked; use another wallet"
         case "outside-window": "compare this machine's clock with the server's"
         case "unknown-contract":
             "the ledger does not run this contract; `cairn network contracts` shows what it runs, "
-                + "and beginning versions takes stamps of most members' administrators"
+                + "and activating a version requires signatures from most members' administrators"
         case "version-not-active":
             "`cairn network contracts` shows which versions the ledger runs"
         case "contract-paused": "the members have paused this contract; wait until they resume it"
-        case "activation-waits": "cancel the activation that waits, or wait for its height"
-        case "height-passed": "name a height that is to come"
-        case "stamp-not-allowed": "the policy does not ask for your stamp"
-        case "already-stamped": "you have said so already"
+        case "activation-waits": "cancel the pending activation, or wait for its height"
+        case "height-passed": "specify a future block height"
+        case "stamp-not-allowed": "the policy does not require your signature"
+        case "already-stamped": "you have already signed this"
         case "legal-hold", "unknown-hold": "`cairn erasure list` shows holds, and who placed them"
         case "erasure-waits", "erasure-closed", "unknown-erasure":
-            "`cairn erasure list` shows how it stands"
-        case "same-officer": "somebody else decides about an appeal, and reviews an emergency"
+            "`cairn erasure list` shows the erasure's status"
+        case "same-officer":
+            "a different person must decide an appeal or review a break-glass access"
         case "unknown-emergency", "emergency-reviewed":
-            "`cairn emergency list` shows how it stands"
-        case "unknown-share", "share-over": "`cairn share list` shows how it stands"
+            "`cairn emergency list` shows the status of the break-glass access"
+        case "unknown-share", "share-over": "`cairn share list` shows the share's status"
         case "policy-invalid":
-            "a policy needs somebody who can meet it: about a member's files, people of its own"
+            "the policy must be satisfiable; for a member's files, by that member's own people"
         case "no-release-policy":
-            "an administrator of that member says who must agree: `cairn release policy`"
+            "that member's administrator must set the approvers with `cairn release policy`"
         case "unknown-release", "release-closed", "release-expired":
-            "`cairn release list` shows how it stands"
-        case "basis-holds": "it came with a consent, a relationship or an emergency: end that"
+            "`cairn release list` shows the release's status"
+        case "basis-holds":
+            "end the consent, care relationship or break-glass access behind this share"
         case "no-recovery":
-            "nobody whom this person named may give them a key yet, or any more: an administrator "
-                + "adds one with `cairn person add-key`"
-        case "key-not-yet": "this key is new, and good only later; use another one until then"
-        case "proposal-expired", "proposal-closed": "`cairn network proposals` shows its standing"
+            "this person has no recovery plan in effect; an administrator "
+                + "can add a key with `cairn person add-key`"
+        case "key-not-yet": "this key is not valid yet; use another key until it is"
+        case "proposal-expired", "proposal-closed": "`cairn network proposals` shows its status"
         default: ""
         }
     }

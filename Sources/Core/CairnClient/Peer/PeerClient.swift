@@ -243,9 +243,9 @@ package enum PeerError: Error, Sendable {
     /// One line for a person.
     package var message: String {
         switch self {
-        case .unreachable(let server, let cause): "\(server) does not answer: \(cause)"
-        case .stranger: "the node that answers is not the one that is sought"
-        case .broken(let server, let cause): "the connection to \(server) broke: \(cause)"
+        case .unreachable(let server, let cause): "no response from \(server): \(cause)"
+        case .stranger: "the responding node is not the expected peer"
+        case .broken(let server, let cause): "the connection to \(server) was lost: \(cause)"
         case .refused(_, let answer): answer.message
         }
     }

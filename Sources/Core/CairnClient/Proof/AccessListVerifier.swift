@@ -16,22 +16,22 @@ package struct AccessListVerifier: Sendable {
     /// - Throws: ``AccessListRefusal``, or ``ProofRefusal`` where the proof in it does not hold.
     package func verify(_ bytes: [UInt8], notBeforeMs: UInt64? = nil) throws -> ProvenAccess {
         guard let list = try? AccessListFile.read(bytes), let subject = Identifier(list.subject)
-        else { throw AccessListRefusal(.damaged, "not an unaltered list of reads") }
+        else { throw AccessListRefusal(.damaged, "the file is not an access list, or was altered") }
         let report = try proofs.verify([UInt8](list.proof), notBeforeMs: notBeforeMs)
         guard let entry = report.state, let node = Identifier(entry.key.dropFirst()),
             entry.key == StateKey.accessRoot(of: node).bytes, let value = entry.value,
             let state = try? Wire.decode(
-                WireAccessRootState.self, from: value, what: "root of receipts",
+                WireAccessRootState.self, from: value, what: "audit event root",
                 limitBytes: WireLimit.headerBytes),
             let root = Digest(state.root), let member = Identifier(state.member)
-        else { throw AccessListRefusal(.notProven, "the proof is not of a node's receipts") }
+        else { throw AccessListRefusal(.notProven, "the proof is not for a node's audit events") }
         let (access, entries, digests) = try read(list, subject)
         guard let proof = proof(list, access),
             proof.holds(key: AccessChain.key(of: subject.bytes), root: root)
         else {
             throw AccessListRefusal(
                 .incomplete,
-                "these \(entries.count) receipts are not all, or not those, that node \(node) "
+                "these \(entries.count) audit events do not match the list that node \(node) "
                     + "committed to")
         }
         return ProvenAccess(
@@ -59,14 +59,14 @@ package struct AccessListVerifier: Sendable {
                     WireAccessReceipt.self, from: bytes, what: "receipt",
                     limitBytes: AccessListFile.receiptBytesMax),
                 let digest = digest(of: receipt, listed)
-            else { throw AccessListRefusal(.damaged, "an entry is no receipt") }
+            else { throw AccessListRefusal(.damaged, "an entry is not a valid audit event") }
             guard AccessChain.key(of: receipt.subject) == AccessChain.key(of: subject.bytes) else {
                 throw AccessListRefusal(
-                    .otherSubject, "receipt \(receipt.number) is of another patient")
+                    .otherSubject, "audit event \(receipt.number) belongs to another patient")
             }
             guard receipt.number > last else {
                 throw AccessListRefusal(
-                    .disordered, "receipt \(receipt.number) stands behind a later one")
+                    .disordered, "audit event \(receipt.number) is out of order")
             }
             last = receipt.number
             entries.append(.shown(receipt))
@@ -147,15 +147,16 @@ package struct ProvenAccess: Sendable {
     package func require(continuing earlier: ProvenAccess) throws(AccessListRefusal) {
         guard earlier.subject == subject, earlier.node == node else {
             throw AccessListRefusal(
-                .otherSubject, "the earlier list is of another patient, or of another node")
+                .otherSubject, "the earlier list is for another patient or another node")
         }
         guard digests.starts(with: earlier.digests) else {
             let isRestored = restarts > earlier.restarts
             throw AccessListRefusal(
                 .rewritten,
-                "it does not begin with the \(earlier.entries.count) receipts of the earlier list, "
-                    + "to which node \(node) had committed, too"
-                    + (isRestored ? "; since then its journal went on from an older one" : ""))
+                "the list does not begin with the \(earlier.entries.count) audit events of the "
+                    + "earlier list, which node \(node) also committed to"
+                    + (isRestored
+                        ? "; its audit log has since been restored from an older copy" : ""))
         }
     }
 }

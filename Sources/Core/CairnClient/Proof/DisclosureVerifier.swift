@@ -23,12 +23,12 @@ package struct DisclosureVerifier: Sendable {
             commitment.scheme == .elements
         else {
             throw DisclosureRefusal(
-                .notByElements, "what is proved was not committed to by its elements")
+                .notByElements, "the proven version has no per-element commitment")
         }
         let elements = try disclosure.pieces.filter { !$0.element.isEmpty }.map { piece in
             guard let element = ResourceElement(line: Array(piece.element.utf8)) else {
                 throw DisclosureRefusal(
-                    .elementMalformed, "something that is shown is no path with a value")
+                    .elementMalformed, "a disclosed element is not a valid path and value")
             }
             return element
         }
@@ -42,7 +42,7 @@ package struct DisclosureVerifier: Sendable {
             Commitment(whole: whole, root: root) == commitment
         else {
             throw DisclosureRefusal(
-                .elementAltered, "an element that is shown, or a hash, is not what was stamped")
+                .elementAltered, "a disclosed element or hash does not match the signed commitment")
         }
         return DisclosureReport(
             proof: report, resource: try DisclosureVerifier.resource(elements),
@@ -63,28 +63,28 @@ package struct DisclosureVerifier: Sendable {
             }
             return (disclosure, pieces)
         } catch {
-            throw DisclosureRefusal(.damaged, "the file is no disclosure, or not as it was written")
+            throw DisclosureRefusal(.damaged, "the file is not a disclosure, or was altered")
         }
     }
 
     private static func resource(_ elements: [ResourceElement]) throws -> [UInt8] {
         guard let resource = PartialResource(elements) else {
             throw DisclosureRefusal(
-                .elementContradicts, "two of its elements cannot be in one resource")
+                .elementContradicts, "two disclosed elements cannot belong to one resource")
         }
         guard elements.contains(where: { $0.path.steps == [.name("resourceType")] }) else {
             throw DisclosureRefusal(
-                .resourceTypeHidden, "it does not show what kind of resource it is of")
+                .resourceTypeHidden, "the resource type is not disclosed")
         }
         return resource.json
     }
 
     private static func words(_ fault: ElementTree.Fault) -> String {
         switch fault {
-        case .disordered: "its pieces are not in their order"
-        case .missing: "something was taken out of it"
-        case .added: "something was put into it"
-        case .malformed: "its pieces make no tree"
+        case .disordered: "its parts are out of order"
+        case .missing: "a part was removed"
+        case .added: "a part was added"
+        case .malformed: "its parts do not form a valid tree"
         }
     }
 }

@@ -23,7 +23,9 @@ package struct ErasureVerifier: Sendable {
     package func verify(_ bytes: [UInt8]) async throws -> ProvenErasure {
         guard let certificate = try? CertificateFile.read(bytes),
             let id = Digest(certificate.erasure)
-        else { throw ErasureRefusal(.damaged, "not an unaltered certificate") }
+        else {
+            throw ErasureRefusal(.damaged, "the file is not an erasure certificate, or was altered")
+        }
         let proof = [UInt8](certificate.proof)
         let report = try proofs.verify(proof)
         guard let entry = report.state, entry.key == StateKey.erasure(id).bytes,
@@ -31,15 +33,15 @@ package struct ErasureVerifier: Sendable {
             let state = try? Wire.decode(
                 WireErasureState.self, from: value, what: "erasure",
                 limitBytes: WireLimit.transactionBytes)
-        else { throw ErasureRefusal(.notProven, "the proof is not of erasure \(id)") }
+        else { throw ErasureRefusal(.notProven, "the proof is not for erasure \(id)") }
         guard state.standing == .done else {
-            throw ErasureRefusal(.notDone, "the ledger does not say that it was carried out")
+            throw ErasureRefusal(.notDone, "the ledger does not record the erasure as completed")
         }
         guard certificate.receipts.count == state.holders.count else {
             throw ErasureRefusal(
                 .receiptMissing,
-                "\(state.holders.count) members held the records, and "
-                    + "\(certificate.receipts.count) receipts are here")
+                "\(state.holders.count) members stored the records, but the certificate has "
+                    + "\(certificate.receipts.count) receipts")
         }
         let holders = try zip(state.holders, certificate.receipts).map {
             try holder($0, $1, report)
@@ -55,7 +57,7 @@ package struct ErasureVerifier: Sendable {
         _ named: WireErasureHolder, _ signed: WireSignedReceipt, _ report: ProofReport
     ) throws -> ProvenErasure.Holder {
         guard Digest(named.receipt) == signed.digest else {
-            throw ErasureRefusal(.receiptInvalid, "a receipt is not the one that the ledger names")
+            throw ErasureRefusal(.receiptInvalid, "a receipt does not match the one on the ledger")
         }
         guard let node = Identifier(named.node), let member = Identifier(named.member),
             // It may have had another one since.
@@ -74,7 +76,7 @@ package struct ErasureVerifier: Sendable {
         let named = Set((custodian?.receipt.versions ?? []).map(\.record))
         guard state.records.allSatisfy(named.contains) else {
             throw ErasureRefusal(
-                .receiptInvalid, "the custodian's receipt does not speak of every record")
+                .receiptInvalid, "the custodian's receipt does not cover every record")
         }
     }
 
@@ -92,14 +94,14 @@ package struct ErasureVerifier: Sendable {
                 newRoot: newer.root, path: stamped.path.compactMap { Digest($0) })
         else {
             throw ErasureRefusal(
-                .timestampInvalid, "the stamped checkpoint is not of a log that held the erasure")
+                .timestampInvalid, "the timestamped checkpoint does not cover the erasure")
         }
         do {
             return try await authority.check(
                 [UInt8](stamped.response), of: Digest.sha256([UInt8](stamped.note))
             ).timeMs
         } catch {
-            throw ErasureRefusal(.timestampInvalid, "the timestamp does not hold")
+            throw ErasureRefusal(.timestampInvalid, "the timestamp is invalid")
         }
     }
 
@@ -165,7 +167,7 @@ package struct ProvenErasure: Sendable {
                 Identifier(answer.nonce) == nonce, answer.versions == receipt.versions.count
             else {
                 throw ErasureRefusal(
-                    .answerInvalid, "what node \(node) answers is not signed by it, or old")
+                    .answerInvalid, "the response of node \(node) is stale or not signed by it")
             }
             guard answer.present.isEmpty, answer.fragments == 0 else {
                 throw ErasureRefusal(

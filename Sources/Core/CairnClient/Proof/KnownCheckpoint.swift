@@ -9,7 +9,7 @@ enum KnownCheckpoint {
         report: inout ProofReport
     ) throws(ProofRefusal) {
         guard known.origin == checkpoint.origin else {
-            throw ProofRefusal(.otherLog, "the known checkpoint is of another log")
+            throw ProofRefusal(.otherLog, "the known checkpoint belongs to another log")
         }
         guard known.size <= checkpoint.size else {
             throw ProofRefusal(
@@ -24,9 +24,9 @@ enum KnownCheckpoint {
                 newRoot: checkpoint.root, path: path)
         else {
             throw ProofRefusal(
-                .forked, "the log does not go on from the known checkpoint of \(known.size) leaves")
+                .forked, "the log does not extend the known checkpoint of \(known.size) leaves")
         }
-        report.add("known checkpoint", "\(known.size) leaves, and the log goes on from there")
+        report.add("known checkpoint", "\(known.size) leaves, extended by this log")
     }
 
     private static func path(
@@ -35,11 +35,11 @@ enum KnownCheckpoint {
         guard proof.hasSince, proof.since.size == size else {
             throw ProofRefusal(
                 .consistencyMissing,
-                "the proof does not show how its log goes on from the known checkpoint of \(size) "
+                "the proof does not show that its log extends the known checkpoint of \(size) "
                     + "leaves")
         }
         guard proof.since.path.count <= LogConsistency.pathMax else {
-            throw ProofRefusal(.pathMalformed, "a path is too long")
+            throw ProofRefusal(.pathMalformed, "a Merkle path is too long")
         }
         return try ProvenLog.path(proof.since.path)
     }

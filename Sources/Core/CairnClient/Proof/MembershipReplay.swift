@@ -78,7 +78,7 @@ struct MembershipReplay {
         _ proof: WireProof, _ seal: SubjectSeal?
     ) throws(ProofRefusal) -> ProvenSubject? {
         if let seal, !seal.transactions.contains(proof.subject.leaf) {
-            throw ProofRefusal(.sealInvalid, "the subject is not of the block that is shown")
+            throw ProofRefusal(.sealInvalid, "the proven transaction is not in the given block")
         }
         var next: UInt64 = 1
         var seen = Set<UInt64>()
@@ -88,7 +88,7 @@ struct MembershipReplay {
             guard seen.insert(proven.leaf).inserted,
                 seal == nil || proven.leaf != proof.subject.leaf
             else {
-                throw ProofRefusal(.leafRepeated, "leaf \(proven.leaf) of the log stands twice")
+                throw ProofRefusal(.leafRepeated, "log leaf \(proven.leaf) appears twice")
             }
             guard proven.leaf >= next else {
                 throw ProofRefusal(.membershipInvalid, "membership transactions are out of order")
@@ -116,7 +116,7 @@ struct MembershipReplay {
         } catch let lacked as LackedVersion {
             throw ProofRefusal(.versionUnknown, lacked.message)
         } catch {
-            throw ProofRefusal(.activationInvalid, "an activation cannot be carried out")
+            throw ProofRefusal(.activationInvalid, "an activation cannot be applied")
         }
         self.height = height
     }
@@ -129,7 +129,7 @@ struct MembershipReplay {
             do {
                 guard try ContractVersions.table(state).pending.height == next.height else {
                     throw ProofRefusal(
-                        .activationInvalid, "no activation waits for height \(next.height)")
+                        .activationInvalid, "no activation is pending for height \(next.height)")
                 }
                 try ContractVersions.begin(height: next.height, state: &state)
             } catch let refusal as ProofRefusal {
@@ -137,7 +137,7 @@ struct MembershipReplay {
             } catch let lacked as LackedVersion {
                 throw ProofRefusal(.versionUnknown, lacked.message)
             } catch {
-                throw ProofRefusal(.activationInvalid, "an activation cannot be carried out")
+                throw ProofRefusal(.activationInvalid, "an activation cannot be applied")
             }
             height = max(height, next.height)
         }
@@ -170,7 +170,7 @@ struct MembershipReplay {
         let contract = transaction.intent.contract
         let kinds: [Contracts.Name] = [.members, .people, .approvals]
         guard kinds.contains(where: { $0.rawValue == contract }) else {
-            throw ProofRefusal(.membershipInvalid, "\(what) concerns no membership")
+            throw ProofRefusal(.membershipInvalid, "\(what) does not affect membership")
         }
         // The block's time is not in the proof: it lies in the window and after what came before.
         timeMs = max(timeMs, transaction.intent.notBeforeMs)
@@ -184,7 +184,7 @@ struct MembershipReplay {
         _ proof: WireProof, _ seal: SubjectSeal
     ) throws(ProofRefusal) -> ProvenSubject {
         try activate(before: proof.subject.leaf)
-        let what = "the subject"
+        let what = "the proven transaction"
         guard
             let transaction = try? UnverifiedTransaction(bytes: [UInt8](proof.subject.transaction))
         else { throw ProofRefusal(.subjectInvalid, "\(what) is malformed") }
@@ -194,7 +194,7 @@ struct MembershipReplay {
         try place(transaction, proof.subject, what: what)
         let subject = try ProvenSubject(transaction, proof, seal)
         guard seal.header.timeMs >= timeMs else {
-            throw ProofRefusal(.sealInvalid, "the block is older than what came before it")
+            throw ProofRefusal(.sealInvalid, "the block is older than the preceding transactions")
         }
         timeMs = seal.header.timeMs
         // Earlier versions are the log's matter, not this proof's: they are taken as given, so that
@@ -219,7 +219,7 @@ struct MembershipReplay {
         let author = transaction.intent.author
         let person = try? state.value(.person(author), as: WirePersonState.self)
         guard let person, let member = Identifier(person.member) else {
-            throw ProofRefusal(.subjectRefused, "the author is not known at that place of the log")
+            throw ProofRefusal(.subjectRefused, "the author is unknown at that position in the log")
         }
         for stamp in transaction.stamps where stamp.purpose == .author {
             guard let key = try? state.value(.key(stamp.key), as: WireKeyState.self) else {
@@ -228,7 +228,7 @@ struct MembershipReplay {
             guard Identifier(key.person) == author else {
                 throw ProofRefusal(
                     .authorSwapped,
-                    "the subject names \(author) as author, and somebody else stamped")
+                    "the transaction names \(author) as author, but another person signed it")
             }
         }
         return member
@@ -284,7 +284,7 @@ struct MembershipReplay {
         } catch let problem as StampProblem where refusal == .subjectRefused {
             throw ProofRefusal(problem)
         } catch {
-            throw ProofRefusal(refusal, "\(what) carries a stamp that does not hold")
+            throw ProofRefusal(refusal, "\(what) has an invalid signature")
         }
         return Stamped(
             verified: verified, node: try checkSubmission(transaction, proven, what: what))
@@ -319,7 +319,7 @@ struct MembershipReplay {
             }
             throw ProofRefusal(refusal, "\(what) is refused: \(no.reason.rawValue)")
         } catch {
-            throw ProofRefusal(refusal, "\(what) cannot be carried out")
+            throw ProofRefusal(refusal, "\(what) cannot be executed")
         }
     }
 
@@ -340,14 +340,15 @@ struct MembershipReplay {
         let stamp = transaction.stamps[place]
         let words = stamp.purpose == .accept ? "acceptance" : "hand-over"
         return ProofRefusal(
-            reason, "stamp \(place + 1), the \(words) by \(holder(stamp.key).words), \(kind.words)")
+            reason,
+            "signature \(place + 1), the \(words) by \(holder(stamp.key).words), \(kind.words)")
     }
 
     /// The node's one signature over the root of what it handed in.
     private func checkSubmission(
         _ transaction: UnverifiedTransaction, _ proven: WireProvenTransaction, what: String
     ) throws(ProofRefusal) -> Identifier {
-        let refusal = ProofRefusal(.submissionStamp, "the node's stamp on \(what) does not hold")
+        let refusal = ProofRefusal(.submissionStamp, "the node's signature on \(what) is invalid")
         guard let node = Identifier(proven.node),
             let entry = try? state.value(.node(node), as: WireNodeState.self), !entry.retired
         else { throw refusal }

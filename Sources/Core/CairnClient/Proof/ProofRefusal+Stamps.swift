@@ -7,27 +7,27 @@ extension ProofRefusal {
         case .unknownKey(_, let place):
             self.init(
                 .stampUnknownKey,
-                "the subject's stamp \(place + 1) is by a key that the ledger did not know there")
+                "transaction signature \(place + 1) uses a key that was not on the ledger then")
         case .doesNotHold(_, let fault, let place):
             let (reason, words) = ProofRefusal.found(fault)
-            self.init(reason, "the subject's stamp \(place + 1) \(words)")
+            self.init(reason, "transaction signature \(place + 1) \(words)")
         }
     }
 
     private static func found(_ fault: EStamp.Fault) -> (Reason, String) {
         switch fault {
-        case .scheme: (.stampScheme, "names another scheme than its key's")
+        case .scheme: (.stampScheme, "uses a scheme that does not match its key")
         case .malleable:
             (
                 .stampMalleable,
-                "has the second form of its signature, which its signer did not make"
+                "is in the non-canonical (malleated) form, which its signer did not produce"
             )
-        case .place: (.stampInvalid, "names no place under the root that was signed")
-        case .signature: (.stampInvalid, "does not hold")
+        case .place: (.stampInvalid, "has an invalid position in its signed batch")
+        case .signature: (.stampInvalid, "is invalid")
         case .webauthn(let found):
             (
                 Reason(rawValue: found.rawValue) ?? .stampInvalid,
-                "is an authenticator's answer to something else"
+                "is a WebAuthn assertion for a different request"
             )
         }
     }
@@ -37,10 +37,10 @@ extension HandOverChain.Fault.Kind {
     /// What is wrong with it, for a person.
     var words: String {
         switch self {
-        case .broken: "does not follow the stamp before it"
-        case .notHolder: "is by somebody who did not hold it"
-        case .redirected: "is by another key than the hand-over names"
-        case .forked: "names what was handed over or accepted already"
+        case .broken: "does not chain to the previous signature"
+        case .notHolder: "was made by a person who was not the holder"
+        case .redirected: "was made by a key other than the named receiver's"
+        case .forked: "refers to a step that was already handed over or accepted"
         case .notAccepted: "was never accepted"
         }
     }

@@ -15,7 +15,7 @@ enum GenesisSeal {
             throw ProofRefusal(.genesisSeal, "the genesis block is not the log's first leaf")
         }
         guard header == founded else {
-            throw ProofRefusal(.genesisSeal, "block 0 is not what the genesis founds")
+            throw ProofRefusal(.genesisSeal, "block 0 does not match the genesis")
         }
         let path = try ProvenLog.path(proof.genesisSeal.path)
         try log.check(
@@ -98,17 +98,20 @@ struct SubjectSeal {
             throw ProofRefusal(.sealInvalid, "the block's header is malformed")
         }
         guard header.network == network, header.channel == channel, header.height > 0 else {
-            throw ProofRefusal(.sealInvalid, "the block is of another network or channel")
+            throw ProofRefusal(.sealInvalid, "the block belongs to another network or channel")
         }
         let path = try ProvenLog.path(proof.seal.path)
         try log.check(
-            BlockHash.of(header: bytes), at: proof.seal.leaf, path: path, what: "the block's seal",
+            BlockHash.of(header: bytes), at: proof.seal.leaf, path: path,
+            what: "the block's header leaf",
             otherwise: .sealInvalid)
         guard header.logSize == proof.seal.leaf,
             header.acceptedCount > 0, UInt64(header.acceptedCount) < header.logSize
-        else { throw ProofRefusal(.sealInvalid, "the header contradicts its place in the log") }
+        else {
+            throw ProofRefusal(.sealInvalid, "the header does not match its position in the log")
+        }
         guard header.logRoot == log.rootBefore(proof.seal.leaf, path: path) else {
-            throw ProofRefusal(.sealInvalid, "the header's log root is not this log's")
+            throw ProofRefusal(.sealInvalid, "the header's log root does not match this log")
         }
         self.header = header
         leaf = proof.seal.leaf

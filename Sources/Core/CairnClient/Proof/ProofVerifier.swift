@@ -37,10 +37,11 @@ package struct ProofVerifier: Sendable {
         do {
             proof = try ProofFile.read(bytes)
         } catch {
-            throw ProofRefusal(.damaged, "not an unaltered proof file (\(error.reason.rawValue))")
+            throw ProofRefusal(
+                .damaged, "the file is not a proof, or was altered (\(error.reason.rawValue))")
         }
         var report = ProofReport()
-        report.add("file", "\(bytes.count) bytes, version \(proof.version), digest holds")
+        report.add("file", "\(bytes.count) bytes, version \(proof.version), digest matches")
         let genesis = try genesis(proof)
         let checkpoint = try checkpoint(proof)
         let channel = try channel(proof, genesis, checkpoint)
@@ -72,13 +73,13 @@ package struct ProofVerifier: Sendable {
         {
             throw ProofRefusal(
                 .stale,
-                "the checkpoint is older than was asked for: half of the members or more cosigned "
-                    + "it before")
+                "the checkpoint is too old: at least half of the members cosigned it before "
+                    + "the required time")
         }
         try ProvenWitnesses(witnesses).check(
             proof, checkpoint, notBeforeMs: notBeforeMs, report: &report)
         if case .genesis = trust, witnesses.isEmpty {
-            report.add("witnesses", "none asked for: the founders alone could show another log")
+            report.add("witnesses", "none required: the founders could present a different log")
         }
         if let known { try KnownCheckpoint.check(known, proof, checkpoint, report: &report) }
         if let seal, let subject {
@@ -91,7 +92,7 @@ package struct ProofVerifier: Sendable {
             let entry = try ProvenEntry(
                 proof.state, network: genesis.digest, channel: channel.name, log)
             if let notBeforeMs, entry.sealedMs < notBeforeMs {
-                throw ProofRefusal(.stale, "the state is older than was asked for")
+                throw ProofRefusal(.stale, "the state is older than the required time")
             }
             report.state = entry
             report.add("state", entry.words)
@@ -102,12 +103,12 @@ package struct ProofVerifier: Sendable {
     private func genesis(_ proof: WireProof) throws(ProofRefusal) -> Genesis {
         let bytes = [UInt8](proof.genesis)
         if case .genesis(let trusted) = trust, trusted != bytes {
-            throw ProofRefusal(.genesisNotTrusted, "the proof is of another network")
+            throw ProofRefusal(.genesisNotTrusted, "the proof belongs to another network")
         }
         do {
             return try Genesis(bytes: bytes)
         } catch {
-            throw ProofRefusal(.genesisInvalid, "the genesis in the proof does not hold")
+            throw ProofRefusal(.genesisInvalid, "the genesis in the proof is invalid")
         }
     }
 
@@ -119,7 +120,7 @@ package struct ProofVerifier: Sendable {
         if case .keys(let keys) = trust, Quorum.seconds(checkpoint, keys) == nil {
             throw ProofRefusal(
                 .checkpointNotTrusted,
-                "half of the \(keys.count) trusted keys or more did not sign the checkpoint")
+                "the checkpoint is not signed by a majority of the \(keys.count) trusted keys")
         }
         return checkpoint
     }
@@ -132,7 +133,7 @@ package struct ProofVerifier: Sendable {
             Checkpoint.origin(network: genesis.digest, channel: $0.name) == checkpoint.origin
         }
         guard let channel else {
-            throw ProofRefusal(.checkpointInvalid, "the checkpoint is of another log")
+            throw ProofRefusal(.checkpointInvalid, "the checkpoint belongs to another log")
         }
         return channel
     }
@@ -141,7 +142,7 @@ package struct ProofVerifier: Sendable {
 extension ProofTrust {
     var words: String {
         switch self {
-        case .genesis: "the trusted one"
+        case .genesis: "matches the trusted genesis"
         case .keys(let keys): "in the log that the trusted keys signed (\(keys.count))"
         }
     }
@@ -159,7 +160,7 @@ struct ProvenLog {
             + proof.membership.map(\.leaf) + proof.activations.map(\.leaf)
         guard let last = named.max(), last < size else {
             throw ProofRefusal(
-                .beyondLog, "the checkpoint's log has \(size) leaves, and the proof names others")
+                .beyondLog, "the proof refers to leaves beyond the checkpoint's \(size)")
         }
     }
 
@@ -170,11 +171,11 @@ struct ProvenLog {
     ) throws(ProofRefusal) {
         guard index < size else {
             throw ProofRefusal(
-                .beyondLog, "\(what) is at leaf \(index), and the checkpoint's log has \(size)")
+                .beyondLog, "\(what) is at leaf \(index), but the checkpoint has \(size) leaves")
         }
         guard let found = MerkleTree.root(leaf: leaf, index: index, size: size, path: path) else {
             throw ProofRefusal(
-                .pathMalformed, "the path of \(what) does not fit leaf \(index) of \(size)")
+                .pathMalformed, "the Merkle path of \(what) does not fit leaf \(index) of \(size)")
         }
         guard found == root else {
             throw ProofRefusal(
@@ -207,11 +208,13 @@ struct ProvenLog {
     /// Reads a path from the wire.
     static func path(_ fields: [some Sequence<UInt8>]) throws(ProofRefusal) -> [Digest] {
         // 64 levels hold any log that 64-bit indices can name.
-        guard fields.count <= 64 else { throw ProofRefusal(.pathMalformed, "a path is too long") }
+        guard fields.count <= 64 else {
+            throw ProofRefusal(.pathMalformed, "a Merkle path is too long")
+        }
         var path = [Digest]()
         for field in fields {
             guard let digest = Digest(field) else {
-                throw ProofRefusal(.pathMalformed, "a path is malformed")
+                throw ProofRefusal(.pathMalformed, "a Merkle path is malformed")
             }
             path.append(digest)
         }

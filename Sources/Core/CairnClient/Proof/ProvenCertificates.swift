@@ -31,7 +31,7 @@ enum ProvenCertificates {
                 seen.insert([UInt8](proven.node + proven.key)).inserted
             else {
                 throw ProofRefusal(
-                    .certificateInvalid, "a certificate is there twice, or of nothing")
+                    .certificateInvalid, "a certificate is duplicated or has no single subject")
             }
             let (whose, member) =
                 try proven.key.isEmpty
@@ -48,7 +48,8 @@ enum ProvenCertificates {
         guard let id = Identifier(proven.node), let node = replay.node(id),
             let member = Identifier(node.member), let issuer = replay.member(member)
         else {
-            throw ProofRefusal(.certificateInvalid, "a certificate is of no node of the ledger")
+            throw ProofRefusal(
+                .certificateInvalid, "a certificate is for a node that is not on the ledger")
         }
         guard let certificate = try? MemberCertificate(der: [UInt8](proven.certificate)),
             let key = certificate.publicKey.map({ [UInt8]($0.compressedRepresentation) }),
@@ -58,7 +59,7 @@ enum ProvenCertificates {
         else {
             throw ProofRefusal(
                 .certificateInvalid,
-                "the certificate of node \(id) is not its member's over its key")
+                "the certificate of node \(id) was not issued by its member for its key")
         }
         return ("node \(id)", member)
     }
@@ -72,7 +73,7 @@ enum ProvenCertificates {
             let member = Identifier(hex: holder.member), let issuer = replay.member(member)
         else {
             throw ProofRefusal(
-                .certificateInvalid, "a certificate is of no person's key that stamped")
+                .certificateInvalid, "a certificate is not for the key of a person who signed")
         }
         // Certificates know no parts of a second.
         let moment = Date(timeIntervalSince1970: Double(report.timeMs / 1_000))
@@ -82,7 +83,7 @@ enum ProvenCertificates {
         else {
             throw ProofRefusal(
                 .certificateInvalid,
-                "the certificate of person \(person) is not their member's over their key")
+                "the certificate of person \(person) was not issued by their member for their key")
         }
         return ("person \(person)", member)
     }

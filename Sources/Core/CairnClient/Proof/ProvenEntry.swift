@@ -21,15 +21,16 @@ package struct ProvenEntry: Hashable, Sendable {
     ) throws(ProofRefusal) {
         let header = try ProvenEntry.header(wire.seal, network, channel, log)
         guard let root = header.stateRoot else {
-            throw ProofRefusal(.stateSealInvalid, "the header of the state has no state root")
+            throw ProofRefusal(.stateSealInvalid, "the state proof's header has no state root")
         }
         let key = [UInt8](wire.key)
         let mismatch = ProofRefusal(
-            .stateMismatch, "what is said of the state does not lead to its root")
+            .stateMismatch, "the state entry does not match the state root")
         guard let proof = ProvenEntry.proof(wire), !key.isEmpty else { throw mismatch }
         guard proof.holds(key: key, root: root) else {
             guard proof.showsInnerNode(key: key, root: root) else { throw mismatch }
-            throw ProofRefusal(.innerNode, "an inner node of the state is shown as an entry")
+            throw ProofRefusal(
+                .innerNode, "an inner node of the state tree is presented as an entry")
         }
         self.key = key
         value = wire.present ? [UInt8](wire.value) : nil
@@ -38,7 +39,7 @@ package struct ProvenEntry: Hashable, Sendable {
         let what = StateEntryText.name(key)
         let found =
             value.map { StateEntryText.value($0, key: key, atMs: header.timeMs) } ?? "none existed"
-        words = "\(what): \(found), after block \(height), sealed in block \(header.height)"
+        words = "\(what): \(found), after block \(height), committed in block \(header.height)"
     }
 
     private static func header(
@@ -48,16 +49,18 @@ package struct ProvenEntry: Hashable, Sendable {
         guard let header = try? Header(bytes: bytes), header.network == network,
             header.channel == channel
         else {
-            throw ProofRefusal(.stateSealInvalid, "the header of the state is not of this channel")
+            throw ProofRefusal(.stateSealInvalid, "the state proof's header is for another channel")
         }
         let path = try ProvenLog.path(seal.path)
         try log.check(
-            BlockHash.of(header: bytes), at: seal.leaf, path: path, what: "the seal of the state",
+            BlockHash.of(header: bytes), at: seal.leaf, path: path,
+            what: "the state proof's header leaf",
             otherwise: .stateSealInvalid)
         guard header.logSize == seal.leaf, header.logRoot == log.rootBefore(seal.leaf, path: path)
         else {
             throw ProofRefusal(
-                .stateSealInvalid, "the header of the state contradicts its place in the log")
+                .stateSealInvalid, "the state proof's header does not match its position in the log"
+            )
         }
         return header
     }

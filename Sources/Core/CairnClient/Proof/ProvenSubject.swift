@@ -20,14 +20,14 @@ struct ProvenSubject {
         guard transaction.intent.contract == Contracts.Name.records.rawValue,
             let writes = try? RecordsCommand.writes(transaction.intent.command),
             transaction.attachment.writes.count == writes.count
-        else { throw ProofRefusal(.subjectInvalid, "the subject writes no record") }
+        else { throw ProofRefusal(.subjectInvalid, "the proven transaction writes no record") }
         guard Int(proof.write) < writes.count else {
-            throw ProofRefusal(.writeMissing, "the subject has no write \(proof.write)")
+            throw ProofRefusal(.writeMissing, "the proven transaction has no write \(proof.write)")
         }
         self.transaction = transaction
         write = writes[Int(proof.write)]
         guard Identifier(proof.record) == write.record else {
-            throw ProofRefusal(.writeMissing, "the write is not of the record that is named")
+            throw ProofRefusal(.writeMissing, "the write is not for the named record")
         }
         satisfiedBy = transaction.attachment.writes[Int(proof.write)].satisfiedBy
         header = seal.header
@@ -65,11 +65,11 @@ struct ProvenSubject {
         report.member = member?.description ?? ""
         report.height = header.height
         report.timeMs = header.timeMs
-        let state = satisfiedBy == nil ? "version \(version)" : "found there already"
+        let state = satisfiedBy == nil ? "version \(version)" : "already existed"
         report.add("record", "\(report.record), \(state)")
         let onBehalf = transaction.stamps.contains { $0.purpose == .onBehalf }
         report.add(
-            "author", "\(report.author), \(onBehalf ? "stamped by the node" : "own stamp")")
+            "author", "\(report.author), \(onBehalf ? "signed by the node" : "own signature")")
         report.signers = zip(transaction.stamps, signers).map {
             ProofReport.Signer(purpose: $0.purpose, holder: $1)
         }
@@ -91,9 +91,9 @@ struct ProvenSubject {
             write.commitment.opens(
                 content, secret: secret, elements: { ElementLines.visit(content, $0) })
         else {
-            throw ProofRefusal(.openingMismatch, "the content is not what was committed to")
+            throw ProofRefusal(.openingMismatch, "the content does not match the commitment")
         }
         report.content = content
-        report.add("content", "\(content.count) bytes, as committed to")
+        report.add("content", "\(content.count) bytes, matches the commitment")
     }
 }

@@ -26,7 +26,7 @@ struct ProvenWitnesses {
         }
         guard CosignedTime.milliseconds(report.checkpointSeconds) >= notBeforeMs ?? 0 else {
             throw ProofRefusal(
-                .stale, "a witness cosigned the checkpoint before the time asked for")
+                .stale, "a witness cosigned the checkpoint before the required time")
         }
     }
 }

@@ -63,7 +63,7 @@ package struct SnapshotVerifier: Sendable {
         let admitted = replay.everyMemberKey
         guard work.members.allSatisfy({ admitted[$0] != nil }) else {
             throw SnapshotRefusal(
-                .membershipInvalid, "the state knows a member whose admission is missing")
+                .membershipInvalid, "the state contains a member whose admission is missing")
         }
         if let known, work.knownRoot != known.root {
             throw known.size > summary.leaves
@@ -72,7 +72,7 @@ package struct SnapshotVerifier: Sendable {
                     "the snapshot has \(summary.leaves) leaves, the known checkpoint "
                         + "\(known.size)")
                 : SnapshotRefusal(
-                    .otherHistory, "the log of the snapshot does not hold the known checkpoint")
+                    .otherHistory, "the snapshot's log does not extend the known checkpoint")
         }
         var report = ProofReport()
         do throws(ProofRefusal) {
@@ -90,7 +90,7 @@ package struct SnapshotVerifier: Sendable {
         case .genesis(let bytes):
             guard manifest.genesis.bytes == bytes else {
                 throw SnapshotRefusal(
-                    .genesisNotTrusted, "the snapshot is of another network than the trusted one")
+                    .genesisNotTrusted, "the snapshot does not belong to the trusted network")
             }
         case .keys(let keys):
             let signed = keys.count { $0.verify(manifest.checkpoint) != nil }
@@ -101,7 +101,7 @@ package struct SnapshotVerifier: Sendable {
             }
         }
         if let known, known.origin != manifest.checkpoint.origin {
-            throw SnapshotRefusal(.otherHistory, "the known checkpoint is of another log")
+            throw SnapshotRefusal(.otherHistory, "the known checkpoint belongs to another log")
         }
         work.manifest = manifest
     }
@@ -110,7 +110,7 @@ package struct SnapshotVerifier: Sendable {
         guard let manifest = work.manifest else { return }
         if block.header.height == 0 {
             guard block.headerBytes == SnapshotVerifier.founded(manifest) else {
-                throw SnapshotRefusal(.genesisSeal, "block 0 is not what the genesis founds")
+                throw SnapshotRefusal(.genesisSeal, "block 0 does not match the genesis")
             }
             let channel = manifest.genesis.body.channels.first { $0.name == manifest.channel }
             do throws(ProofRefusal) {

@@ -103,12 +103,13 @@ package enum ChainLogError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .damaged(let finding): "damaged: \(finding)"
         case .full(let height): "no space left to append height \(height)"
-        case .heightUnexpected(let given, let next): "append of height \(given), next is \(next)"
+        case .heightUnexpected(let given, let next):
+            "cannot append height \(given), expected \(next)"
         case .payloadTooLong(let bytes): "payload of \(bytes) bytes is too long"
         case .channelNameUnusable: "channel name empty or too long"
-        case .failedBefore: "an earlier write failed; open the chain again"
-        case .noRecord(let height): "no record of height \(height)"
-        case .notARecord(let file, let offset): "no good record in \(file) at \(offset)"
+        case .failedBefore: "an earlier write failed; reopen the chain"
+        case .noRecord(let height): "no record at height \(height)"
+        case .notARecord(let file, let offset): "no valid record in \(file) at offset \(offset)"
         }
     }
 }

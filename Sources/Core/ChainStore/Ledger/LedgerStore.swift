@@ -199,8 +199,9 @@ package enum LedgerStoreError: Error, Hashable, Sendable, CustomStringConvertibl
 
     package var description: String {
         switch self {
-        case .heightUnexpected(let given, let next): "commit of height \(given), next is \(next)"
-        case .notEmpty: "the store holds a ledger already"
+        case .heightUnexpected(let given, let next):
+            "cannot commit height \(given), expected \(next)"
+        case .notEmpty: "the store already contains a ledger"
         case .entryMalformed(let kind): "malformed entry of kind \(kind)"
         }
     }
