@@ -151,7 +151,8 @@ package enum IndexError: Error, Sendable, Equatable, CustomStringConvertible {
         case .full: "no space is left for the index"
         case .uncopied(let folder):
             "\(folder) has no space for a copy of the index: set TMPDIR to another directory"
-        case .clear: "an earlier version wrote it unencrypted; the next start rebuilds it encrypted"
+        case .clear:
+            "an earlier Cairn version wrote the index unencrypted; the next start rebuilds it"
         case .foreign: "the index is encrypted under another key; the next start rebuilds it"
         case .unsealable:
             "this system's SQLite cannot encrypt an index: it was built without USE_URI"
