@@ -9,10 +9,11 @@ import RecordsCLI
 struct ClientCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "client",
-        abstract: "Say which applications may ask a node for tokens.",
+        abstract: "Manage the applications that may request tokens from a node.",
         discussion: """
-            Run it on the node's machine, as the node's user. It changes DIR/clients.json, which a \
-            running node reads each time. docs/guides/applications.md says how applications sign in.
+            Run this on the node's machine, as the node's user. It edits DIR/clients.json; a \
+            running node picks up changes immediately. See docs/guides/applications.md for how \
+            applications sign in.
 
 
             """
@@ -32,33 +33,35 @@ struct ClientCommand: ParsableCommand {
 struct ClientAddCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add",
-        abstract: "Register an application, or replace what was said of it.",
+        abstract: "Register an application, or replace its registration.",
         discussion: CommandStatus.discussion(
             examples: "  cairn client add charts --redirect https://charts.example/back"))
 
-    @Argument(help: "Its client_id: letters, digits, '-', '.' and '_'.")
+    @Argument(help: "The client_id: letters, digits, '-', '.' and '_'.")
     var id: String
 
-    @Option(help: "Its name, as people read it. (default: its id)")
+    @Option(help: "The display name. (default: the client_id)")
     var name: String?
 
     @Option(
         help: """
-            Where people are sent back to, exactly; on their own machine at any port. May stand \
-            several times.
+            A redirect URI, matched exactly; a loopback URI matches any port. May be repeated.
             """)
     var redirect: [String] = []
 
-    @Option(help: "Where it is opened from a patient's page.")
+    @Option(help: "The URL that launches the application from a patient's page.")
     var launch: String?
 
-    @Option(help: "The person as whom it acts by itself; it needs keys.")
+    @Option(help: "The person it acts as when running unattended; requires keys.")
     var person: String?
 
-    @Option(help: "A file with its public keys (JWKS): P-384 or RSA. It must sign with them.")
+    @Option(
+        help: """
+            A JWKS file with its public keys (P-384 or RSA); it must then authenticate with them.
+            """)
     var keys: String?
 
-    @Option(help: "Where it publishes these keys, instead: the node reads them there.")
+    @Option(help: "The URL from which the node fetches the JWKS, instead of --keys.")
     var keysURL: String?
 
     @OptionGroup package var file: ClientFileOptions
@@ -67,28 +70,31 @@ struct ClientAddCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard (1...64).contains(id.utf8.count), id.utf8.allSatisfy(Self.isPlain) else {
-            throw ValidationError("a client_id has 1 to 64 letters, digits, '-', '.' and '_'")
+            throw ValidationError("a client_id must be 1 to 64 letters, digits, '-', '.' or '_'")
         }
         for address in redirect + (launch.map { [$0] } ?? [])
         where !OAuthClient.isAddress(address) {
             throw ValidationError(
-                "\(address) is no https address, none on this machine, and none of an "
-                    + "application such as org.example.app:/back")
+                """
+                \(address) is not an https URL, a loopback URL or an application URI such as \
+                org.example.app:/back
+                """)
         }
         if let person, Identifier(hex: person) == nil {
-            throw ValidationError("a person's id has 32 hexadecimal digits, in lower case")
+            throw ValidationError("a person id must be 32 lower-case hexadecimal digits")
         }
         if let keysURL, keys != nil || NoticeAddress(keysURL) == nil {
-            throw ValidationError("--keys-url takes an https address, and no --keys beside it")
+            throw ValidationError(
+                "--keys-url must be an https URL and cannot be combined with --keys")
         }
         let hasKeys = keys != nil || keysURL != nil
         guard person == nil || hasKeys else {
             throw ValidationError(
-                "what acts by itself proves who it is: add --keys-url URL or --keys FILE")
+                "--person requires client keys: add --keys-url URL or --keys FILE")
         }
         guard hasKeys || !redirect.isEmpty else {
             throw ValidationError(
-                "say --redirect URL, or --person ID and --keys-url URL for what acts by itself")
+                "specify --redirect URL, or --person ID and --keys-url URL for a backend service")
         }
     }
 
@@ -113,9 +119,9 @@ struct ClientAddCommand: AsyncParsableCommand {
             keys.allSatisfy({ $0.algorithm != nil })
         else {
             throw CommandFailure.usage(
-                "\(path) is no set of public keys for ES384 or RS384",
+                "\(path) is not a valid set of public keys for ES384 or RS384",
                 hint: "write {\"keys\": […]} with P-384 keys or RSA keys of 2048 bits or more, "
-                    + "and without their private half")
+                    + "and omit the private keys")
         }
         return keys
     }
@@ -131,7 +137,7 @@ struct ClientAddCommand: AsyncParsableCommand {
 /// `cairn client list`
 struct ClientListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the applications that a node knows.",
+        commandName: "list", abstract: "List the applications registered with a node.",
         discussion: CommandStatus.discussion(examples: "  cairn client list --json"))
 
     @OptionGroup package var file: ClientFileOptions
@@ -152,15 +158,15 @@ struct ClientListCommand: AsyncParsableCommand {
 struct ClientRemoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "remove",
-        abstract: "Forget an application.",
+        abstract: "Remove an application.",
         discussion: """
-            It gets no tokens from then on; one that it has ends within 15 minutes, and at once \
-            where the node is restarted. What people let it do is over, also if it is added again.
+            The application gets no new tokens. Existing tokens expire within 15 minutes, or when \
+            the node restarts. Its grants are revoked, even if it is added again.
 
 
             """ + CommandStatus.discussion(examples: "  cairn client remove charts"))
 
-    @Argument(help: "Its client_id.")
+    @Argument(help: "The application's client_id.")
     var id: String
 
     @OptionGroup package var file: ClientFileOptions
@@ -171,7 +177,8 @@ struct ClientRemoveCommand: AsyncParsableCommand {
         try file.change { registry in
             guard registry.client(id) != nil else {
                 throw CommandFailure.usage(
-                    "there is no application \(id)", hint: "cairn client list names them")
+                    "application \(id) is not registered",
+                    hint: "`cairn client list` shows the registered applications")
             }
             registry.clients.removeAll { $0.id == id }
         }

@@ -5,7 +5,7 @@ import CLIKit
 struct HeadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "head",
-        abstract: "Where a ledger stands: height, log, newest checkpoint.",
+        abstract: "Show a ledger's height, log and latest checkpoint.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn head

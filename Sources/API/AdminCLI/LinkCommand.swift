@@ -7,7 +7,7 @@ import FHIR
 struct LinkCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "link",
-        abstract: "Print a link that logs a browser in, once, within ten minutes.",
+        abstract: "Print a single-use browser login link, valid for ten minutes.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn link
@@ -15,7 +15,7 @@ struct LinkCommand: AsyncParsableCommand {
                   cairn link --person 5d0c…
                 """))
 
-    @Option(help: "Somebody else's id; administrators of sample networks only.")
+    @Option(help: "Another person's id; only for administrators of sample networks.")
     var person: String?
 
     @OptionGroup package var server: ServerOptions
@@ -43,7 +43,7 @@ struct LinkCommand: AsyncParsableCommand {
             let root = try JSONDocument(parsing: answer.body).root
             guard let path = root["path"]?.string, let whom = root["person"]?.string,
                 let seconds = root["expiresInSeconds"]?.numberText.flatMap({ Int($0) })
-            else { throw ClientError.unexpected(what: "it names no link") }
+            else { throw ClientError.unexpected(what: "it contains no link") }
             let link = "\(address)\(path)"
             guard asJSON else { return Output.line(link) }
             var writer = JSONWriter()

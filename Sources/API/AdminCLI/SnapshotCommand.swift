@@ -13,7 +13,7 @@ import Replication
 struct SnapshotCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "snapshot",
-        abstract: "Save a ledger's state with what shows that it holds, and check such a file.",
+        abstract: "Export and verify snapshots of a ledger's state.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn snapshot export --out main.snapshot
@@ -29,10 +29,10 @@ struct SnapshotExportCommand: AsyncParsableCommand {
         commandName: "export",
         abstract: "Write a snapshot of a node's ledger to a file.",
         discussion: """
-            The node goes on meanwhile. The file holds no record's content and no key: headers, \
-            blocks of the last minutes, members, people, records' ids and versions, claims' keyed \
-            hashes. With --data it is made from a stopped node's folder, where that member's own \
-            signature is a quorum.
+            The node keeps running during the export. The file contains headers, the last few \
+            minutes of blocks, members, people, record ids and versions, and the keyed hashes of \
+            reservations, but no record content or secret keys. --data exports from a stopped \
+            node's data directory, provided that its member's signature alone is a quorum.
 
             """
                 + CommandStatus.discussion(
@@ -82,7 +82,8 @@ struct SnapshotExportCommand: AsyncParsableCommand {
         do {
             guard FileSystem.exists(DataDirectory(data).genesis) else {
                 throw NodeError(
-                    .notFound, "\(data) holds no network", hint: "name a node's folder with --data")
+                    .notFound, "\(data) contains no network",
+                    hint: "specify a node's data directory with --data")
             }
             let node = try await CairnNode.open(
                 NodeConfiguration(directory: .ofNode(data)), features: Installation.current,
@@ -106,12 +107,12 @@ struct SnapshotExportCommand: AsyncParsableCommand {
 struct SnapshotVerifyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "verify",
-        abstract: "Check a snapshot offline, from its first byte to its last.",
+        abstract: "Verify an entire snapshot offline.",
         discussion: """
-            The trust file is the network's genesis, or checkpoint keys of members (one on each \
-            line), and must have come by another way than the snapshot. With --checkpoint the \
-            snapshot's log must go on from a checkpoint that is known, for example the one that \
-            `cairn head --json` showed earlier, as a signed note.
+            The trust file is the network's genesis file or a list of members' checkpoint keys \
+            (one per line). Obtain it independently of the snapshot. With --checkpoint, the \
+            snapshot's log must extend a known checkpoint, such as a signed note saved earlier \
+            from `cairn head --json`.
 
             """
                 + CommandStatus.discussion(
@@ -120,13 +121,13 @@ struct SnapshotVerifyCommand: AsyncParsableCommand {
                           cairn snapshot verify a.snapshot --trust keys.txt --checkpoint last.note
                         """))
 
-    @Argument(help: "The snapshot.")
+    @Argument(help: "The snapshot file.")
     var file: String
 
     @Option(help: "The genesis file, or a file of checkpoint keys.")
     var trust: String
 
-    @Option(help: "A checkpoint that is known: a signed note.")
+    @Option(help: "A file with a known checkpoint (a signed note).")
     var checkpoint: String?
 
     @OptionGroup package var output: OutputOptions
@@ -163,7 +164,7 @@ enum SnapshotTelling {
         guard output.json else {
             for (name, value) in texts { Output.line("\(name) \(value)") }
             for (name, value) in numbers { Output.line("\(name) \(value)") }
-            return Output.line("the snapshot holds")
+            return Output.line("the snapshot is valid")
         }
         var writer = JSONWriter()
         writer.beginObject()

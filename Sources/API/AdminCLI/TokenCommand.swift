@@ -7,9 +7,10 @@ import FHIR
 struct TokenCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "token",
-        abstract: "Print a bearer token for other programs, good for some minutes.",
+        abstract: "Print a short-lived bearer token for use by other programs.",
         discussion: """
-            Hand it on through a pipe, as below: the other users of a machine see command lines.
+            Pass the token through a pipe, as below: command lines are visible to other users of \
+            the machine.
 
 
             """

@@ -7,7 +7,7 @@ import LedgerCore
 struct TransactionCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "transaction",
-        abstract: "Show a transaction of the ledger, or save its exact bytes.",
+        abstract: "Show a ledger transaction, or save its exact bytes.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn transaction 4be1…
@@ -28,7 +28,7 @@ struct TransactionCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard Digest(hex: id) != nil else {
-            throw ValidationError("an id has 64 hexadecimal digits, in lower case")
+            throw ValidationError("a transaction id must be 64 lower-case hexadecimal digits")
         }
     }
 

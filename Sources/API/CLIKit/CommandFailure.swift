@@ -36,34 +36,41 @@ package struct CommandFailure: Error, Sendable, Hashable {
         case let error as EnvelopeFault: self.init(error)
         case let error as ProofRefusal:
             self.init(
-                .checkFailed, error.reason.rawValue, "the proof does not hold: \(error.message)",
+                .checkFailed, error.reason.rawValue, "the proof is not valid: \(error.message)",
                 hint: CommandFailure.hint(error.reason))
         case let error as JSONError:
             self.init(
                 .server, "unexpected-answer", error.description,
-                hint: "check that the address is a Cairn server's")
+                hint: "check that the address points to a Cairn server")
         case is CancellationError:
             self.init(.server, "interrupted", "interrupted", hint: "run it again")
         default:
             self.init(
-                .server, "internal", "something unexpected went wrong",
-                hint: "run it again; if it stays, report it with the command line")
+                .server, "internal", "an unexpected error occurred",
+                hint: "try again; if the error persists, report it with the command line")
         }
     }
 
     private static func hint(_ reason: ProofRefusal.Reason) -> String {
         switch reason {
-        case .consistencyMissing: "ask again, with cairn proof --since and the same checkpoint"
+        case .consistencyMissing:
+            "request the proof again with `cairn proof --since` and the same checkpoint"
         case .witnessMissing:
-            "ask a node that was started with this witness (`cairn serve --witness`) for a proof; "
-                + "if the line is missing there, too, ask the witness which log it knows"
+            """
+            request a proof from a node started with this witness (`cairn serve --witness`); if \
+            that also lacks the cosignature, ask the witness which log it follows
+            """
         case .checkpointNotTrusted:
-            "where members have other checkpoint keys since, get these keys from the members "
-                + "again; else do not rely on it"
+            """
+            if members have rotated their checkpoint keys, get the new keys from them; otherwise \
+            do not rely on the proof
+            """
         case .forked, .rolledBack:
-            "keep the checkpoint and the proof: they convict whoever signed both; compare with "
-                + "another member's node"
-        default: "do not rely on it; ask for a new one, and compare the trust file"
+            """
+            keep the checkpoint and the proof as evidence against whoever signed both, and compare \
+            with another member's node
+            """
+        default: "do not rely on the proof; request a new one, and check the trust file"
         }
     }
 

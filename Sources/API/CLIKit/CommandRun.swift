@@ -58,11 +58,11 @@ package enum CommandRun<Root: ParsableCommand> {
         var message = Root.message(for: error).split(whereSeparator: \.isNewline)
             .map { String($0.drop { $0 == " " }) }.joined(separator: " ")
         if name == nil, let first = arguments.first, !first.hasPrefix("-") {
-            message = "there is no command \(first)"
+            message = "unknown command \(first)"
         }
         return .usage(
-            message.isEmpty ? "this command line is not understood" : message,
-            hint: "\(help) shows how it is used")
+            message.isEmpty ? "invalid command line" : message,
+            hint: "see \(help) for usage")
     }
 
     /// Help that was asked for is thrown too, as a type of the parser's own.

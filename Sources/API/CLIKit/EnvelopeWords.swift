@@ -9,32 +9,35 @@ extension CommandFailure {
     }
 
     private static func words(_ fault: EnvelopeFault) -> (CommandStatus, String, String) {
-        let again = "get it again; cairn proof shows what its author stamped"
+        let again = "fetch the file again; `cairn proof` shows what its author signed"
         return switch fault {
         case .notAnEnvelope:
-            (.usage, "the file was not sealed by cairn seal", "check the name")
+            (.usage, "the file was not encrypted by cairn seal", "check the path")
         case .newerVersion:
-            (.usage, "the file was sealed by a newer version of cairn", "upgrade cairn")
+            (.usage, "the file was encrypted by a newer version of cairn", "upgrade cairn")
         case .notARecipient:
             (
-                .usage, "the file is not sealed to this wallet, or its beginning was altered",
-                "name another --wallet, or ask its author to seal it to your card"
+                .usage, "the file is not encrypted for this wallet, or its header was altered",
+                "use another --wallet, or ask the author to encrypt it for your card"
             )
         case .beyondLimits:
             (
                 .usage,
-                "a file is sealed to 1 to \(Envelope.recipientsMax) people, and has at "
-                    + "most \(Envelope.contentBytesMax >> 40) TiB", "seal it in parts"
+                "a file must have 1 to \(Envelope.recipientsMax) recipients and be at "
+                    + "most \(Envelope.contentBytesMax >> 40) TiB", "encrypt it in parts"
             )
         case .contentChanged:
-            (.usage, "the file changed while it was sealed", "seal it again once it is whole")
-        case .malformed: (.checkFailed, "the beginning of the sealed file is damaged", again)
-        case .headAltered: (.checkFailed, "the beginning of the sealed file was altered", again)
-        case .truncated: (.checkFailed, "the end of the sealed file is missing", again)
-        case .overlong: (.checkFailed, "something was added to the sealed file", again)
-        case .chunkAltered: (.checkFailed, "the content of the sealed file was altered", again)
+            (
+                .usage, "the file changed while it was being encrypted",
+                "encrypt it again once it is complete"
+            )
+        case .malformed: (.checkFailed, "the encrypted file's header is damaged", again)
+        case .headAltered: (.checkFailed, "the encrypted file's header was altered", again)
+        case .truncated: (.checkFailed, "the encrypted file is truncated", again)
+        case .overlong: (.checkFailed, "data was appended to the encrypted file", again)
+        case .chunkAltered: (.checkFailed, "the encrypted file's content was altered", again)
         case .chunkMoved:
-            (.checkFailed, "parts of the sealed file do not stand in their places", again)
+            (.checkFailed, "the encrypted file's chunks are out of order", again)
         }
     }
 }

@@ -25,12 +25,12 @@ package final class FileStreaming: Sendable {
         let isThere = lstat(path, &status) == 0
         guard replaces || !isThere else {
             throw CommandFailure.usage(
-                "\(path) exists already", hint: "name another file, or move it away")
+                "\(path) already exists", hint: "choose another path, or move the existing file")
         }
         // A device such as /dev/null would be gone for everybody on this machine.
         guard !isThere || status.st_mode & S_IFMT == S_IFREG else {
             throw CommandFailure.usage(
-                "\(path) is no file that could be replaced", hint: "name another one")
+                "\(path) is not a regular file and cannot be replaced", hint: "choose another path")
         }
         self.path = path
         self.replaces = replaces
@@ -98,7 +98,7 @@ package final class FileStreaming: Sendable {
         let code = errno == ENOSPC || errno == EDQUOT ? "storage-full" : "cannot-write"
         return CommandFailure(
             .usage, code, "\(path) cannot be written: \(reason)",
-            hint: "check the folder, its permissions and space; nothing was left behind")
+            hint: "check the folder, its permissions and free space; no partial file was left")
     }
 }
 

@@ -9,7 +9,8 @@ package enum FileWriting {
     package static func write(_ bytes: [UInt8], to path: String, isPrivate: Bool = false) throws {
         guard !SecretFile.hasKeys(path) else {
             throw CommandFailure.usage(
-                "\(path) has secret keys, which would be lost", hint: "name another file")
+                "\(path) contains secret keys and will not be overwritten",
+                hint: "choose another path")
         }
         let file = try FileStreaming(path, mode: isPrivate ? 0o600 : 0o666, replaces: true)
         try file.write(bytes)
@@ -18,10 +19,10 @@ package enum FileWriting {
 
     package static func read(_ path: String, bytesMax: Int) throws -> [UInt8] {
         guard let data = try? Data(contentsOf: URL(filePath: path)) else {
-            throw CommandFailure.usage("\(path) cannot be read", hint: "check the name")
+            throw CommandFailure.usage("\(path) cannot be read", hint: "check the path")
         }
         guard data.count <= bytesMax else {
-            throw CommandFailure.usage("\(path) is too large", hint: "check the name")
+            throw CommandFailure.usage("\(path) is too large", hint: "check the path")
         }
         return [UInt8](data)
     }

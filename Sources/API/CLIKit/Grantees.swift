@@ -95,10 +95,12 @@ extension CairnHTTPClient {
         let found = here.isEmpty ? named : here
         guard found.count == 1 else {
             throw CommandFailure.usage(
-                found.isEmpty ? "the directory has no \(name)" : "\(name) may mean several",
+                found.isEmpty
+                    ? "the directory has no entry matching \(name)"
+                    : "\(name) matches several entries",
                 hint: found.isEmpty
-                    ? "`cairn directory` lists whom it has"
-                    : "write one of them: "
+                    ? "`cairn directory` lists all entries"
+                    : "specify one of: "
                         + found.map { "\($0.text) (\($0.name))" }.joined(separator: ", "))
         }
         return found[0]
@@ -109,7 +111,7 @@ extension CairnHTTPClient {
         let answer = try await send(ClientRequest(.get, "/api/v1/people/me"))
         let root = try JSONDocument(parsing: answer.body).root
         guard let member = root["member"]?.string.flatMap({ Identifier(hex: $0) }) else {
-            throw ClientError.unexpected(what: "it names no member")
+            throw ClientError.unexpected(what: "it contains no member id")
         }
         return member
     }

@@ -6,8 +6,8 @@ package import NodeSupport
 package struct KeyOptions: ParsableArguments {
     @Option(
         help: """
-            The file with the passphrase of the node's keys, or the PIN of their token; also \
-            /dev/fd/N (CAIRN_SECRETS_FROM). Without it, the terminal is asked.
+            A file with the passphrase of the node's keys or their token's PIN; may be /dev/fd/N \
+            (CAIRN_SECRETS_FROM). If omitted, you are prompted.
             """)
     package var secretsFrom: String?
 
@@ -33,22 +33,25 @@ package enum KeyOpening {
     static func typed(_ prompt: String) throws -> String {
         try WalletOpening.typed(
             prompt, for: "the node's keys are locked",
-            hint: "name the file that holds passphrase or PIN with --secrets-from or "
-                + "CAIRN_SECRETS_FROM")
+            hint: """
+                specify a file containing the passphrase or PIN with --secrets-from or \
+                CAIRN_SECRETS_FROM
+                """)
     }
 
     /// What is to open them from now on.
     package static func typedNew(_ prompt: String) throws -> String {
         try WalletOpening.typed(
             prompt, for: "a new passphrase or PIN is needed",
-            hint: "name the file that holds it with --new-from")
+            hint: "specify a file containing it with --new-from")
     }
 
     /// Typed twice, for a mistake would lock the node out.
     package static func typedTwice(_ prompt: String) throws -> String {
         let first = try typedNew(prompt)
         guard first == (try typedNew("again: ")) else {
-            throw CommandFailure.usage("the two differ", hint: "run it again; nothing has changed")
+            throw CommandFailure.usage(
+                "the two entries differ", hint: "run it again; nothing has changed")
         }
         return first
     }

@@ -7,7 +7,8 @@ package enum OptionList {
         guard let text else { return [] }
         let parts = text.split(separator: ",").map(String.init)
         guard !parts.isEmpty else {
-            throw ValidationError("this list is empty; name something, or leave the option out")
+            throw ValidationError(
+                "the list is empty; specify at least one value, or omit the option")
         }
         return parts
     }

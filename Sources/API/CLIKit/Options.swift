@@ -6,7 +6,7 @@ import LedgerCore
 
 /// Options of every command.
 package struct OutputOptions: ParsableArguments {
-    @Flag(help: "Output and errors as JSON.")
+    @Flag(help: "Print output and errors as JSON.")
     package var json = false
 
     package init() {}
@@ -17,7 +17,7 @@ package struct ServerOptions: ParsableArguments {
     @Option(help: "The node's address (CAIRN_SERVER).")
     package var server: String?
 
-    @Option(help: "The wallet that signs (CAIRN_WALLET).")
+    @Option(help: "The wallet to sign with (CAIRN_WALLET).")
     var wallet: String?
 
     package init() {}
@@ -36,7 +36,7 @@ package struct ServerOptions: ParsableArguments {
         }
         guard let known else {
             throw CommandFailure.usage(
-                "no wallet is named", hint: "use --wallet FILE, or set CAIRN_WALLET")
+                "no wallet was specified", hint: "use --wallet FILE, or set CAIRN_WALLET")
         }
         return known
     }
@@ -58,7 +58,7 @@ package struct ServerOptions: ParsableArguments {
             ?? ServerOptions.serverDefault
         guard let address = ServerAddress(text) else {
             throw CommandFailure.usage(
-                "\(text) is no server address", hint: "write it as http://host:port")
+                "\(text) is not a valid server address", hint: "use the form http://host:port")
         }
         return address
     }
@@ -92,7 +92,8 @@ package struct ChannelOptions: ParsableArguments {
 
     package func validate() throws {
         guard Name.isValid(channel) else {
-            throw ValidationError("a channel's name has lower-case letters, digits and hyphens")
+            throw ValidationError(
+                "a channel name must consist of lower-case letters, digits and hyphens")
         }
     }
 

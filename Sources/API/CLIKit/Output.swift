@@ -43,7 +43,7 @@ package enum Output {
         return CommandFailure(
             .usage, code == ENOSPC || code == EDQUOT ? "storage-full" : "cannot-write",
             "the output was cut off: \(String(cString: strerror(code)))",
-            hint: "check the space and the permissions where it goes")
+            hint: "check free space and permissions at the output's destination")
     }
 
     private static func write(_ file: CInt, _ bytes: [UInt8]) {

@@ -34,7 +34,7 @@ package struct PeopleChange: ParsableArguments {
 
     package static func person(_ text: String) throws -> Identifier {
         guard let person = Identifier(hex: text) else {
-            throw ValidationError("a person's id has 32 hexadecimal digits, in lower case")
+            throw ValidationError("a person id must be 32 lower-case hexadecimal digits")
         }
         return person
     }

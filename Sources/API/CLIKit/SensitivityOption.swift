@@ -10,7 +10,7 @@ package enum SensitivityOption {
         guard text == "none" || !codes.isEmpty, let choice = Choice<Sensitivity>(codes: codes)
         else {
             let all = Sensitivity.allCases.map(\.rawValue).joined(separator: ", ")
-            throw ValidationError("“\(text)” is not of \(all), nor none")
+            throw ValidationError("“\(text)” is not valid; expected none or a list of: \(all)")
         }
         return choice.bits
     }

@@ -27,7 +27,10 @@ package enum SnapshotChecking {
         } catch is ProofTrust.Problem {
             throw CommandFailure.usage(
                 "\(path) is neither a genesis file nor a file of checkpoint keys",
-                hint: "`cairn network keys` prints the keys; a node has DIR/genesis.cairn")
+                hint: """
+                    `cairn network keys` prints the keys; a node's genesis file is \
+                    DIR/genesis.cairn
+                    """)
         }
     }
 
@@ -39,7 +42,7 @@ package enum SnapshotChecking {
                 ?? (try? Checkpoint(note: String(text.dropLast())))
         else {
             throw CommandFailure.usage(
-                "\(path) is no signed note of a checkpoint", hint: "check the name")
+                "\(path) is not a valid checkpoint (signed note)", hint: "check the path")
         }
         return checkpoint
     }
@@ -48,7 +51,7 @@ package enum SnapshotChecking {
 extension CommandFailure {
     package init(_ refusal: SnapshotRefusal) {
         self.init(
-            .checkFailed, refusal.reason.rawValue, "the snapshot does not hold: \(refusal.message)",
-            hint: "do not rely on it; ask for another one, and compare the trust file")
+            .checkFailed, refusal.reason.rawValue, "the snapshot is not valid: \(refusal.message)",
+            hint: "do not rely on the snapshot; request another one, and check the trust file")
     }
 }

@@ -59,12 +59,12 @@ package enum WalletOpening {
     ) throws -> String {
         let terminal = openFile("/dev/tty", O_RDWR | O_CLOEXEC)
         guard terminal >= 0 else {
-            throw CommandFailure.usage("\(what) and there is no terminal to ask on", hint: hint)
+            throw CommandFailure.usage("\(what) and there is no terminal to prompt on", hint: hint)
         }
         defer { close(terminal) }
         var before = termios()
         guard tcgetattr(terminal, &before) == 0 else {
-            throw CommandFailure.usage("the terminal cannot be made silent", hint: hint)
+            throw CommandFailure.usage("cannot turn off terminal echo", hint: hint)
         }
         var silent = before
         silent.c_lflag &= ~tcflag_t(ECHO)

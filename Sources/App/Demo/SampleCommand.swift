@@ -8,11 +8,12 @@ import SampleData
 package struct SampleCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "sample",
-        abstract: "Write synthetic patients of two members as files for cairn load.",
+        abstract: "Generate synthetic patients for two members, as files for `cairn load`.",
         discussion: """
-            The same options give the same files, byte for byte, on every machine. DIR gets a \
-            folder of transaction bundles for each member, hospital and clinic; people.tsv, who \
-            may log in; and sample.json, which tells who is in it. Nobody in them exists.
+            The same options produce identical files on every machine. DIR receives a folder of \
+            transaction bundles for each member (hospital and clinic), people.tsv with the users \
+            who can log in, and sample.json, which describes the contents. All people are \
+            fictional.
 
 
             """
@@ -23,19 +24,19 @@ package struct SampleCommand: AsyncParsableCommand {
                           cairn load sample/hospital
                         """))
 
-    @Option(help: "The folder to write: new, or empty.")
+    @Option(help: "The output folder; it must be new or empty.")
     var out: String
 
-    @Option(help: "How many patients, 1 to 9998. The first 12 have special roles.")
+    @Option(help: "The number of patients, 1 to 9998. The first 12 have special roles.")
     var patients = 60
 
-    @Option(help: "A number that everything is drawn from.")
+    @Option(help: "The random seed.")
     var seed: UInt64 = 1
 
     @Option(help: "The last day of the records, YYYY-MM-DD.")
     var until = SamplePopulation.untilDefault.text
 
-    @Option(help: "Give the first patient a timeline of at least so many records, up to 100000.")
+    @Option(help: "Give the first patient at least this many records, up to 100000.")
     var timeline: Int?
 
     @OptionGroup package var output: OutputOptions
@@ -49,15 +50,16 @@ package struct SampleCommand: AsyncParsableCommand {
     package func validate() throws {
         guard (1...SamplePopulation.patientsMax).contains(patients) else {
             throw ValidationError(
-                "--patients is a number from 1 to \(SamplePopulation.patientsMax)")
+                "--patients must be a number from 1 to \(SamplePopulation.patientsMax)")
         }
         guard SampleDay(until) != nil, SampleCommand.untilYears.contains(until) else {
-            throw ValidationError("--until is a date from 1990 to 2099, written YYYY-MM-DD")
+            throw ValidationError("--until must be a date from 1990 to 2099, as YYYY-MM-DD")
         }
         if let timeline, !(1...SampleCommand.timelineMax).contains(timeline) {
-            throw ValidationError("--timeline is a number from 1 to \(SampleCommand.timelineMax)")
+            throw ValidationError(
+                "--timeline must be a number from 1 to \(SampleCommand.timelineMax)")
         }
-        if out.isEmpty { throw ValidationError("--out names a folder") }
+        if out.isEmpty { throw ValidationError("--out must name a folder") }
     }
 
     package func run() async throws {
@@ -119,11 +121,11 @@ private struct SampleFolder {
         if manager.fileExists(atPath: path, isDirectory: &isFolder) {
             guard isFolder else {
                 throw CommandFailure.usage(
-                    "\(path) is a file", hint: "name a folder that is new or empty")
+                    "\(path) is a file", hint: "specify a new or empty folder")
             }
             guard try SampleFolder.isEmpty(path) else {
                 throw CommandFailure.usage(
-                    "\(path) is not empty", hint: "name a folder that is new or empty")
+                    "\(path) is not empty", hint: "specify a new or empty folder")
             }
         }
         for member in SampleMember.allCases { try make("\(self.path)/\(member.rawValue)") }
@@ -143,7 +145,7 @@ private struct SampleFolder {
                 atPath: folder, withIntermediateDirectories: true)
         } catch {
             throw CommandFailure.usage(
-                "\(folder) cannot be made", hint: "check the folder above it, and its permissions")
+                "cannot create \(folder)", hint: "check the parent folder and its permissions")
         }
     }
 

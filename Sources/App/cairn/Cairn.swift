@@ -19,9 +19,9 @@ import RecordsCLI
 struct Cairn: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "cairn",
-        abstract: "One verifiable health record between members, with no one in the middle.",
+        abstract: "A verifiable health record shared between organisations, with no intermediary.",
         discussion: """
-            --server and --wallet, or CAIRN_SERVER and CAIRN_WALLET, say where and as whom.
+            --server and --wallet, or CAIRN_SERVER and CAIRN_WALLET, select the node and the user.
 
             \(CommandStatus.help)
             """,

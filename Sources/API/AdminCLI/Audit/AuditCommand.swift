@@ -13,7 +13,7 @@ import Synchronization
 struct AuditCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "audit",
-        abstract: "Hold a ledger to its word: compare two states, check an erasure's certificate.",
+        abstract: "Audit a ledger: compare two states, or verify an erasure certificate.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn audit diff last-year.note head --trust genesis.cairn
@@ -27,15 +27,15 @@ struct AuditCommand: ParsableCommand {
 struct AuditDiffCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "diff",
-        abstract: "What was accepted and refused between two checkpoints of one log.",
+        abstract: "Show what was accepted and refused between two checkpoints of a log.",
         discussion: """
-            FROM and TO are files of checkpoints (signed notes, as `cairn head` shows them), \
-            heights of blocks, or `head`, the newest checkpoint. The node is not believed: the \
-            newer log's root is worked out from the older log and every transaction between, and \
-            must be the newer checkpoint's. Where it is not, or where the log is shorter than it \
-            was, the command says so and ends with 1. With --trust, more than half of the members, \
-            or of the keys in the file, must have signed the checkpoint of the newer state, and of \
-            the older one where its file is given.
+            FROM and TO are checkpoint files (signed notes, as `cairn head` shows them), block \
+            heights, or `head` for the latest checkpoint. The node is not trusted: the newer root \
+            is recomputed from the older log and every transaction in between, and must match the \
+            newer checkpoint. If it does not, or if the log has shrunk, the command reports this \
+            and exits with 1. With --trust, a majority of the members, or of the keys in the file, \
+            must have signed the newer checkpoint, and also the older one if it is given as a \
+            file.
 
             """
                 + CommandStatus.discussion(
@@ -45,18 +45,18 @@ struct AuditDiffCommand: AsyncParsableCommand {
                           cairn audit diff last-year.note head --data ./data
                         """))
 
-    @Argument(help: "The older state: a checkpoint's file, or a height.")
+    @Argument(help: "The older state: a checkpoint file or a height.")
     var from: String
 
-    @Argument(help: "The newer state: a checkpoint's file, a height, or head.")
+    @Argument(help: "The newer state: a checkpoint file, a height or head.")
     var to: String
 
     @Option(
         help: """
-            The genesis file, or a file of checkpoint keys, as `cairn network keys` prints them. \
-            With a genesis, members and their keys are taken from the log's commands, and nobody \
-            checks who stamped these: forged blocks could strike members, or replace their keys. \
-            Name keys to be sure.
+            The genesis file, or a file of checkpoint keys from `cairn network keys`. With a \
+            genesis file, members and their keys are read from the log's commands without checking \
+            who signed them, so forged blocks could remove members or replace their keys. Use a \
+            key file to rule that out.
             """)
     var trust: String?
 
@@ -71,7 +71,7 @@ struct AuditDiffCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard from != "head" else {
-            throw ValidationError("FROM is a checkpoint's file or a height")
+            throw ValidationError("FROM must be a checkpoint file or a height")
         }
     }
 
@@ -104,7 +104,8 @@ struct AuditDiffCommand: AsyncParsableCommand {
         do {
             guard FileSystem.exists(DataDirectory(data).genesis) else {
                 throw NodeError(
-                    .notFound, "\(data) holds no network", hint: "name a node's folder with --data")
+                    .notFound, "\(data) contains no network",
+                    hint: "specify a node's data directory with --data")
             }
             let node = try await CairnNode.open(
                 NodeConfiguration(directory: .ofNode(data)), features: Installation.current,
@@ -134,7 +135,10 @@ struct AuditDiffCommand: AsyncParsableCommand {
             code == NodeError.Code.rolledBack.rawValue ? .rolledBack : .fork
         return CommandFailure(
             .checkFailed, reason.rawValue, message,
-            hint: "keep the checkpoint: it convicts the log; compare with another member's node")
+            hint: """
+                keep the checkpoint as evidence against this log, and compare with another \
+                member's node
+                """)
     }
 }
 
@@ -198,7 +202,7 @@ final class AuditWork: Sendable {
     func finish() throws -> AuditReport {
         try state.withLock { state in
             guard var diff = state.diff else {
-                throw ClientError.unexpected(what: "it holds no states of a log")
+                throw ClientError.unexpected(what: "it contains no log states")
             }
             do {
                 return try diff.finish()
@@ -213,7 +217,7 @@ extension CommandFailure {
     init(_ refusal: AuditRefusal) {
         self.init(
             .checkFailed, refusal.reason.rawValue,
-            "the comparison does not hold: \(refusal.message)",
+            "the consistency check failed: \(refusal.message)",
             hint: "keep both checkpoints; compare with another member's node")
     }
 }

@@ -8,13 +8,14 @@ import LedgerCore
 struct AuditErasureCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "erasure",
-        abstract: "Check the certificate of an erasure, and whether anything is left today.",
+        abstract: "Verify an erasure certificate, and check whether any data remains.",
         discussion: """
-            Offline, it is checked that the ledger holds the decision, and that the node of every \
-            member that held the records signed that it destroyed them. With --server, for each of \
-            these nodes, they are asked again. A node that does not answer is undetermined, and so \
-            is one that could not ask all storage providers; then the command ends with 1. Nobody \
-            can prove that no copy was ever made; docs/guides/erasure.md says what remains.
+            The offline check verifies that the erasure decision is on the ledger, and that the \
+            node of every member that stored the records signed a statement that it destroyed \
+            them. With --server, given once per node, those nodes are queried again. A node that \
+            does not respond, or could not query all its storage backends, is reported as \
+            undetermined, and the command exits with 1. Nothing can prove that no copy was ever \
+            made; see docs/guides/erasure.md for what remains.
 
 
             """
@@ -24,16 +25,17 @@ struct AuditErasureCommand: AsyncParsableCommand {
                           cairn audit erasure 41.cert --trust genesis.cairn --server https://clinic
                         """))
 
-    @Argument(help: "The certificate's file.")
+    @Argument(help: "The certificate file.")
     var certificate: String
 
     @Option(help: "The genesis file, or a file of checkpoint keys.")
     var trust: String
 
-    @Option(help: "A holder's node to ask; once for each.")
+    @Option(help: "The address of a node that stored the records; repeat for each node.")
     var server: [String] = []
 
-    @Option(help: "Certificates of the timestamp authority, PEM; without them no time is believed.")
+    @Option(
+        help: "The timestamp authority's certificates (PEM); without them no timestamp is trusted.")
     var timestampCertificates: String?
 
     @OptionGroup package var output: OutputOptions
@@ -51,7 +53,7 @@ struct AuditErasureCommand: AsyncParsableCommand {
         } catch let refusal as ErasureRefusal {
             throw CommandFailure(
                 .checkFailed, refusal.reason.rawValue,
-                "the certificate does not hold: \(refusal.message)",
+                "the certificate is not valid: \(refusal.message)",
                 hint: "do not rely on it; ask the custodian for a new one")
         }
         var findings = [HolderFinding]()
@@ -75,8 +77,8 @@ struct AuditErasureCommand: AsyncParsableCommand {
             let authority = try? TimestampAuthority(pem: text)
         else {
             throw CommandFailure.usage(
-                "\(path) holds no certificates in PEM",
-                hint: "save the authority's certificate, or that of who issued it")
+                "\(path) contains no PEM certificates",
+                hint: "provide the authority's certificate, or its issuer's")
         }
         return authority
     }
@@ -97,7 +99,8 @@ struct HolderAnswer: Sendable {
         for server in servers {
             guard let address = ServerAddress(server) else {
                 throw CommandFailure.usage(
-                    "\(server) is no server address", hint: "write it as http://host:port")
+                    "\(server) is not a valid server address", hint: "use the form http://host:port"
+                )
             }
             let nonce = Fresh.identifier()
             let result: Result<[UInt8], ClientError>
@@ -138,12 +141,14 @@ struct HolderFinding: Sendable {
                 do throws(ErasureRefusal) {
                     let unasked = try holder.check(bytes, nonce: answer.nonce)
                     if unasked == 0 {
-                        (standing, words) = (.absent, "nothing is left, says \(answer.server)")
+                        (standing, words) = (
+                            .absent, "\(answer.server) reports that nothing is left"
+                        )
                     } else {
                         standing = .undetermined
                         words =
-                            "nothing is left where \(answer.server) can ask; of "
-                            + "\(Counted.text(unasked, "provider")) it cannot know"
+                            "\(answer.server) found nothing left, but could not check "
+                            + Counted.text(unasked, "storage backend")
                     }
                     return
                 } catch {
@@ -155,6 +160,6 @@ struct HolderFinding: Sendable {
             }
         }
         standing = .undetermined
-        words = (["no server could tell of this node"] + reasons).joined(separator: "; ")
+        words = (["no server reported on this node"] + reasons).joined(separator: "; ")
     }
 }

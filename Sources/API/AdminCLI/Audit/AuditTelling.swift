@@ -45,7 +45,7 @@ enum AuditTelling {
             Output.line("  … and \(report.events.count - eventsMax) more; --json lists them all")
         }
         for line in AuditReport.basis { Output.line("checked: \(line)") }
-        Output.line("one log")
+        Output.line("the log is consistent")
     }
 
     private static func json(_ report: AuditReport) -> [UInt8] {

@@ -24,7 +24,7 @@ enum ErasureTelling {
         Output.line("erasure \(erasure.id)")
         Output.line("ground: \(state.ground), reason: \(state.reason)")
         Output.line(
-            "asked \(minute(state.askedMs)) by \(Hex.encode(state.asker)), decided "
+            "requested \(minute(state.askedMs)) by \(Hex.encode(state.asker)), decided "
                 + "\(minute(state.decidedMs)) by \(Hex.encode(state.officer))")
         for record in state.records.prefix(recordsMax) {
             Output.line("  record \(Hex.encode(record))")
@@ -42,18 +42,18 @@ enum ErasureTelling {
                     + "\(fragments) by \(minute(holder.receipt.finishedMs))")
             for (provider, leftMs) in holder.unasked {
                 Output.line(
-                    "undetermined  provider \(TerminalText.escaped(provider)) of member "
-                        + "\(holder.member) was not asked: it was taken out of use "
-                        + "\(minute(leftMs)); what it may have is sealed, and the keys are gone")
+                    "undetermined  backend \(TerminalText.escaped(provider)) of member "
+                        + "\(holder.member) was not checked: it was removed "
+                        + "\(minute(leftMs)); any data on it is encrypted, and the keys are gone")
             }
         }
         if let stampedMs = erasure.stampedMs {
-            Output.line("ok  on the ledger before \(minute(stampedMs)), says the authority")
+            Output.line("ok  on the ledger before \(minute(stampedMs)), according to the authority")
         }
         for finding in findings {
             Output.line("\(finding.standing.rawValue)  node \(finding.node): \(finding.words)")
         }
-        Output.line("the certificate holds: destruction is attested by every holder")
+        Output.line("the certificate is valid: destruction is attested by every holder")
     }
 
     private static func minute(_ ms: UInt64) -> String { FHIRTime.minute(Int64(clamping: ms)) }

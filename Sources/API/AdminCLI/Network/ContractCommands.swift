@@ -8,7 +8,7 @@ import LedgerCore
 struct NetworkContractsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "contracts",
-        abstract: "List which versions of the contracts the ledger runs, and what is paused.",
+        abstract: "List the ledger's active contract versions and paused contracts.",
         discussion: CommandStatus.discussion(examples: "  cairn network contracts"))
 
     @OptionGroup package var channel: ChannelOptions
@@ -29,12 +29,13 @@ struct NetworkContractsCommand: AsyncParsableCommand {
                 Output.line(
                     TerminalText.escaped(row.name) + " \(versions)"
                         + (row.isPaused ? ", paused" : "")
-                        + (more ? ", the node has \(status.program[row.name] ?? 0)" : ""))
+                        + (more ? ", the node supports \(status.program[row.name] ?? 0)" : ""))
             }
             let known = Set(status.contracts.map(\.name))
             for (name, version) in status.program.sorted(by: { $0.key < $1.key })
             where !known.contains(name) {
-                Output.line("\(TerminalText.escaped(name)) not begun, the node has \(version)")
+                Output.line(
+                    "\(TerminalText.escaped(name)) not active, the node supports \(version)")
             }
             if let pending = status.pending {
                 let versions = pending.versions.map { "\($0.name) \($0.version)" }
@@ -46,8 +47,8 @@ struct NetworkContractsCommand: AsyncParsableCommand {
                 if let lacked {
                     Output.line(
                         TerminalText.escaped(
-                            "the node lacks \(lacked.name) \(lacked.version) and will halt there: "
-                                + "install Cairn \(pending.release) before"))
+                            "the node lacks \(lacked.name) \(lacked.version) and will halt "
+                                + "at that height: install Cairn \(pending.release) first"))
                 }
             }
         }
@@ -85,7 +86,7 @@ struct NetworkContractsCommand: AsyncParsableCommand {
 struct NetworkActivateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "activate",
-        abstract: "Begin versions of contracts: all that the node has, or those named.",
+        abstract: "Activate contract versions: those specified, or all that the node supports.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn network activate
@@ -93,16 +94,21 @@ struct NetworkActivateCommand: AsyncParsableCommand {
                   cairn network activate --out act.file
                 """))
 
-    @Argument(help: "CONTRACT=VERSION; all that the node has and the ledger does not, if none.")
+    @Argument(
+        help: "CONTRACT=VERSION. (default: all versions the node supports that are not yet active)")
     var versions: [String] = []
 
-    @Option(help: "How many blocks from now.")
+    @Option(help: "The number of blocks until activation.")
     var after: UInt64 = 10
 
-    @Option(help: "The release of Cairn that has them; this one, if not given.")
+    @Option(help: "The Cairn release that provides these versions. (default: this release)")
     var release: String?
 
-    @Flag(help: "Also versions that the node's program lacks: every such node halts at the height.")
+    @Flag(
+        help: """
+            Allow versions that the node does not support; every node without them halts at the \
+            activation height.
+            """)
     var unknown = false
 
     @OptionGroup package var acting: Acting
@@ -110,9 +116,11 @@ struct NetworkActivateCommand: AsyncParsableCommand {
     init() {}
 
     func validate() throws {
-        guard after > 0, after < 1 << 32 else { throw ValidationError("--after is at least 1") }
+        guard after > 0, after < 1 << 32 else {
+            throw ValidationError("--after must be at least 1 and below 2^32")
+        }
         for version in versions where Self.parsed(version) == nil {
-            throw ValidationError("\(version) is not CONTRACT=VERSION")
+            throw ValidationError("\(version) is not of the form CONTRACT=VERSION")
         }
     }
 
@@ -137,15 +145,18 @@ struct NetworkActivateCommand: AsyncParsableCommand {
             guard !chosen.isEmpty else {
                 throw CommandFailure(
                     .refused, "nothing-to-activate",
-                    "the ledger runs all versions that the node has",
-                    hint: "cairn network contracts shows them")
+                    "all versions that the node supports are already active",
+                    hint: "`cairn network contracts` lists them")
             }
             let lacked = chosen.first { $0.version > status.program[$0.name] ?? 0 }
             if let lacked, !unknown {
                 throw CommandFailure(
                     .refused, "version-lacked",
-                    "the node has no version \(lacked.version) of \(lacked.name), and would halt",
-                    hint: "update the nodes of all members first")
+                    """
+                    the node does not support version \(lacked.version) of \(lacked.name) and \
+                    would halt
+                    """,
+                    hint: "upgrade all members' nodes first")
             }
             try await acting.act(
                 Act.activate(chosen, height: status.height + after, release: release), status,
@@ -157,7 +168,7 @@ struct NetworkActivateCommand: AsyncParsableCommand {
 /// `cairn network cancel`
 struct NetworkCancelCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "cancel", abstract: "Take back the activation that waits for its height.",
+        commandName: "cancel", abstract: "Cancel the pending contract activation.",
         discussion: CommandStatus.discussion(examples: "  cairn network cancel"))
 
     @OptionGroup package var acting: Acting
@@ -170,8 +181,8 @@ struct NetworkCancelCommand: AsyncParsableCommand {
             let status = try await client.contracts(channel: acting.channel.channel)
             guard let pending = status.pending else {
                 throw CommandFailure(
-                    .refused, "nothing-waits", "no activation waits",
-                    hint: "cairn network contracts shows what the ledger runs")
+                    .refused, "nothing-waits", "no activation is pending",
+                    hint: "`cairn network contracts` lists the active versions")
             }
             try await acting.act(Act.cancel(height: pending.height), status, client, wallet)
         }
@@ -181,7 +192,8 @@ struct NetworkCancelCommand: AsyncParsableCommand {
 /// `cairn network pause`
 struct NetworkPauseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "pause", abstract: "Pause one contract; reads and all others go on.",
+        commandName: "pause",
+        abstract: "Pause one contract; reads and other contracts are unaffected.",
         discussion: CommandStatus.discussion(examples: "  cairn network pause records"))
 
     @Argument(help: "The contract.")
@@ -203,7 +215,7 @@ struct NetworkPauseCommand: AsyncParsableCommand {
 /// `cairn network resume`
 struct NetworkResumeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "resume", abstract: "Let a paused contract go on.",
+        commandName: "resume", abstract: "Resume a paused contract.",
         discussion: CommandStatus.discussion(examples: "  cairn network resume records"))
 
     @Argument(help: "The contract.")

@@ -8,11 +8,11 @@ import LedgerCore
 struct NetworkAuthoritiesCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "authorities",
-        abstract: "List, or say, which members vouch for an attribute of people.",
+        abstract: "List or set the members that can attest an attribute of people.",
         discussion: """
-            An administrator of any of them then gives it with `cairn person grant`, to people of \
-            every member. What others said of it counts no more. For all other attributes a \
-            person's own member vouches.
+            An administrator of any of these members can then grant the attribute to people of any \
+            member with `cairn person grant`. Grants by other members no longer count. Attributes \
+            without authorities are attested by a person's own member.
 
 
             """
@@ -26,10 +26,10 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
     @Argument(help: "The attribute's name, for example specialty. (default: list all)")
     var attribute: String?
 
-    @Argument(help: "The members that vouch for it from now on, by name or id.")
+    @Argument(help: "The members that can attest it from now on, by name or id.")
     var members: [String] = []
 
-    @Flag(help: "No authorities any more: a person's own member vouches for it.")
+    @Flag(help: "Remove the authorities, so that a person's own member attests the attribute.")
     var none = false
 
     @OptionGroup package var acting: Acting
@@ -39,16 +39,19 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
     func validate() throws {
         guard let attribute else {
             guard !none, acting.out == nil, acting.policy == nil else {
-                throw ValidationError("--none, --out and --policy go with an attribute")
+                throw ValidationError("--none, --out and --policy require an attribute")
             }
             return
         }
         guard Name.isValid(attribute) else {
             throw ValidationError(
-                "an attribute's name has lower-case letters, digits and hyphens, without a value")
+                """
+                an attribute name must consist of lower-case letters, digits and hyphens, without \
+                =VALUE
+                """)
         }
         guard members.isEmpty == none else {
-            throw ValidationError("name the members that vouch for \(attribute), or say --none")
+            throw ValidationError("specify either the members that attest \(attribute), or --none")
         }
     }
 
@@ -77,7 +80,7 @@ struct NetworkAuthoritiesCommand: AsyncParsableCommand {
                 Output.line("\(attribute)  \(list)")
             }
             if status.authorities.isEmpty {
-                Output.error("for every attribute a person's own member vouches\n")
+                Output.error("no authorities: a person's own member attests every attribute\n")
             }
             return
         }

@@ -9,7 +9,7 @@ import LedgerCore
 struct NetworkCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "network",
-        abstract: "The members of the network, and what they decide together.",
+        abstract: "Manage the network's members and their joint decisions.",
         discussion: PolicyOption.words + "\n\n"
             + CommandStatus.discussion(
                 examples: """
@@ -37,14 +37,14 @@ struct NetworkCommand: ParsableCommand {
 struct NetworkInviteCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "invite",
-        abstract: "Print URL#INVITATION, with which one member can join within a day.",
+        abstract: "Print a URL#INVITATION link that lets one member join within a day.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn network invite
                   cairn network invite --wait
                 """))
 
-    @Flag(help: "Wait until a member knocks with it, then ask whether to admit it.")
+    @Flag(help: "Wait for a join request with this invitation, then ask whether to admit it.")
     var wait = false
 
     @Flag(help: "With --wait: admit without asking.")
@@ -55,9 +55,9 @@ struct NetworkInviteCommand: AsyncParsableCommand {
     init() {}
 
     func validate() throws {
-        guard wait || !yes else { throw ValidationError("--yes goes with --wait") }
+        guard wait || !yes else { throw ValidationError("--yes requires --wait") }
         guard wait || acting.out == nil && acting.policy == nil else {
-            throw ValidationError("--out and --policy go with --wait")
+            throw ValidationError("--out and --policy require --wait")
         }
     }
 
@@ -92,7 +92,7 @@ struct NetworkInviteCommand: AsyncParsableCommand {
 /// `cairn network requests`
 struct NetworkRequestsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "requests", abstract: "List the members that wait to be admitted.",
+        commandName: "requests", abstract: "List pending join requests.",
         discussion: CommandStatus.discussion(examples: "  cairn network requests"))
 
     @OptionGroup package var server: ServerOptions
@@ -127,7 +127,7 @@ struct NetworkRequestsCommand: AsyncParsableCommand {
 struct NetworkAdmitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "admit",
-        abstract: "Admit a member that waits, or propose it where there are several members.",
+        abstract: "Admit a new member, or propose its admission if there are several members.",
         discussion: CommandStatus.discussion(examples: "  cairn network admit 5d0c…"))
 
     @Argument(help: "The member's id, as `cairn network requests` shows it.")
@@ -142,7 +142,7 @@ struct NetworkAdmitCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard Identifier(hex: member) != nil else {
-            throw ValidationError("a member's id has 32 hexadecimal digits, in lower case")
+            throw ValidationError("a member id must be 32 lower-case hexadecimal digits")
         }
     }
 
@@ -152,8 +152,8 @@ struct NetworkAdmitCommand: AsyncParsableCommand {
             let requests = try await client.joinRequests()
             guard let request = requests.first(where: { "\($0.member)" == member }) else {
                 throw CommandFailure(
-                    .refused, "not-found", "no member with this id waits",
-                    hint: "cairn network requests lists those that do")
+                    .refused, "not-found", "member \(member) has no pending join request",
+                    hint: "`cairn network requests` lists the pending requests")
             }
             try await Admission.admit(request, acting, client, wallet, asks: !yes)
         }
@@ -175,12 +175,15 @@ enum Admission {
             Output.error(
                 TerminalText.escaped(
                     "\(request.name) wants to join as member \(request.member).") + "\n"
-                    + "Compare its authority's fingerprint with what its own screen shows:\n"
+                    + "Compare this CA fingerprint with the one that the joining node shows:\n"
                     + "  \(request.authorityFingerprint)\nAdmit it? [y/N] ")
             guard ["y", "yes"].contains(readLine()?.lowercased() ?? "") else {
                 throw CommandFailure(
                     .refused, "not-admitted", "the member was not admitted",
-                    hint: "it waits; cairn network admit \(request.member) admits it later")
+                    hint: """
+                        the request is still pending; to admit it later, run `cairn network admit \
+                        \(request.member)`
+                        """)
             }
         }
         let status = try await client.contracts(channel: acting.channel.channel)
@@ -192,8 +195,9 @@ enum Admission {
         // One administrator's stamp is enough there, and more are not understood.
         guard acting.out == nil, acting.policy == nil else {
             throw CommandFailure(
-                .refused, "one-stamp", "on this ledger one administrator's stamp admits a member",
-                hint: "leave --out and --policy out, or run `cairn network activate` first")
+                .refused, "one-stamp",
+                "on this ledger one administrator's signature admits a member",
+                hint: "omit --out and --policy, or run `cairn network activate` first")
         }
         let id = try await client.submit(
             request.command, to: "members", wallet, channel: acting.channel.channel)

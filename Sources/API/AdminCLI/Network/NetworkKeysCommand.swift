@@ -10,9 +10,10 @@ struct NetworkKeysCommand: AsyncParsableCommand {
         commandName: "keys",
         abstract: "Print the members' checkpoint keys, for `cairn verify --trust`.",
         discussion: """
-            One key on each line, named after its member's id. Whoever checks proofs by them \
-            relies on no server, but on more than half of these members. A node could name others: \
-            ask several members' nodes, or have each member read out its own.
+            Prints one key per line, named after its member's id. Verifying proofs with these keys \
+            relies on a majority of these members, not on any server. A node could return false \
+            keys, so compare the output of several members' nodes, or confirm each key with its \
+            member.
 
 
             """

@@ -7,10 +7,10 @@ import LedgerCore
 struct NetworkRoleCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "role",
-        abstract: "Add a role of the network's own, or retire it: the majority decides.",
+        abstract: "Add or retire a custom role, by majority decision.",
         discussion: """
-            People get it with `cairn person grant`, and with it the permissions of the built-in \
-            role that --like names. Nobody gets a retired one any more; who holds it keeps it \
+            Grant the role with `cairn person grant`. It has the permissions of the built-in role \
+            given with --like. A retired role can no longer be granted; people who have it keep it \
             until `cairn person revoke`.
 
 
@@ -24,10 +24,10 @@ struct NetworkRoleCommand: AsyncParsableCommand {
     @Argument(help: "The role's name: lower-case letters, digits and hyphens.")
     var name: String
 
-    @Option(help: "Add it, with the permissions of this role.")
+    @Option(help: "Add the role, with the permissions of this built-in role.")
     var like: String?
 
-    @Flag(help: "Retire it.")
+    @Flag(help: "Retire the role.")
     var retire = false
 
     @OptionGroup package var acting: Acting
@@ -35,14 +35,16 @@ struct NetworkRoleCommand: AsyncParsableCommand {
     init() {}
 
     func validate() throws {
-        guard retire == (like == nil) else { throw ValidationError("say --like ROLE, or --retire") }
+        guard retire == (like == nil) else {
+            throw ValidationError("specify either --like ROLE or --retire")
+        }
         guard Name.isValid(name), Role(rawValue: name) == nil else {
-            throw ValidationError("\(name) is built in, or no name of a role")
+            throw ValidationError("\(name) is a built-in role or is not a valid role name")
         }
         guard let like else { return }
         guard Role.recordAuthors.contains(where: { $0.rawValue == like }) else {
             let all = Role.recordAuthors.map(\.rawValue).joined(separator: ", ")
-            throw ValidationError("--like is one of: \(all)")
+            throw ValidationError("--like must be one of: \(all)")
         }
     }
 

@@ -8,12 +8,12 @@ import LedgerCore
 struct NetworkStrikeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "strike",
-        abstract: "End a member's part in the network: the majority decides, or that member.",
+        abstract: "Remove a member from the network, by majority decision or at its own request.",
         discussion: """
-            Nothing that its people and nodes hand in is taken any more, it has no vote, and what \
-            others share with it ends. Its records stay with it, and its history on the ledger. It \
-            can join again as a new member. The member that founded the network stays: its node \
-            orders for all.
+            Transactions from the member's people and nodes are no longer accepted, it loses its \
+            vote, and sharing with it ends. It keeps its records, and its history stays on the \
+            ledger. It can rejoin as a new member. The founding member cannot be removed, because \
+            its node orders all transactions.
 
 
             """
@@ -23,10 +23,10 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
                           cairn network strike 5d0c… --yes
                         """))
 
-    @Argument(help: "The member, by name or id; your own leaves by your word alone.")
+    @Argument(help: "The member, by name or id; removing your own member needs no other approval.")
     var member: String
 
-    @Flag(help: "Strike it without asking.")
+    @Flag(help: "Remove the member without asking.")
     var yes = false
 
     @OptionGroup package var acting: Acting
@@ -40,13 +40,14 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
             let status = try await client.contracts(channel: channel)
             guard status.runs("members", 3) else {
                 throw CommandFailure(
-                    .refused, "version-not-active", "the ledger does not strike members yet",
-                    hint: "`cairn network activate` begins version 3 of the contract members")
+                    .refused, "version-not-active",
+                    "this ledger does not support removing members yet",
+                    hint: "`cairn network activate` activates version 3 of the members contract")
             }
             let found = try await MemberLookup.find(member, client, channel)
             let leaves = found.id == wallet.member
             if !yes { try Self.ask(found, leaves: leaves) }
-            let (what, about) = ("struck \(found.id)", [("member", "\(found.id)")])
+            let (what, about) = ("removed \(found.id)", [("member", "\(found.id)")])
             guard leaves else {
                 return try await acting.act(
                     Act.strike(found.id), of: ("members", 3), status, client, wallet, what,
@@ -54,8 +55,8 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
             }
             guard acting.out == nil, acting.policy == nil else {
                 throw CommandFailure.usage(
-                    "a member leaves by its own word: nobody else stamps it",
-                    hint: "leave --out and --policy out")
+                    "removing your own member needs no other signatures",
+                    hint: "omit --out and --policy")
             }
             let id = try await client.submit(
                 Act.strike(found.id), to: "members", version: 3, wallet, channel: channel)
@@ -67,12 +68,12 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
         let whose = leaves ? "your own member, \(member.name)," : member.name
         Output.error(
             TerminalText.escaped(
-                "This ends the part of \(whose) in the network; it can only join anew.")
-                + "\nStrike it? [y/N] ")
+                "This removes \(whose) from the network; it can only rejoin as a new member.")
+                + "\nRemove it? [y/N] ")
         guard ["y", "yes"].contains(readLine()?.lowercased() ?? "") else {
             throw CommandFailure(
-                .refused, "not-struck", "the member was not struck",
-                hint: "nothing has changed; --yes strikes it without asking")
+                .refused, "not-struck", "the member was not removed",
+                hint: "nothing has changed; --yes removes it without asking")
         }
     }
 }

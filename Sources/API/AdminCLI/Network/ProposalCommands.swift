@@ -8,7 +8,8 @@ import LedgerCore
 /// `cairn network proposals`
 struct NetworkProposalsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "proposals", abstract: "List what waits on the ledger for stamps.",
+        commandName: "proposals",
+        abstract: "List the proposals on the ledger that await signatures.",
         discussion: CommandStatus.discussion(examples: "  cairn network proposals"))
 
     @OptionGroup package var channel: ChannelOptions
@@ -45,7 +46,7 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
         if let intent = proposal.intent { parts.append(ActWords.text(intent)) }
         let approved = proposal.stamps.count { $0.refusal == nil }
         parts.append("\(approved) for, \(proposal.stamps.count - approved) against")
-        if let policy = proposal.policy { parts.append("needs \(labels.text(policy)) besides") }
+        if let policy = proposal.policy { parts.append("also needs \(labels.text(policy))") }
         if let reason = proposal.reason { parts.append("because \(reason)") }
         return TerminalText.escaped(parts.joined(separator: "  "))
     }
@@ -54,7 +55,8 @@ struct NetworkProposalsCommand: AsyncParsableCommand {
 /// `cairn network approve`
 struct NetworkApproveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "approve", abstract: "Stamp a proposal; the last stamp carries it out.",
+        commandName: "approve",
+        abstract: "Approve a proposal; the last required approval executes it.",
         discussion: CommandStatus.discussion(examples: "  cairn network approve 9ac1…"))
 
     @OptionGroup package var answer: ProposalAnswer
@@ -79,11 +81,11 @@ struct NetworkApproveCommand: AsyncParsableCommand {
 /// `cairn network refuse`
 struct NetworkRefuseCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "refuse", abstract: "Refuse a proposal, or take one's own back.",
+        commandName: "refuse", abstract: "Refuse a proposal, or withdraw your own.",
         discussion: CommandStatus.discussion(
             examples: "  cairn network refuse 9ac1… --reason not-tested"))
 
-    @Option(help: "A code that stands on the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: "A reason code, stored on the ledger: lower-case letters, digits, hyphens.")
     var reason: String
 
     @OptionGroup package var answer: ProposalAnswer
@@ -92,7 +94,7 @@ struct NetworkRefuseCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard Name.isValid(reason) else {
-            throw ValidationError("a reason has lower-case letters, digits and hyphens")
+            throw ValidationError("--reason must consist of lower-case letters, digits and hyphens")
         }
     }
 
@@ -107,10 +109,10 @@ struct NetworkRefuseCommand: AsyncParsableCommand {
 /// `cairn network stamp`
 struct NetworkStampCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "stamp", abstract: "Add the wallet's stamp to an act in a file.",
+        commandName: "stamp", abstract: "Add the wallet's signature to a transaction file.",
         discussion: CommandStatus.discussion(examples: "  cairn network stamp act.file"))
 
-    @Argument(help: "The file, as --out wrote it.")
+    @Argument(help: "The transaction file written by --out.")
     var file: String
 
     @OptionGroup package var server: ServerOptions
@@ -123,13 +125,16 @@ struct NetworkStampCommand: AsyncParsableCommand {
         let wallet = try server.openWallet()
         guard wallet.network == act.intent.network else {
             throw CommandFailure(
-                .refused, "another-network", "the act is of another network than the wallet",
-                hint: "use a wallet of that network")
+                .refused, "another-network",
+                "the transaction and the wallet belong to different networks",
+                hint: "use a wallet from the transaction's network")
         }
-        Output.error(TerminalText.escaped("stamping: \(ActWords.text(act.intent))") + "\n")
+        Output.error(TerminalText.escaped("signing: \(ActWords.text(act.intent))") + "\n")
         try act.stamp(with: wallet)
         try FileWriting.write(act.bytes, to: file)
-        guard output.json else { return Output.line("\(act.stamps.count) stamps, id \(act.id)") }
+        guard output.json else {
+            return Output.line("\(act.stamps.count) signatures, id \(act.id)")
+        }
         var writer = JSONWriter()
         writer.beginObject()
         writer.member("id", "\(act.id)")
@@ -144,10 +149,10 @@ struct NetworkStampCommand: AsyncParsableCommand {
 struct NetworkSubmitCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "submit",
-        abstract: "Hand in an act with its stamps, at the node of its author's member.",
+        abstract: "Submit a signed transaction file to the node of its author's member.",
         discussion: CommandStatus.discussion(examples: "  cairn network submit act.file"))
 
-    @Argument(help: "The file, as --out wrote it and others stamped it.")
+    @Argument(help: "The transaction file written by --out and signed by the others.")
     var file: String
 
     @OptionGroup package var server: ServerOptions
@@ -172,7 +177,8 @@ enum ActFile {
             return try CollectedAct(file: bytes)
         } catch {
             throw CommandFailure.usage(
-                "\(path) holds no act", hint: "make it with --out, for example of activate")
+                "\(path) is not a valid transaction file",
+                hint: "create one with --out, for example `cairn network activate --out FILE`")
         }
     }
 }
@@ -192,7 +198,7 @@ struct ProposalAnswer: ParsableArguments {
 
     func digest() throws -> Digest {
         guard let digest = Digest(hex: id) else {
-            throw ValidationError("a proposal's id has 64 hexadecimal digits, in lower case")
+            throw ValidationError("a proposal id must be 64 lower-case hexadecimal digits")
         }
         return digest
     }

@@ -9,10 +9,11 @@ import LedgerCore
 struct PersonApplicationsCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "applications",
-        abstract: "List the applications that go on while a person is away, or end one.",
+        abstract: "List or revoke the applications that have offline access for a person.",
         discussion: """
-            The person said so when they let the application in (docs/guides/applications.md). \
-            They end it, or an administrator does; it is out at once.
+            A person grants offline access when authorising an application \
+            (docs/guides/applications.md). The person or an administrator can revoke it, with \
+            immediate effect.
 
             """
                 + CommandStatus.discussion(
@@ -24,7 +25,7 @@ struct PersonApplicationsCommand: AsyncParsableCommand {
     @Argument(help: "The person's id, or `me`.")
     var person = "me"
 
-    @Option(help: "The id of the one that is to end, as the list has it.")
+    @Option(help: "The id of the grant to revoke, as shown in the list.")
     var end: String?
 
     @OptionGroup package var server: ServerOptions
@@ -35,7 +36,7 @@ struct PersonApplicationsCommand: AsyncParsableCommand {
     func validate() throws {
         if person != "me" { _ = try PeopleChange.person(person) }
         if let end, Identifier(hex: end) == nil {
-            throw ValidationError("--end takes an id of 32 hexadecimal digits, in lower case")
+            throw ValidationError("--end must be an id of 32 lower-case hexadecimal digits")
         }
     }
 

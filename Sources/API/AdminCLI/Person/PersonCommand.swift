@@ -5,7 +5,7 @@ import CLIKit
 struct PersonCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "person",
-        abstract: "The people of a member: who they are, their roles and keys.",
+        abstract: "Manage a member's people, their roles and their keys.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn person list

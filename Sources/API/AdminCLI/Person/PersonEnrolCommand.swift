@@ -16,23 +16,23 @@ struct PersonEnrolCommand: AsyncParsableCommand {
                   cairn person enrol --role nurse
                 """))
 
-    @Option(help: "The person's wallet, or what `cairn wallet show` printed of it.")
+    @Option(help: "The person's wallet file, or the output of `cairn wallet show` for it.")
     var walletPublic: String?
 
-    @Option(help: "The person's id, where no wallet file is given; without it a new one.")
+    @Option(help: "The person's id, if no wallet file is given. (default: a new id)")
     var person: String?
 
     @Option(
         help: """
-            A public key, scheme:base64url; may be repeated. Who logs in with a work account needs \
-            none.
+            A public key, scheme:base64url; may be repeated. People who log in with a work account \
+            need no key.
             """)
     var key: [String] = []
 
     @Option(help: "A role; may be repeated.")
     var role: [String] = []
 
-    @Option(help: "The member's id; without it the administrator's own.")
+    @Option(help: "The member's id. (default: the administrator's member)")
     var member: String?
 
     @OptionGroup package var change: PeopleChange
@@ -41,16 +41,16 @@ struct PersonEnrolCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard walletPublic == nil || (person == nil && key.isEmpty) else {
-            throw ValidationError("name either --wallet-public, or --person and --key")
+            throw ValidationError("specify either --wallet-public, or --person and --key")
         }
         guard walletPublic != nil || !key.isEmpty || !role.isEmpty else {
-            throw ValidationError("name --wallet-public, or for somebody without a key a --role")
+            throw ValidationError("specify --wallet-public, or --role for a person without a key")
         }
         // Whoever has a key has an id: it stands in their wallet.
-        guard key.isEmpty || person != nil else { throw ValidationError("--key wants --person") }
+        guard key.isEmpty || person != nil else { throw ValidationError("--key requires --person") }
         if let person { _ = try PeopleChange.person(person) }
         guard key.allSatisfy({ KeyText.parse($0) != nil }) else {
-            throw ValidationError("a key is ed25519:…, p256:… or ml-dsa-65:…, in base64url")
+            throw ValidationError("a key must be ed25519:…, p256:… or ml-dsa-65:…, in base64url")
         }
         if let member { _ = try PeopleChange.person(member) }
     }
@@ -61,9 +61,11 @@ struct PersonEnrolCommand: AsyncParsableCommand {
         try await change.server.withClient { client, wallet in
             guard enrolled.network ?? wallet.network == wallet.network else {
                 throw CommandFailure.usage(
-                    "this person's wallet is of another network, and could write nothing here",
-                    hint: "let them make one with the address of a node of this network: cairn "
-                        + "wallet new --server URL")
+                    "this person's wallet belongs to another network and cannot write to this one",
+                    hint: """
+                        ask them to create a wallet with a node of this network: cairn wallet new \
+                        --server URL
+                        """)
             }
             let place: Identifier
             if let member {
@@ -117,8 +119,8 @@ struct PersonPublic: Sendable, Hashable {
         }
         guard let read = PersonPublic(text: String(decoding: bytes, as: UTF8.self)) else {
             throw CommandFailure.usage(
-                "\(path) names no person and keys",
-                hint: "let the person run `cairn wallet show FILE` and send what it prints")
+                "\(path) does not contain a person id and public keys",
+                hint: "ask the person to run `cairn wallet show FILE` and send you the output")
         }
         self = read
     }

@@ -7,15 +7,15 @@ import LedgerCore
 /// `cairn person add-key PERSON KEY`
 struct PersonAddKeyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add-key", abstract: "Register a further key of a person.",
+        commandName: "add-key", abstract: "Register an additional key for a person.",
         discussion: """
-            It takes an administrator. To somebody else's keys they add one that is good only \
-            after the days that this person said, or three, unless it is their first; until then \
-            the person can revoke it. To have it good at once, the person runs this, and an \
-            administrator agrees with `cairn network approve`.
+            Requires an administrator. A key added for someone else becomes valid after the delay \
+            in that person's recovery plan (three days by default), unless it is their first key; \
+            until then the person can revoke it. To make a key valid immediately, the person runs \
+            this command and an administrator approves it with `cairn network approve`.
 
-            A passkey is the 33 bytes of its compressed point. It stamps for the domain that it \
-            was made for (--relying-party ID), on the pages that are named (--origin URL).
+            A passkey is given as its 33-byte compressed point. It signs only for the domain it \
+            was created for (--relying-party ID), on the listed origins (--origin URL).
 
 
             """
@@ -27,10 +27,10 @@ struct PersonAddKeyCommand: AsyncParsableCommand {
     @Argument(help: "The public key, scheme:base64url, as `cairn wallet show` prints it.")
     var key: String
 
-    @Option(help: "The domain that a passkey was made for.")
+    @Option(help: "The domain that the passkey was created for.")
     var relyingParty: String?
 
-    @Option(help: "A page on which the passkey may stamp: scheme, host, port. May be repeated.")
+    @Option(help: "An origin (scheme, host, port) where the passkey may sign; may be repeated.")
     var origin: [String] = []
 
     @OptionGroup package var change: PeopleChange
@@ -41,22 +41,24 @@ struct PersonAddKeyCommand: AsyncParsableCommand {
         _ = try PeopleChange.person(person)
         guard KeyText.parse(key, at: try party()) != nil else {
             throw ValidationError(
-                "a key is \(KeyText.words), in base64url; --relying-party and --origin go with "
-                    + "webauthn")
+                """
+                a key must be \(KeyText.words), in base64url; --relying-party and --origin are \
+                required for webauthn and not allowed otherwise
+                """)
         }
     }
 
     /// Where a passkey may be used; `nil` where nothing is said of it.
     private func party() throws -> RelyingParty? {
         guard let relyingParty else {
-            guard origin.isEmpty else { throw ValidationError("--origin wants --relying-party") }
+            guard origin.isEmpty else { throw ValidationError("--origin requires --relying-party") }
             return nil
         }
         do {
             return try RelyingParty(id: relyingParty, origins: origin)
         } catch {
             throw ValidationError(
-                "a relying party is a domain name in lower case with 1 to "
+                "a relying party must be a lower-case domain name with 1 to "
                     + "\(RelyingParty.originsMax) origins")
         }
     }
@@ -80,12 +82,12 @@ struct PersonAddKeyCommand: AsyncParsableCommand {
 /// `cairn person revoke-key PERSON KEY`
 struct PersonRevokeKeyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "revoke-key", abstract: "End a key of a person, for good.",
+        commandName: "revoke-key", abstract: "Permanently revoke a person's key.",
         discussion: """
-            An administrator does it, and everybody for themselves: with another key when a device \
-            is lost, or with any of theirs when somebody asked for a new key in their name. Whom \
-            the person named with this key (`cairn person plan-recovery`), and who does not count \
-            yet, never will.
+            An administrator can revoke a key, and so can its owner: with another key if a device \
+            is lost, or with any of their keys if someone requested a new key in their name. \
+            Revoking a key also cancels any recovery plan (`cairn person plan-recovery`) that it \
+            signed and that is not yet active.
 
 
             """
@@ -104,7 +106,7 @@ struct PersonRevokeKeyCommand: AsyncParsableCommand {
     func validate() throws {
         _ = try PeopleChange.person(person)
         guard Digest(hex: key) != nil else {
-            throw ValidationError("a key's id has 64 hexadecimal digits, in lower case")
+            throw ValidationError("a key id must be 64 lower-case hexadecimal digits")
         }
     }
 

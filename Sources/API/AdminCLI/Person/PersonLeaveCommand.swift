@@ -7,10 +7,11 @@ import LedgerCore
 struct PersonLeaveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "leave",
-        abstract: "End all that a person may do here: keys, roles and attributes.",
+        abstract: "Revoke all of a person's keys, roles and attributes.",
         discussion: """
-            It counts from the next block on, also for tokens and sessions under way. What they \
-            wrote stands, under their name. Somebody who comes back is enrolled anew.
+            Takes effect from the next block, including for existing tokens and sessions. Records \
+            the person wrote remain attributed to them. A person who returns must be enrolled \
+            again.
 
 
             """ + CommandStatus.discussion(examples: "  cairn person leave 5d0c…"))
@@ -18,7 +19,7 @@ struct PersonLeaveCommand: AsyncParsableCommand {
     @Argument(help: "The person's id.")
     var person: String
 
-    @Option(help: "A code that stands on the ledger: lower-case letters, digits, hyphens.")
+    @Option(help: "A reason code, stored on the ledger: lower-case letters, digits, hyphens.")
     var reason = "left"
 
     @OptionGroup package var change: PeopleChange
@@ -28,7 +29,7 @@ struct PersonLeaveCommand: AsyncParsableCommand {
     func validate() throws {
         _ = try PeopleChange.person(person)
         guard Name.isValid(reason) else {
-            throw ValidationError("a reason has lower-case letters, digits and hyphens")
+            throw ValidationError("--reason must consist of lower-case letters, digits and hyphens")
         }
     }
 

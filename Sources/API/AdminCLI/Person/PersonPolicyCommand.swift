@@ -9,10 +9,12 @@ import LedgerCore
 struct PersonPolicyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "policy",
-        abstract: "Say what the member asks of its own staff, and what patients see of them.",
+        abstract: """
+            Set the member's access policy for its staff, and what patients see of their reads.
+            """,
         discussion: """
-            It takes a privacy officer. What no option names stays as it was said before. \
-            docs/guides/sensitivity.md has the kinds of sensitive data.
+            Requires a privacy officer. Settings that you do not specify are unchanged. See \
+            docs/guides/sensitivity.md for the sensitivity classes.
 
             """
                 + CommandStatus.discussion(
@@ -20,27 +22,30 @@ struct PersonPolicyCommand: AsyncParsableCommand {
 
     @Flag(
         inversion: .prefixedNo,
-        help: "Staff see whom they treat: who has a visit, an appointment, a team, an order.")
+        help: """
+            Limit staff to patients they treat, based on a visit, appointment, care team or order.
+            """)
     var treatingOnly: Bool?
 
-    @Option(help: "So many days after its end a treatment still counts, 30 at first.")
+    @Option(
+        help: "Days that a treatment relationship lasts after the treatment ends; initially 30.")
     var days: UInt32?
 
     @Option(
         help: """
-            For so many seconds staff read other members' records without word from them; 0: for \
-            as long as the network lets them.
+            Seconds for which staff can still read another member's records after losing contact \
+            with it; 0 uses the network's limit.
             """)
     var silenceSeconds: UInt32?
 
     @Option(
         help: """
-            Sensitive data that staff see by consent or in an emergency alone, by commas: \
+            Comma-separated classes that staff see only with consent or break-glass access: \
             \(Sensitivity.allCases.map(\.rawValue).joined(separator: ", ")); or none.
             """)
     var restrict: String?
 
-    @Option(help: "What data are taken for that no rule can judge: as --restrict.")
+    @Option(help: "The classes of records that no rule can classify; same values as --restrict.")
     var unknown: String?
 
     @Option(help: "How patients see who read their records: name, role or department.")
@@ -48,15 +53,15 @@ struct PersonPolicyCommand: AsyncParsableCommand {
 
     @Option(
         help: """
-            When patients see reads that a law demanded: so many days later, or never. Single laws \
-            by their codes, as in 30,ifsg-7=never,sgb-5=0.
+            Days before patients see reads made under a legal duty, or never. Override it per \
+            statute by code, as in 30,ifsg-7=never,sgb-5=0.
             """)
     var delayDuties: String?
 
     @Option(
         help: """
-            What it takes to write records: token, bound (a session, or a token that is bound to \
-            a key) or key (the author's own).
+            The minimum credential for writing records: token, bound (a session or key-bound \
+            token) or key (the author's own key).
             """)
     var writeBy: String?
 
@@ -69,12 +74,12 @@ struct PersonPolicyCommand: AsyncParsableCommand {
     func validate() throws {
         var policy = WireAccessPolicy()
         try change(&policy)
-        guard days != 0 else { throw ValidationError("--days takes a number from 1 on") }
+        guard days != 0 else { throw ValidationError("--days must be at least 1") }
         guard ["name", "role", "department"].contains(readers ?? "name") else {
-            throw ValidationError("--readers is name, role or department")
+            throw ValidationError("--readers must be name, role or department")
         }
         guard PersonPolicyCommand.tiers.contains(writeBy ?? "token") else {
-            throw ValidationError("--write-by is token, bound or key")
+            throw ValidationError("--write-by must be token, bound or key")
         }
     }
 
@@ -123,7 +128,10 @@ struct PersonPolicyCommand: AsyncParsableCommand {
                 others[String(words[0])] = number
             default:
                 throw ValidationError(
-                    "--delay-duties has no days in \(part); write 30,ifsg-7=never")
+                    """
+                    --delay-duties has an invalid entry “\(part)”; expected a list such as \
+                    30,ifsg-7=never
+                    """)
             }
         }
         return (
@@ -144,7 +152,7 @@ extension CairnHTTPClient {
         let answer = try await send(ClientRequest(.get, "/api/v1/people/me"))
         let text = try JSONDocument(parsing: answer.body).root["memberPolicy"]?.string
         guard let bytes = text.flatMap({ Hex.decode($0) }) else {
-            throw ClientError.unexpected(what: "it does not say what the member demands by now")
+            throw ClientError.unexpected(what: "it does not contain the member's current policy")
         }
         return try Wire.decode(
             WireAccessPolicy.self, from: bytes, what: "policy", limitBytes: WireLimit.intentBytes)

@@ -7,10 +7,10 @@ import LedgerCore
 /// `cairn person grant ROLE PERSON`
 struct PersonGrantCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "grant", abstract: "Give a person a role, or vouch for an attribute.",
+        commandName: "grant", abstract: "Grant a person a role or an attribute.",
         discussion: """
-            Roles are given at the person's own member, and attributes, too, unless the network \
-            has named authorities for them: `cairn network authorities`.
+            Roles are granted by the person's own member. So are attributes, unless the network \
+            has designated authorities for them; see `cairn network authorities`.
 
 
             """
@@ -39,7 +39,7 @@ struct PersonGrantCommand: AsyncParsableCommand {
 /// `cairn person revoke ROLE PERSON`
 struct PersonRevokeCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "revoke", abstract: "Take a role or an attribute from a person.",
+        commandName: "revoke", abstract: "Revoke a person's role or attribute.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn person revoke nurse 5d0c…
@@ -76,8 +76,10 @@ struct PersonRole: ParsableArguments {
         _ = try PeopleChange.person(person)
         guard Name.isValid(role) || attribute != nil else {
             throw ValidationError(
-                "a role has lower-case letters, digits and hyphens, and so has each part of an "
-                    + "attribute, NAME=VALUE")
+                """
+                a role, and each part of a NAME=VALUE attribute, must consist of lower-case \
+                letters, digits and hyphens
+                """)
         }
     }
 

@@ -17,9 +17,12 @@ extension PeopleChange {
                 throw CommandFailure(
                     .refused, error.code,
                     names.isEmpty
-                        ? "for \(name) a person's own member vouches"
-                        : "for \(name) these members vouch: \(names.joined(separator: ", "))",
-                    hint: "ask an administrator there; `cairn network authorities` has the others")
+                        ? "only a person's own member can attest \(name)"
+                        : "only these members can attest \(name): \(names.joined(separator: ", "))",
+                    hint: """
+                        ask an administrator there; `cairn network authorities` lists all \
+                        authorities
+                        """)
             }
         }
     }

@@ -8,16 +8,16 @@ import LedgerCore
 struct PersonPlanRecoveryCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "plan-recovery",
-        abstract: "Name people or members who can give you a new key when you have lost yours.",
+        abstract: "Choose the people or members who can give you a new key if you lose yours.",
         discussion: """
-            They may be at any member. Together they could act as you once the days are over, \
-            unless you revoke the new key before: name people who do not know each other. For a \
-            member any administrator there speaks. Without --trustee and --member nobody can any \
-            more. Whom you named before still counts until the days that you said then are over. \
-            If that was nobody, the first ones count after three days.
+            Trustees may belong to any member. Together they could act as you once the delay has \
+            passed, unless you revoke the new key first, so choose people who do not know each \
+            other. Any administrator of a member can act for that member. Without --trustee and \
+            --member, recovery by trustees is disabled. Your previous plan stays active until its \
+            delay has passed; if you had none, the new plan becomes active after three days.
 
-            If you hear that somebody named others in your name, revoke the key that did it: who \
-            does not count yet never will.
+            If someone sets a plan in your name, revoke the key that signed it. That cancels the \
+            plan if it is not yet active.
 
 
             """
@@ -36,10 +36,10 @@ struct PersonPlanRecoveryCommand: AsyncParsableCommand {
     @Option(help: "A member's id; may be repeated.")
     var member: [String] = []
 
-    @Option(help: "How many of them it takes. (default: all)")
+    @Option(help: "How many of them must approve. (default: all)")
     var needed: UInt32?
 
-    @Option(help: "How many days the new key waits, in which you can still revoke it.")
+    @Option(help: "Days before a new key becomes valid, during which you can revoke it.")
     var days: UInt64 = 3
 
     @OptionGroup package var change: PeopleChange
@@ -49,23 +49,23 @@ struct PersonPlanRecoveryCommand: AsyncParsableCommand {
     func validate() throws {
         let all = try trustee.map(PeopleChange.person) + members()
         guard Set(all).count == all.count else {
-            throw ValidationError("name each person and member once")
+            throw ValidationError("each --trustee and --member may be given only once")
         }
         if all.isEmpty, needed != nil {
-            throw ValidationError("--needed wants at least one --trustee or --member")
+            throw ValidationError("--needed requires at least one --trustee or --member")
         }
         if let needed, !all.isEmpty, !(1...all.count).contains(Int(needed)) {
-            throw ValidationError("--needed is 1 to \(all.count)")
+            throw ValidationError("--needed must be 1 to \(all.count)")
         }
         guard days <= Self.daysMax else {
-            throw ValidationError("--days is \(Self.daysMax) at most")
+            throw ValidationError("--days must be at most \(Self.daysMax)")
         }
     }
 
     private func members() throws -> [Identifier] {
         try member.map { text in
             guard let id = Identifier(hex: text) else {
-                throw ValidationError("a member's id has 32 hexadecimal digits, in lower case")
+                throw ValidationError("a member id must be 32 lower-case hexadecimal digits")
             }
             return id
         }
@@ -90,11 +90,12 @@ struct PersonPlanRecoveryCommand: AsyncParsableCommand {
 struct PersonRecoverCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Ask those whom a person trusts to give them a new key.",
+        abstract: "Propose a new key for a person, for their recovery trustees to approve.",
         discussion: """
-            The person makes a wallet with `cairn wallet new --person ID` and tells you its key. \
-            Be sure that it is they. Others whom they named run `cairn network approve`, and see \
-            the key's id there: the person should have told it to them, too.
+            The person creates a wallet with `cairn wallet new --person ID` and gives you its \
+            public key. Verify their identity first. The other trustees then run `cairn network \
+            approve`, which shows the key's id; they should also have that id from the person \
+            directly.
 
 
             """
@@ -113,7 +114,7 @@ struct PersonRecoverCommand: AsyncParsableCommand {
     func validate() throws {
         _ = try PeopleChange.person(person)
         guard KeyText.parse(key) != nil else {
-            throw ValidationError("a key is ed25519:…, p256:… or ml-dsa-65:…, in base64url")
+            throw ValidationError("a key must be ed25519:…, p256:… or ml-dsa-65:…, in base64url")
         }
     }
 

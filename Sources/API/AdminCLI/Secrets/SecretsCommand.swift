@@ -10,8 +10,8 @@ import NodeSupport
 struct SecretsCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "secrets",
-        abstract: "Put a node's keys under a passphrase or a token, and replace them.",
-        discussion: "Run it on the node's machine, as the node's user.\n\n"
+        abstract: "Protect a node's keys with a passphrase or PKCS #11 token, and rotate them.",
+        discussion: "Run this on the node's machine, as the node's user.\n\n"
             + CommandStatus.discussion(
                 examples: """
                       cairn secrets status
@@ -26,7 +26,8 @@ struct SecretsCommand: ParsableCommand {
     static func check(_ directory: DataDirectory) throws {
         guard FileSystem.exists(directory.nodeKeys) else {
             throw CommandFailure.usage(
-                "\(directory.path) holds no node's keys", hint: "name a node's folder with --data")
+                "\(directory.path) contains no node keys",
+                hint: "specify a node's data directory with --data")
         }
     }
 }
@@ -35,7 +36,7 @@ struct SecretsCommand: ParsableCommand {
 struct SecretsStatusCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Say what protects the node's keys, and which were replaced when.",
+        abstract: "Show how the node's keys are protected and when each was last rotated.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn secrets status --data /var/lib/cairn
@@ -56,9 +57,9 @@ struct SecretsStatusCommand: AsyncParsableCommand {
         guard output.json else {
             Output.line("the node's keys are protected by \(protection.words)")
             for (kind, renewal) in renewals {
-                let done = renewal.doneMs.map { "replaced \(SecretsStatusCommand.time($0))" }
-                let waits = renewal.isWaiting ? "; the node is asked for another" : ""
-                Output.line("\(kind.rawValue): \(done ?? "as the node began")\(waits)")
+                let done = renewal.doneMs.map { "rotated \(SecretsStatusCommand.time($0))" }
+                let waits = renewal.isWaiting ? "; rotation pending" : ""
+                Output.line("\(kind.rawValue): \(done ?? "never rotated")\(waits)")
             }
             return
         }
@@ -101,7 +102,7 @@ extension KeyProtection {
     /// For people.
     fileprivate var words: String {
         switch self {
-        case .file: "their file's mode alone"
+        case .file: "file permissions only"
         case .passphrase(let cost): "a passphrase (scrypt, N = 2^\(cost.costLog2), r = 8, p = 1)"
         case .token(let module, let label):
             "the PKCS #11 token\(label.isEmpty ? "" : " \(label)") (\(module))"

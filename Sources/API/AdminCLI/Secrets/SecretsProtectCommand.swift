@@ -7,12 +7,14 @@ import NodeSupport
 struct SecretsProtectCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "protect",
-        abstract: "Put the node's keys under a passphrase or a PKCS #11 token; the node may run.",
+        abstract: """
+            Encrypt the node's keys with a passphrase or PKCS #11 token; the node may be running.
+            """,
         discussion: """
-            Each start of the node needs the passphrase, or token and PIN, from then on. Run it \
-            again for a new passphrase or another token: what was valid before opens nothing any \
-            more. Where passphrase or token is lost, a backup opens with its own passphrase, and \
-            nothing else does: make one first. docs/operations/node-keys.md says more.
+            The node then needs the passphrase, or the token and its PIN, at every start. Run the \
+            command again to change the passphrase or token; the old one stops working. If the \
+            passphrase or token is lost, the keys can only be recovered from a backup, which has \
+            its own passphrase, so make one first. See docs/operations/node-keys.md.
 
 
             """
@@ -28,19 +30,23 @@ struct SecretsProtectCommand: AsyncParsableCommand {
     @Option(help: "The node's data directory.")
     var data = "./data"
 
-    @Flag(help: "Under a passphrase.")
+    @Flag(help: "Encrypt the keys with a passphrase.")
     var passphrase = false
 
-    @Option(help: "Under a key that the PKCS #11 token makes and keeps: the path of its module.")
+    @Option(
+        help: """
+            Encrypt with a key generated and kept in a PKCS #11 token; the value is the module's \
+            path.
+            """)
     var pkcs11: String?
 
-    @Option(help: "With --pkcs11: the token's label, where there are several.")
+    @Option(help: "With --pkcs11: the token's label, if there are several tokens.")
     var label: String?
 
-    @Flag(help: "Under the file's mode alone, as in the beginning: a node starts without a person.")
+    @Flag(help: "Rely on file permissions only, as a new node does; the node can start unattended.")
     var plain = false
 
-    @Option(help: "The file with the new passphrase, or with the token's PIN; also /dev/fd/N.")
+    @Option(help: "A file with the new passphrase or the token's PIN; may be /dev/fd/N.")
     var newFrom: String?
 
     @OptionGroup package var keys: KeyOptions
@@ -53,13 +59,14 @@ struct SecretsProtectCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard [passphrase, pkcs11 != nil, plain].count(where: { $0 }) == 1 else {
-            throw ValidationError("name one of --passphrase, --pkcs11 MODULE and --plain")
+            throw ValidationError(
+                "specify exactly one of --passphrase, --pkcs11 MODULE and --plain")
         }
         guard label == nil || pkcs11 != nil else {
-            throw ValidationError("--label goes with --pkcs11")
+            throw ValidationError("--label requires --pkcs11")
         }
         guard newFrom == nil || !plain else {
-            throw ValidationError("--plain needs no new passphrase")
+            throw ValidationError("--plain cannot be combined with --new-from")
         }
     }
 
@@ -82,8 +89,8 @@ struct SecretsProtectCommand: AsyncParsableCommand {
         if isRunning { try await SecretsProtectCommand.wait(directory) }
         output.tell(
             plain
-                ? "the keys lie open in \(directory.nodeKeys), mode 0600"
-                : "the keys are sealed; the next start needs what opens them",
+                ? "the keys are stored unencrypted in \(directory.nodeKeys), mode 0600"
+                : "the keys are encrypted; the next start needs the passphrase or PIN",
             [("protection", protection.name)])
     }
 
@@ -94,8 +101,8 @@ struct SecretsProtectCommand: AsyncParsableCommand {
             guard ContinuousClock.now < end else {
                 throw CommandFailure(
                     .server, "not-taken-over",
-                    "the keys are sealed, but the node that runs has not taken note",
-                    hint: "restart it; until then its old keys open the file, too")
+                    "the keys are encrypted, but the running node has not picked up the change",
+                    hint: "restart the node; until then its old keys can still decrypt the file")
             }
             try await Task.sleep(for: .milliseconds(50))
         }

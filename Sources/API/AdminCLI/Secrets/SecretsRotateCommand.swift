@@ -9,19 +9,20 @@ import NodeSupport
 struct SecretsRotateCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rotate",
-        abstract: "Have the node replace a key of its own while it runs.",
+        abstract: "Rotate one of the node's keys without stopping it.",
         discussion: """
-            KIND is one of those that others know the node by: stamp (what it hands in, its \
-            blocks, writes on people's behalf), transport (its TLS certificates), sealing (what \
-            others seal to it), checkpoint and authority (its member's); or one that it alone has: \
-            token (signs bearer tokens; those that are out stay valid), claim (hides names and \
-            conditions on the ledger; replaced every month anyhow) or storage (what keystore and \
-            query index are sealed under; no record is sealed again). Requests go on meanwhile.
+            Five kinds of key identify the node to others: stamp (signs its submissions, blocks \
+            and writes on people's behalf), transport (its TLS certificates), sealing (decrypts \
+            what peers send it), checkpoint and authority (its member's certificate authority). \
+            Three are local: token (signs bearer tokens; issued tokens stay valid), claim (hides \
+            reservations on the ledger; also rotated monthly) and storage (encrypts the keystore \
+            and search index; records are not re-encrypted). The node keeps serving requests \
+            during rotation.
 
-            The first five are on the ledger: an administrator's wallet puts the new one there, \
-            and ends the one before some ten seconds later. Make a backup of the keys afterwards: \
-            with older ones the node cannot speak to others any more. For the other kinds no \
-            wallet is needed, and a node that does not run replaces the key at its next start.
+            The first five are published on the ledger: an administrator's wallet registers the \
+            new key and retires the old one about ten seconds later. Back up the keys afterwards, \
+            because a node restored with older keys cannot communicate with its peers. The local \
+            kinds need no wallet, and a stopped node rotates them at its next start.
 
 
             """
@@ -52,17 +53,19 @@ struct SecretsRotateCommand: AsyncParsableCommand {
         let isRunning = try SecretsRotateCommand.isRunning(directory)
         guard isRunning || !kind.isOnLedger else {
             throw CommandFailure.usage(
-                "no node runs on \(data)", hint: "start it first: the ledger must take the key")
+                "no node is running on \(data)",
+                hint: "start the node first: the new key must be published on the ledger")
         }
         let renewal = KeyRenewal(kind, in: directory)
         let about = [("kind", kind.rawValue)]
         guard kind.isOnLedger else {
             try SecretsRotateCommand.ask(renewal)
             guard isRunning else {
-                return output.tell("no node runs here: its next start replaces the key", about)
+                return output.tell(
+                    "the node is not running; it will rotate the key at its next start", about)
             }
             try await SecretsRotateCommand.wait(renewal) { _ in }
-            return output.tell("another \(kind.rawValue) key is in force", about)
+            return output.tell("the new \(kind.rawValue) key is active", about)
         }
         let channel = channel.channel
         try await server.withClient { client, wallet in
@@ -72,9 +75,9 @@ struct SecretsRotateCommand: AsyncParsableCommand {
             else {
                 throw CommandFailure(
                     .refused, "version-not-active",
-                    "this ledger does not replace such keys yet: it takes version "
-                        + "\(KeyRenewal.Need.version) of the contract members",
-                    hint: "once all members' nodes run this version: cairn network activate")
+                    "this ledger cannot rotate this key yet: that requires version "
+                        + "\(KeyRenewal.Need.version) of the members contract",
+                    hint: "upgrade all members' nodes, then run `cairn network activate`")
             }
             try SecretsRotateCommand.ask(renewal)
             try await SecretsRotateCommand.wait(renewal) { need in
@@ -82,7 +85,7 @@ struct SecretsRotateCommand: AsyncParsableCommand {
             }
         }
         output.tell(
-            "another \(kind.rawValue) key is in force; make a backup of the keys now", about)
+            "the new \(kind.rawValue) key is active; back up the keys now", about)
     }
 
     private static func ask(_ renewal: KeyRenewal) throws {
@@ -103,8 +106,8 @@ struct SecretsRotateCommand: AsyncParsableCommand {
             if let need = renewal.need, given.insert(need).inserted { try await give(need) }
             guard ContinuousClock.now < end else {
                 throw CommandFailure(
-                    .server, "not-done", "the node has not replaced the key yet",
-                    hint: "it goes on by itself; its log says what is in the way")
+                    .server, "not-done", "the node has not rotated the key yet",
+                    hint: "the node keeps trying; its log shows the cause of the delay")
             }
             try await Task.sleep(for: .milliseconds(50))
         }

@@ -6,10 +6,10 @@ import NodeSupport
 struct ProviderCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "provider",
-        abstract: "Add places for fragments, empty them, and take them out.",
+        abstract: "Add, drain and remove storage backends.",
         discussion: """
-            Run it on the node's machine, as the node's user. It changes DIR/providers.json, which \
-            a running node takes in at once.
+            Run this on the node's machine, as the node's user. It edits DIR/providers.json; a \
+            running node picks up changes immediately.
 
             """
                 + CommandStatus.discussion(
@@ -29,7 +29,7 @@ struct ProviderCommand: ParsableCommand {
 struct ProviderListCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "Ask a node for its providers, how they answered, and its last scrub.",
+        abstract: "List a node's storage backends, their health and the last scrub.",
         discussion: CommandStatus.discussion(examples: "  cairn vault provider list"))
 
     @OptionGroup package var server: ServerOptions
@@ -44,7 +44,7 @@ struct ProviderListCommand: AsyncParsableCommand {
 
 /// Options of the commands that change a node's providers.
 struct ProviderEditing: ParsableArguments {
-    @Argument(help: "The provider's name.")
+    @Argument(help: "The storage backend's name.")
     var name: String
 
     @Option(help: "The node's data directory.")
@@ -71,10 +71,10 @@ struct ProviderEditing: ParsableArguments {
 struct ProviderAddCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "add",
-        abstract: "Add a folder, a bucket or another member's node; new packs go there, too.",
+        abstract: "Add a directory, a bucket or another member's node as a backend for new packs.",
         discussion: """
-            A folder or a bucket is tried out first. docs/operations/storage.md says what the \
-            options mean.
+            A directory or bucket is tested before it is added. See docs/operations/storage.md for \
+            the options.
 
             """
                 + CommandStatus.discussion(
@@ -85,25 +85,25 @@ struct ProviderAddCommand: AsyncParsableCommand {
 
     @OptionGroup package var editing: ProviderEditing
 
-    @Option(help: "A folder; a relative path begins at the data directory.")
+    @Option(help: "A directory; a relative path is resolved against the data directory.")
     var directory: String?
 
     @Option(help: "A bucket at an S3-compatible service.")
     var bucket: String?
 
-    @Option(help: "The service's address.")
+    @Option(help: "The service's URL.")
     var endpoint: String?
 
     @Option(help: "The service's region.")
     var region: String?
 
-    @Option(help: "A folder in the bucket.")
+    @Option(help: "A key prefix within the bucket.")
     var prefix: String?
 
-    @Option(help: "path or host: where the bucket stands in addresses.")
+    @Option(help: "The bucket addressing style: path or host.")
     var addressing: String?
 
-    @Option(help: "The file with the account's key.")
+    @Option(help: "The file with the account's access key.")
     var credentials: String?
 
     @Option(help: "The https address of another member's node.")
@@ -112,10 +112,10 @@ struct ProviderAddCommand: AsyncParsableCommand {
     @Option(help: "That member's id.")
     var member: String?
 
-    @Option(help: "hot, or cold for what nobody uses.")
+    @Option(help: "The storage tier: hot, or cold for data that is not in use.")
     var tier: String?
 
-    @Option(help: "Whose law reaches it: an ISO 3166-1 code such as DE.")
+    @Option(help: "The backend's jurisdiction: an ISO 3166-1 code such as DE.")
     var jurisdiction: String?
 
     init() {}
@@ -138,11 +138,11 @@ struct ProviderAddCommand: AsyncParsableCommand {
 struct ProviderDrainCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "drain",
-        abstract: "Move all fragments of a provider to the others, while the node works.",
+        abstract: "Move all of a storage backend's fragments to the others while the node runs.",
         discussion: """
-            Each fragment is durable elsewhere before it leaves; one that the provider does not \
-            give is made from the others. There must be enough providers without this one: add \
-            another first. The node goes on when this command is stopped.
+            Each fragment is stored durably elsewhere before it is deleted; one that cannot be \
+            read is rebuilt from the others. Enough backends must remain, so add a replacement \
+            first. The node keeps draining if this command is interrupted.
 
             """
                 + CommandStatus.discussion(examples: "  cairn vault provider drain 2"))
@@ -177,9 +177,11 @@ struct ProviderDrainCommand: AsyncParsableCommand {
         guard !output.json else { return }
         Output.line(
             isDrained
-                ? "\(name): empty; `cairn vault provider remove \(name)` takes it out"
-                : "\(name): no running node has begun yet; it does when it runs, and its log says "
-                    + "what is in the way")
+                ? "\(name): empty; `cairn vault provider remove \(name)` removes it"
+                : """
+                \(name): draining has not started; it starts when the node runs, and the \
+                node's log shows any problem
+                """)
     }
 }
 
@@ -187,7 +189,7 @@ struct ProviderDrainCommand: AsyncParsableCommand {
 struct ProviderRemoveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "remove",
-        abstract: "Take a provider out that was drained.",
+        abstract: "Remove a drained storage backend.",
         discussion: CommandStatus.discussion(examples: "  cairn vault provider remove 2"))
 
     @OptionGroup package var editing: ProviderEditing

@@ -7,7 +7,7 @@ import FHIR
 struct VaultCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "vault",
-        abstract: "Where a node's sealed records lie: show it, check them, change providers.",
+        abstract: "Locate and check a node's encrypted records, and manage its storage backends.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn vault scrub
@@ -25,10 +25,10 @@ struct VaultCommand: ParsableCommand {
 struct VaultWhereCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "where",
-        abstract: "Show where a patient's records lie, and whose law reaches them there.",
+        abstract: "Show where a patient's records are stored, and in which jurisdictions.",
         discussion: """
-            With --record, one record and the files that it names. Sealed packs hold records of \
-            others, too: sizes are those of the packs' fragments.
+            With --record, shows one record and the files it references. Sizes are those of whole \
+            fragments, and encrypted packs also contain other patients' records.
 
 
             """
@@ -38,7 +38,7 @@ struct VaultWhereCommand: AsyncParsableCommand {
                           cairn vault where --record DocumentReference/7f3a
                         """))
 
-    @Argument(help: "A patient's id: all that is said of them.")
+    @Argument(help: "A patient's id, to cover all of their records.")
     var subject: String?
 
     @Option(help: "Type/ID, or a record's 32 hexadecimal digits.")
@@ -51,7 +51,7 @@ struct VaultWhereCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard (record == nil) != (subject == nil) else {
-            throw ValidationError("name a patient, or a record with --record")
+            throw ValidationError("specify either a patient id or --record")
         }
     }
 
@@ -81,8 +81,8 @@ struct VaultWhereCommand: AsyncParsableCommand {
             return "\(has): member \(id)\(law(holder))"
         }
         return [
-            "\(Counted.text(records, "record")) in \(Counted.text(versions, "version")), sealed in "
-                + Counted.text(packs, "pack"),
+            "\(Counted.text(records, "record")) in \(Counted.text(versions, "version")), "
+                + "encrypted in \(Counted.text(packs, "pack"))",
             "keys, search entries and copies: the node of member "
                 + "\(member?["member"]?.string ?? "")\(law(member))",
         ]

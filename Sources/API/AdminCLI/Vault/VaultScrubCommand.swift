@@ -7,12 +7,12 @@ import FHIR
 struct VaultScrubCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "scrub",
-        abstract: "Have a node read and check every fragment now, and make good what is wrong.",
+        abstract: "Check every fragment now and repair any damage.",
         discussion: """
-            A node does so by itself, spread over a week (docs/operations/storage.md). What is \
-            missing, rotten or misplaced is made again where it belongs. The scrub goes on when \
-            this command is stopped, and when the node is killed and starts again. It ends with 1 \
-            where something is not good afterwards, or could not be looked at.
+            A node also scrubs automatically, spread over a week (docs/operations/storage.md). \
+            Missing, corrupt and misplaced fragments are rebuilt on the correct backend. The scrub \
+            continues if this command is interrupted, and resumes after a node restart. The exit \
+            code is 1 if damage remains or some fragments could not be checked.
 
             """
                 + CommandStatus.discussion(examples: "  cairn vault scrub"))
@@ -28,7 +28,7 @@ struct VaultScrubCommand: AsyncParsableCommand {
         let asJSON = output.json
         try await server.withClient { client, _ in
             let began = try await client.beginScrub()
-            let progress = PercentDisplay(what: "looked over", isSilent: asJSON)
+            let progress = PercentDisplay(what: "checked", isSilent: asJSON)
             while true {
                 let answer = try await client.send(ClientRequest(.get, "/api/v1/storage"))
                 let root = try JSONDocument(parsing: answer.body).root
@@ -50,21 +50,21 @@ struct VaultScrubCommand: AsyncParsableCommand {
         } else {
             for finding in scrub["findings"].map({ Array($0.elements) }) ?? [] {
                 Output.line(
-                    "\(finding["kind"]?.string ?? ""): provider "
+                    "\(finding["kind"]?.string ?? ""): backend "
                         + "\(finding["provider"]?.string ?? ""), fragment "
                         + "\(finding["fragment"]?.string ?? ""): "
-                        + (finding["mended"]?.bool == true ? "made again" : "not made again"))
+                        + (finding["mended"]?.bool == true ? "repaired" : "not repaired"))
             }
             func count(_ name: String) -> Int {
                 scrub[name]?.numberText.flatMap { Int($0) } ?? 0
             }
             Output.line(
                 "\(Counted.text(count("fragments"), "fragment")): \(count("missing")) missing, "
-                    + "\(count("rotten")) rotten, \(count("misplaced")) misplaced, "
-                    + "\(count("mended")) of these made good")
+                    + "\(count("rotten")) corrupt, \(count("misplaced")) misplaced, "
+                    + "\(count("mended")) repaired")
             if count("unseen") > 0 {
                 Output.line(
-                    "\(count("unseen")) could not be looked at: providers were away, or the "
+                    "\(count("unseen")) could not be checked: backends were unavailable, or the "
                         + "catalogue is damaged")
             }
         }

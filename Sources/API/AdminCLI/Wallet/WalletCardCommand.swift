@@ -6,10 +6,10 @@ import Identity
 struct WalletCardCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "card",
-        abstract: "Write a card: with it others seal files to the wallet's person.",
+        abstract: "Write a card with which others can encrypt files for the wallet's owner.",
         discussion: """
-            It holds no secret. Hand it over yourself, or tell the key's id by telephone: whoever \
-            seals something reads it out to you.
+            A card contains no secrets. Deliver it in person, or confirm the key id by telephone: \
+            the sender reads it out to you.
 
             """
                 + CommandStatus.discussion(
@@ -26,7 +26,10 @@ struct WalletCardCommand: ParsableCommand {
 
     @Flag(
         name: .customLong("x25519"),
-        help: "For a device without X-Wing. One day a quantum computer opens what is sealed so.")
+        help: """
+            Use X25519, for devices without X-Wing. A future quantum computer could decrypt such \
+            files.
+            """)
     var usesX25519 = false
 
     @OptionGroup package var output: OutputOptions

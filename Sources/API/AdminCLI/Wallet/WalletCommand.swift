@@ -5,7 +5,7 @@ import CLIKit
 struct WalletCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "wallet",
-        abstract: "Make and show wallets: a person's keys.",
+        abstract: "Create and inspect wallets, the files that store a person's keys.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn wallet new --out ada.wallet --label 'Ada Byron' --passphrase

@@ -8,7 +8,7 @@ import Identity
 struct WalletListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List the wallets of a folder.",
+        abstract: "List the wallets in a folder.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn wallet list
@@ -25,7 +25,7 @@ struct WalletListCommand: ParsableCommand {
     func run() throws {
         guard let names = try? FileManager.default.contentsOfDirectory(atPath: folder) else {
             throw CommandFailure.usage(
-                "\(folder) cannot be listed", hint: "name the wallets' folder")
+                "cannot list \(folder)", hint: "specify the folder that contains the wallets")
         }
         var writer = JSONWriter()
         writer.beginArray()

@@ -8,7 +8,7 @@ import LedgerCore
 struct WalletNewCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "new",
-        abstract: "Draw keys for a new person.",
+        abstract: "Generate keys for a new person.",
         discussion: """
             An administrator then enrols the person with `cairn person enrol`.
 
@@ -23,22 +23,22 @@ struct WalletNewCommand: AsyncParsableCommand {
     @Option(help: "The file to write.")
     var out = "./cairn.wallet"
 
-    @Option(help: "ed25519 or p256.")
+    @Option(help: "The signature scheme: ed25519 or p256.")
     var scheme = "ed25519"
 
-    @Option(help: "What to call it.")
+    @Option(help: "A label for the wallet.")
     var label = "wallet"
 
-    @Option(help: "The person's id, where it is known already; drawn otherwise.")
+    @Option(help: "The person's id, if they already have one. (default: a new id)")
     var person: String?
 
-    @Option(help: "The network's genesis file; without it the server is asked.")
+    @Option(help: "The network's genesis file; if omitted, the server is queried.")
     var genesis: String?
 
     @Option(help: "The node's address (CAIRN_SERVER).")
     var server: String?
 
-    @Flag(help: "Lock the keys with a passphrase.")
+    @Flag(help: "Encrypt the keys with a passphrase.")
     var passphrase = false
 
     @OptionGroup package var output: OutputOptions
@@ -47,7 +47,7 @@ struct WalletNewCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard KeyScheme(name: scheme) != nil else {
-            throw ValidationError("--scheme is ed25519 or p256")
+            throw ValidationError("--scheme must be ed25519 or p256")
         }
         if let person { _ = try PeopleChange.person(person) }
     }
@@ -67,7 +67,8 @@ struct WalletNewCommand: AsyncParsableCommand {
         if let genesis {
             let bytes = try FileWriting.read(genesis, bytesMax: WireLimit.genesisBytes)
             guard let founded = try? Genesis(bytes: bytes) else {
-                throw CommandFailure.usage("\(genesis) is no genesis file", hint: "check the name")
+                throw CommandFailure.usage(
+                    "\(genesis) is not a valid genesis file", hint: "check the path")
             }
             return founded.digest
         }

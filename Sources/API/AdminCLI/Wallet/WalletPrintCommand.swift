@@ -6,12 +6,13 @@ import Identity
 struct WalletPrintCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "print",
-        abstract: "Write a wallet's keys as a page to print, sealed under a PIN.",
+        abstract: "Write a printable backup of a wallet's keys, encrypted with a PIN.",
         discussion: """
-            The page has a QR code and the same in digits, and does not tell whose it is. The PIN \
-            is told once: write it down, and keep it elsewhere. `cairn wallet restore` makes a \
-            wallet of both. Give the paper a key of its own, and revoke that where the paper is \
-            lost: who has it can try PINs for as long as they like.
+            The page shows a QR code and the same data as digits, and does not identify its owner. \
+            The PIN is shown only once: write it down and store it separately. `cairn wallet \
+            restore` rebuilds the wallet from both. Use a dedicated key for the paper backup and \
+            revoke it if the page is lost, because anyone who has the page can guess PINs without \
+            limit.
 
 
             """
@@ -34,7 +35,7 @@ struct WalletPrintCommand: ParsableCommand {
         let page = try PrintedPage.html(try PrintedWallet(wallet, pin: pin).digits)
         try SecretFile.write(Array(page.utf8), to: out, overwrite: false)
         output.tell(
-            "print \(out) with a browser, then remove it; the PIN is \(pin)",
+            "print \(out) from a browser, then delete it; the PIN is \(pin)",
             [("out", out), ("pin", pin)])
     }
 }
@@ -45,7 +46,7 @@ enum PrintedPage {
     static func html(_ digits: String) throws -> String {
         guard let code = QRCode(digits) else {
             throw CommandFailure.usage(
-                "the QR code could not be made", hint: "free some memory, and run it again")
+                "cannot generate the QR code", hint: "free some memory and try again")
         }
         return """
             <!doctype html>
@@ -57,9 +58,9 @@ enum PrintedPage {
             </style>
             <h1>Cairn: a printed wallet</h1>
             \(code.svg)
-            <p>Scan this, or type the digits below, into a file. With the PIN, <b>cairn wallet
-            restore</b> makes a wallet of it. If you found this paper: without its PIN it opens
-            nothing. If you lost yours: have its key revoked.</p>
+            <p>Scan this code, or type the digits below, into a file. <b>cairn wallet
+            restore</b> rebuilds the wallet from that file and the PIN. This page cannot be used
+            without the PIN. If you lose it, have its key revoked.</p>
             <code>\(groups(digits))</code>
             </html>
 

@@ -6,10 +6,10 @@ import Identity
 struct WalletRestoreCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "restore",
-        abstract: "Make a wallet of a printed one and its PIN.",
+        abstract: "Restore a wallet from a printed backup and its PIN.",
         discussion: """
-            FILE holds what the QR code says, or the digits below it as you typed them. The PIN is \
-            asked for, or taken from CAIRN_PIN.
+            FILE contains the scanned QR code's text, or the digits printed below it. The PIN is \
+            read from CAIRN_PIN, or prompted for.
 
 
             """
@@ -25,13 +25,13 @@ struct WalletRestoreCommand: ParsableCommand {
     @Option(help: "The wallet to write; nothing is overwritten.")
     var out: String
 
-    @Option(help: "What to call it.")
+    @Option(help: "A label for the wallet.")
     var label = "wallet"
 
-    @Option(help: "The node's address, to stand in the wallet.")
+    @Option(help: "The node's address, to store in the wallet.")
     var server: String?
 
-    @Flag(help: "Lock the keys with a passphrase.")
+    @Flag(help: "Encrypt the keys with a passphrase.")
     var passphrase = false
 
     @OptionGroup package var output: OutputOptions
@@ -44,7 +44,7 @@ struct WalletRestoreCommand: ParsableCommand {
             digits: String(decoding: bytes, as: UTF8.self), path: file)
         let pin =
             try Environment.value("CAIRN_PIN")
-            ?? WalletOpening.typed("PIN: ", for: "the keys are sealed", hint: "set CAIRN_PIN")
+            ?? WalletOpening.typed("PIN: ", for: "the keys are encrypted", hint: "set CAIRN_PIN")
         let wallet = try printed.open(pin: pin, label: label, server: server)
         let secret = passphrase ? try WalletOpening.newPassphrase() : nil
         try wallet.write(to: out, passphrase: secret)

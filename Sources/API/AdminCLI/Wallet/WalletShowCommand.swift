@@ -8,7 +8,7 @@ import LedgerCore
 struct WalletShowCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "show",
-        abstract: "Show the public part of a wallet: what an administrator needs to enrol.",
+        abstract: "Show a wallet's public part, which an administrator needs for enrolment.",
         discussion: CommandStatus.discussion(
             examples: "  cairn wallet show ada.wallet > ada.public"))
 

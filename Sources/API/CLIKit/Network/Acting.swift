@@ -10,15 +10,19 @@ import LedgerCore
 /// With one member the wallet's stamp suffices. With more, the act waits on the ledger as a
 /// proposal; where the ledger does not run approvals yet, its stamps are collected in a file.
 package struct Acting: ParsableArguments {
-    @Option(help: "Several members: collect their stamps in this file, for ten minutes at most.")
+    @Option(
+        help: "With several members: collect their signatures in this file, within ten minutes.")
     package var out: String?
 
-    @Option(help: "How many days a proposal waits, 1 to 30.")
+    @Option(help: "Days until a proposal expires, 1 to 30.")
     var days: UInt64 = 7
 
     @Option(
         help: ArgumentHelp(
-            "Propose it, and ask for these stamps besides; `cairn network --help` has the words.",
+            """
+            Create a proposal that also requires these signatures; see `cairn network --help` for \
+            the syntax.
+            """,
             valueName: "text"))
     package var policy: String?
 
@@ -29,9 +33,9 @@ package struct Acting: ParsableArguments {
     package init() {}
 
     package func validate() throws {
-        guard (1...30).contains(days) else { throw ValidationError("--days is 1 to 30") }
+        guard (1...30).contains(days) else { throw ValidationError("--days must be 1 to 30") }
         guard out == nil || policy == nil else {
-            throw ValidationError("--policy goes with a proposal, and --out makes none")
+            throw ValidationError("--policy applies to proposals and cannot be combined with --out")
         }
     }
 
@@ -65,7 +69,7 @@ package struct Acting: ParsableArguments {
                 intent(contract.name, contract.version, command, CollectedAct.lastsMs))
             try act.stamp(with: wallet)
             try FileWriting.write(act.bytes, to: out)
-            return output.tell("wrote \(out); others add their stamps with `cairn network stamp`")
+            return output.tell("wrote \(out); others sign it with `cairn network stamp`")
         }
         guard status.members > 1 || policy != nil else {
             let id = try await handIn(
@@ -90,12 +94,13 @@ package struct Acting: ParsableArguments {
         guard !status.runs("approvals", 1) || !status.runs("members", 2) else { return }
         guard policy == nil else {
             throw CommandFailure(
-                .refused, "no-proposals", "the ledger keeps no proposals yet, and so no policy",
-                hint: "`cairn network activate` begins them")
+                .refused, "no-proposals",
+                "this ledger does not support proposals yet, which --policy requires",
+                hint: "`cairn network activate` enables them")
         }
         throw CommandFailure(
             .refused, "needs-stamps",
-            "most of the \(status.members) members' administrators must stamp this",
+            "administrators of a majority of the \(status.members) members must sign this",
             hint: "use --out FILE; others run `cairn network stamp FILE`, then you run "
                 + "`cairn network submit FILE`, all within ten minutes")
     }
@@ -105,16 +110,16 @@ package struct Acting: ParsableArguments {
 package enum PolicyOption {
     /// What is said of it in the help of `cairn network`.
     package static let words = """
-        What concerns the whole ledger takes administrators of more than half of the members: with \
-        one member the command does it, with more it proposes it, and others run `cairn network \
-        approve`. --policy TEXT asks for more stamps besides:
+        Changes to the whole ledger need administrators of more than half of the members. With one \
+        member, the command applies the change. With several, it creates a proposal, which the \
+        others approve with `cairn network approve`. --policy TEXT requires additional signatures:
 
           role:ROLE  role:ROLE@MEMBER  attribute:NAME=VALUE  member:MEMBER  person:ID
           and(…, …)  or(…, …)  outOf(2, …, …, …)
 
-        MEMBER is a member's name in lower case with hyphens (city-hospital), or its id; without \
-        it the member that proposes is meant. After each part a deadline may stand, `within 2 \
-        days`; it counts from a minute before the proposal, as clocks differ.
+        MEMBER is a member's id, or its name in lower case with hyphens (city-hospital); the \
+        default is the proposing member. Any term may be followed by a deadline such as `within 2 \
+        days`, counted from one minute before the proposal to allow for clock skew.
         """
 
     /// Time that others have at least, in ms.
@@ -136,13 +141,13 @@ package enum PolicyOption {
             let before = String(decoding: text.utf8.prefix(error.offset).suffix(40), as: UTF8.self)
             throw CommandFailure.usage(
                 "\(name), \(error)" + (before.isEmpty ? "" : ", after “\(before)”"),
-                hint: "`cairn network --help` has the words; members are "
+                hint: "see `cairn network --help` for the syntax; members are "
                     + labels.keys.sorted().joined(separator: ", "))
         }
         guard policy.deadlines(sinceMs: sinceMs).allSatisfy({ $0 >= nowMs + leastMs }) else {
             throw CommandFailure.usage(
-                "\(name) has a deadline before which hardly anybody can stamp",
-                hint: "give people two minutes at least")
+                "\(name) has a deadline that leaves too little time to sign",
+                hint: "allow at least two minutes")
         }
         return policy
     }

@@ -36,13 +36,13 @@ package final class FragmentClients: Sendable {
     ) throws -> FragmentPeers.Way {
         if let known = clients.withLock({ $0[host] }) { return way(known) }
         guard let server = ServerAddress(host.url), server.scheme == "https" else {
-            throw NodeError(.conflict, "\(host.url) is no https address of a node")
+            throw NodeError(.conflict, "\(host.url) is not a valid https node address")
         }
         let certificates = try PeerWiring.certificates(identity, hosts: hosts)
         let client = try PeerClient(server: server, certificate: { certificates.current }) { der in
             let peer = try await peers.peer(certificate: der, at: Date())
             guard peer.member == host.member else {
-                throw PeerRefusal(.unknownKey, "the node that answers is another member's")
+                throw PeerRefusal(.unknownKey, "the responding node belongs to another member")
             }
         }
         clients.withLock { $0[host] = client }
