@@ -34,8 +34,8 @@ package struct AccessCommits: Sendable {
                 Contracts.Name.access.rawValue, Contracts.version, state.overlay)
         else {
             throw NodeError(
-                .unavailable, "the ledger does not run the contract access yet",
-                hint: "the members begin it with `cairn network activate`")
+                .unavailable, "the access contract is not active on the ledger yet",
+                hint: "the members activate it with `cairn network activate`")
         }
         var command = WireAccessCommand()
         command.commit.receipts = head.receipts

@@ -82,7 +82,7 @@ package final class AccessJournal: Sendable {
                 guard makeRoom() else {
                     throw NodeError(
                         .storageFull,
-                        "the disk is full, and no receipt of a read can be kept: nothing is read",
+                        "the disk is full, so audit events cannot be stored and reads are refused",
                         hint: "free space on the node's disk, then try again")
                 }
             }
@@ -111,7 +111,7 @@ package final class AccessJournal: Sendable {
 
     /// Reads a record back.
     package static func batch(_ record: ChainRecord, _ seal: AccessSeal) throws -> Batch {
-        let what = "receipts of reads"
+        let what = "audit events"
         let batch = try Wire.decode(
             WireAccessBatch.self, from: seal.open(record.payload, number: record.height),
             what: what, limitBytes: ChainLimits.payloadBytesMax)

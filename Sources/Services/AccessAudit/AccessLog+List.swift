@@ -18,7 +18,7 @@ extension AccessLog {
         let entry = try ProofFile.read(proof).state
         guard entry.present else { return nil }
         let state = try Wire.decode(
-            WireAccessRootState.self, from: [UInt8](entry.value), what: "root of receipts",
+            WireAccessRootState.self, from: [UInt8](entry.value), what: "audit log root",
             limitBytes: WireLimit.headerBytes)
         guard state.receipts >= receipts, let root = Digest(state.root) else { return nil }
         let key = AccessChain.key(of: subject.bytes)
@@ -54,7 +54,8 @@ extension AccessLog {
                 let shown = receipt.hasTold ? 0 : listed.receipt.count
                 room -= shown + listed.digest.count + listed.reader.count
                 guard room > 0 else {
-                    throw NodeError(.tooLarge, "this patient's receipts do not fit into one list")
+                    throw NodeError(
+                        .tooLarge, "this patient's audit events do not fit into one list")
                 }
                 list.entries.append(listed)
             }
@@ -76,7 +77,8 @@ extension AccessLog {
             let batch = try last?.position == place.batch ? last : journal.batch(at: place.batch)
             last = batch
             guard let batch, place.index < batch.receipts.count else {
-                throw NodeError(.damaged, "a receipt of a read is not where it was kept")
+                throw NodeError(
+                    .damaged, "an audit event is missing from its place in the audit log")
             }
             return batch.receipts[place.index]
         }

@@ -16,13 +16,14 @@ extension AccessLog {
     }
 
     static let lost = NodeError(
-        .unavailable, "the journal of reads does not open, and nothing is read but in emergencies",
-        hint: "`cairn verify --data` says what is wrong with it: bring access/log back from a "
-            + "backup, or keep it under another name, then start the node again")
+        .unavailable, "the audit log cannot be opened, so only break-glass reads are allowed",
+        hint: "`cairn verify --data` reports the damage: restore access/log from a backup, or "
+            + "rename it, then restart the node"
+    )
 
     static let late = NodeError(
-        .unavailable, "the list of all reads is made anew, as after a restore",
-        hint: "try again later; reads go on and are noted")
+        .unavailable, "the list of all audit events is being rebuilt, for example after a restore",
+        hint: "try again later; reads still work and are audited")
 
     /// Says in a restored folder that its journal may be older than what the ledger has of it.
     package static func noteRestore(_ directory: DataDirectory) throws {

@@ -181,12 +181,13 @@ package final class AccessLog: Sendable {
         case let error as NodeError: error
         case VaultError.busy:
             NodeError(
-                .busy, "more reads wait for their receipts than this node takes at once",
+                .busy, "too many reads are waiting for their audit events to be stored",
                 hint: "try again in a second")
         default:
             NodeError(
-                .unavailable, "no receipt of this read can be kept, and nothing is read: \(error)",
-                hint: "look after the node's disk, then start the node again")
+                .unavailable,
+                "the read is refused because its audit event cannot be stored: \(error)",
+                hint: "check the node's disk, then restart the node")
         }
     }
 

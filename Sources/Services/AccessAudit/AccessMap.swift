@@ -124,7 +124,7 @@ package struct AccessMap: Sendable {
 
     private static func access(_ value: [UInt8]) throws -> WireSubjectAccess {
         try Wire.decode(
-            WireSubjectAccess.self, from: value, what: "subject's reads", limitBytes: 64)
+            WireSubjectAccess.self, from: value, what: "subject's audit events", limitBytes: 64)
     }
 
     /// Where a subject's receipt lies: its batch, and its place in that.
@@ -198,6 +198,8 @@ package struct AccessMap: Sendable {
     }
 
     private static let damaged = NodeError(
-        .damaged, "the map over the receipts of reads does not read back",
-        hint: "stop the node and remove access/map in its folder; it is made anew from the journal")
+        .damaged, "the audit log's map is damaged",
+        hint: "stop the node and remove access/map from its data directory; it is rebuilt from the "
+            + "audit log"
+    )
 }

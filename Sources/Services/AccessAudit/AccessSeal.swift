@@ -63,8 +63,8 @@ package struct AccessSeal: Sendable {
 
     private static func unopened(_ number: UInt64) -> NodeError {
         NodeError(
-            .damaged, "batch \(number) of the receipts of reads does not open",
-            hint: "journal and keys belong together; restore both from the same backup")
+            .damaged, "batch \(number) of the audit log cannot be decrypted",
+            hint: "the audit log and the keys must match; restore both from the same backup")
     }
 }
 

@@ -30,7 +30,8 @@ final class OfflineAuditSpool: Sendable {
 
     /// Why not all of them are in the journal; `nil` while all is well. Strangers read it, too.
     var problem: String? {
-        isLeft.load(ordering: .acquiring) ? "some in access/beside are not taken over" : nil
+        isLeft.load(ordering: .acquiring)
+            ? "some events in access/beside have not been imported" : nil
     }
 
     /// Returns once the receipts are durable.
@@ -106,7 +107,7 @@ final class OfflineAuditSpool: Sendable {
     private func move(
         _ path: String, to take: ([WireAccessReceipt]) throws -> Void
     ) throws {
-        let (what, limit) = ("receipts of reads", ChainLimits.payloadBytesMax)
+        let (what, limit) = ("audit events", ChainLimits.payloadBytesMax)
         let sealed = try FileSystem.read(path, limitBytes: limit)
         let batch = try Wire.decode(
             WireAccessBatch.self, from: seal.open(sealed, number: OfflineAuditSpool.number),

@@ -47,12 +47,15 @@ package struct PatientFinder: Sendable {
     ///   the disk is too full for one.
     package func find(identifier: String, nowMs: UInt64) async throws -> Found {
         guard FileSystem.exists(directory.genesis) else {
-            throw NodeError(.notFound, "\(directory.path) holds no network: there is no genesis")
+            throw NodeError(
+                .notFound,
+                "\(directory.path) is not a node's data directory: genesis.cairn is missing")
         }
         guard !FileSystem.exists(directory.restored) else {
             throw NodeError(
-                .conflict, "the folder comes from a backup: what was erased since is not known",
-                hint: "start the node; it learns that from the other members")
+                .conflict,
+                "the data directory was restored from a backup, so later erasures are unknown",
+                hint: "start the node; it fetches them from the other members")
         }
         let identity = try NodeIdentity.open(directory)
         let state = try RocksLedgerStore(directory: directory.state, readOnly: true)
@@ -66,7 +69,7 @@ package struct PatientFinder: Sendable {
         else {
             throw NodeError(
                 .conflict, "this node has no token index at another member",
-                hint: "docs/operations/storage.md shows how to name its holder, for another time")
+                hint: "docs/operations/storage.md shows how to configure one for future use")
         }
         let hearing = try QuorumLease(directory, ledger) { nowMs }
         let staleMs = try ledger.accessPolicy(of: identity.member).staleMs
@@ -100,16 +103,17 @@ package struct PatientFinder: Sendable {
                 last = head
             }
             guard let last else {
-                throw NodeError(.notFound, "the token index is empty, or not handed over yet")
+                throw NodeError(.notFound, "the token index is empty or has not been uploaded yet")
             }
             return Posted(timeMs: last.timeMs)
         } catch let error as VaultError {
             throw NodeError(
-                .unavailable, "\(error)", hint: "try again when the token index's holder is back")
+                .unavailable, "\(error)",
+                hint: "try again when the peer that stores the token index is reachable")
         } catch is MalformedBytes {
             throw NodeError(
-                .damaged, "the token index was altered at its holder",
-                hint: "start the node: it builds its own index again")
+                .damaged, "the token index was altered at the peer that stores it",
+                hint: "start the node: it rebuilds its own index")
         }
     }
 

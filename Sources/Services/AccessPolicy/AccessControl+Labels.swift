@@ -40,8 +40,8 @@ extension AccessControl {
         let found = try labelled(type, id)
         guard !found.row.deleted, type != "Binary" else {
             throw NodeError(
-                .unprocessable, "no file has a label, nor what was deleted",
-                hint: "a file is as sensitive as the records that name it")
+                .unprocessable, "files and deleted records cannot be labelled",
+                hint: "a file inherits its sensitivity from the records that refer to it")
         }
         return try await Relabelling(
             access: self, patient: found.data.subject, caller: caller,
@@ -95,7 +95,7 @@ extension AccessControl {
             let sidecar = try await records.open(row, isDecided: true).sidecar
             guard sidecar.sensitivity != former else { continue }
             guard let written = try records.reader.accepted(place.transaction) else {
-                throw NodeError(.damaged, "the chain lacks an accepted transaction")
+                throw NodeError(.damaged, "an accepted transaction is missing from the chain")
             }
             changes.append(
                 LabelChange(

@@ -22,7 +22,7 @@ extension AccessControl {
         let count = max(AccessControl.actReceipts, bytes / 4)
         guard !governing.withLock({ $0.takes(count, of: caller.person) }) else { return }
         throw NodeError(
-            .busy, "you have said more of keys and members than this node hands in at once",
-            hint: "try again in some minutes; an administrator can hand in more")
+            .busy, "you have exceeded this node's rate limit for key and membership changes",
+            hint: "try again in a few minutes; administrators are exempt from this limit")
     }
 }

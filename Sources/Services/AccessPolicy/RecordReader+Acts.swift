@@ -53,8 +53,8 @@ extension RecordReader {
             terms.speaker.isEmpty, let patient = Identifier(terms.patient)
         else {
             throw NodeError(
-                .unprocessable, "this node has no terms of this share",
-                hint: "have it prepared here, and stamp it within a day")
+                .unprocessable, "the terms of this share are not stored on this node",
+                hint: "prepare it on this node, and sign it within a day")
         }
         for record in [patient] + terms.records.compactMap({ Identifier($0) }) {
             guard let row = try records.index.current(record: record), try isThere(row) else {

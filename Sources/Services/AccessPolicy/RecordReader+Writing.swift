@@ -40,7 +40,7 @@ extension RecordReader: WriteAuthorizer {
         else { return false }
         guard try note(.listing, found) else { return true }
         throw NodeError(
-            .forbidden, "you may read this \(row.type), and not change it",
+            .forbidden, "you may read this \(row.type), but not change it",
             hint: "write a record of your own that refers to it")
     }
 
@@ -70,7 +70,7 @@ extension RecordReader: WriteAuthorizer {
         else { return }
         throw NodeError(
             .forbidden, "the application may not write this \(type)",
-            hint: "let the person authorize it anew, with a scope that reaches it")
+            hint: "ask the user to authorise the application again, with a scope that covers it")
     }
 
     /// Refuses to answer a condition with a record that its author may not know of. That there is
@@ -80,7 +80,7 @@ extension RecordReader: WriteAuthorizer {
             !seesAll || found.data.subject != nil, try !note(.listing, found)
         else { return }
         throw NodeError(
-            .conflict, "there is such a \(row.type) already, and it is not for you to see",
+            .conflict, "a matching \(row.type) already exists, but you may not see it",
             hint: "ask a privacy officer of this member, who can find it")
     }
 
@@ -117,8 +117,8 @@ extension RecordReader: WriteAuthorizer {
             throw NodeError(
                 .forbidden,
                 isLetIn
-                    ? "an application says of nobody that they are a patient, or act for one"
-                    : "nobody writes of themselves that they are a patient, or act for one",
+                    ? "an application may not link a person to a Patient or make them a guardian"
+                    : "you may not link yourself to a Patient or make yourself a guardian",
                 hint: "have a colleague write it")
         }
     }
@@ -130,7 +130,7 @@ extension RecordReader: WriteAuthorizer {
             try records.index.isGuardian(write.sidecar.author, by: write.record)
         else { return }
         throw NodeError(
-            .forbidden, "nobody changes what says of themselves that they act for a patient",
+            .forbidden, "you may not change a RelatedPerson that makes you a guardian",
             hint: "have a colleague write it")
     }
 
@@ -143,8 +143,8 @@ extension RecordReader: WriteAuthorizer {
                 try !note(.listing, file)
             else { continue }
             throw NodeError(
-                .forbidden, "the resource names Binary/\(id), which is not for you to read",
-                hint: "send the file anew, and name that")
+                .forbidden, "the resource refers to Binary/\(id), which you may not read",
+                hint: "upload the file again, and refer to the new Binary")
         }
     }
 }

@@ -74,7 +74,9 @@ package struct RecordReader: Sendable {
             return try await opened(found.row)
         }
         let row = try records.row(found.row, version: version)
-        guard !row.deleted else { throw NodeError(.gone, "this version is the deletion") }
+        guard !row.deleted else {
+            throw NodeError(.gone, "this version is a deletion and has no content")
+        }
         let stored = try await opened(row)
         guard try isShown(stored, of: found, to: operation) else {
             throw NodeError.noVersion(of: type)

@@ -46,15 +46,15 @@ extension Records {
         }
         guard names.count <= SharedScope.recordsMax else {
             throw NodeError(
-                .tooLarge, "at most \(SharedScope.recordsMax) records are named at once",
-                hint: "name none, for all of the patient, or split it")
+                .tooLarge, "at most \(SharedScope.recordsMax) records can be listed at once",
+                hint: "list none to cover all of the patient's records, or split the request")
         }
         let rows = try names.map { try row(named: $0, type: nil) }
         for row in rows {
             guard try index.subject(of: row.record) == name else {
                 throw NodeError(
-                    .unprocessable, "\(row.reference) says nothing of this patient",
-                    hint: "files go with the records that name them")
+                    .unprocessable, "\(row.reference) does not belong to this patient",
+                    hint: "files are included with the records that refer to them")
             }
         }
         return SharedScope(patient: patient, name: name, rows: rows)

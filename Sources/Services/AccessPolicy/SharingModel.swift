@@ -14,16 +14,18 @@ extension AccessControl {
         case .optOut: return
         case .optIn:
             throw NodeError(
-                .forbidden, "in this network other members read by the patient's consent alone",
-                hint: "cairn consent give writes down what the patient permits")
+                .forbidden,
+                "in this network, sharing with other members requires the patient's consent",
+                hint: "record the patient's consent with cairn consent give")
         case .relationship:
             let staff = try self.caller(caller)
             guard let subject = try records.index.subject(of: patient.record),
                 try treatment(of: subject, by: staff) != nil
             else {
                 throw NodeError(
-                    .forbidden, "in this network whoever treats a patient shares their records",
-                    hint: "write the visit, the appointment or the order first")
+                    .forbidden,
+                    "in this network, only staff who treat a patient may share their records",
+                    hint: "record the visit, appointment or order first")
             }
         }
     }

@@ -96,8 +96,8 @@ extension Records {
         case .open(let basis) where basis.isPatientsWord:
             guard let terms = try vault.keystore.shareTerms(basis.terms) else {
                 throw NodeError(
-                    .unprocessable, "this node has no terms of this consent",
-                    hint: "have it prepared here, and stamp it within a day")
+                    .unprocessable, "the terms of this consent are not stored on this node",
+                    hint: "prepare it on this node, and sign it within a day")
             }
             guard let speaker = try await speaker(intent.author, for: terms),
                 terms.speaker == intent.author.bytes.field,
@@ -109,15 +109,15 @@ extension Records {
         case .open(let basis) where basis.capacity == Capacity.staff.rawValue:
             // An order goes past what the patient says. The node opens it, by what records say.
             throw NodeError(
-                .forbidden, "nobody opens records by an order or a treatment of their own making",
-                hint: "write the order, or the visit, as a record")
+                .forbidden, "you may not grant access by declaring an order or treatment yourself",
+                hint: "store the order or visit as a FHIR resource")
         case .end(let end):
             guard let id = Digest(end.basis) else { return }
             // Its block may be on the way to this node, which alone can tell whose word it is.
             guard let basis = try state.basis(id) else {
                 throw NodeError(
-                    .notFound, "this node knows of nothing with this id that could be ended",
-                    hint: "where it was stamped lately, try again once this node has caught up")
+                    .notFound, "this node knows no consent or other access grant with this id",
+                    hint: "if it was signed recently, try again once this node has caught up")
             }
             // What another member keeps is the contract's matter.
             guard basis.opened.isPatientsWord, Identifier(basis.custodian) == committer.member
@@ -176,8 +176,9 @@ extension Records {
 
 extension ConsentGrantor {
     fileprivate static let refusal = NodeError(
-        .forbidden, "whoever stamps this does not speak for the patient",
-        hint: "it takes the patient, their guardian as a RelatedPerson says it, or two of the staff"
+        .forbidden, "the signer is not authorised to act for the patient",
+        hint: "it must be signed by the patient, a guardian named in a RelatedPerson, or two "
+            + "staff members"
     )
 }
 

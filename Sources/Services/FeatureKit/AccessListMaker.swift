@@ -13,7 +13,7 @@ extension CairnNode {
     package func subject(ofPatient id: String) throws -> Identifier {
         let found = try records.index.found(type: "Patient", fhirID: id)
         guard let subject = found?.data.subject else {
-            throw NodeError(.notFound, "there is no patient with this id here")
+            throw NodeError(.notFound, "this node has no patient with this id")
         }
         return subject
     }
@@ -83,7 +83,8 @@ extension CairnNode {
             if let file { return file }
             guard ContinuousClock.now < end else {
                 throw NodeError(
-                    .unavailable, "the members have not yet cosigned a root over these receipts",
+                    .unavailable,
+                    "the members have not yet cosigned a root that covers these audit events",
                     hint: "try again in a moment")
             }
             try await Task.sleep(for: .milliseconds(CairnNode.listPauseMs))

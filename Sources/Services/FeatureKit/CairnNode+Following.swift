@@ -73,7 +73,7 @@ extension CairnNode {
     ///   node's; `NodeError` where it cannot be taken at the moment.
     package func take(submission bytes: [UInt8], from peer: PeerDirectory.Node) async throws {
         guard !follows else {
-            throw PeerRefusal(.notOrdering, "this node follows another and does not order")
+            throw PeerRefusal(.notOrdering, "this node is a follower, not the ordering node")
         }
         if let held = engine.held { throw held }
         // As with own writes: where others' took the last space, the state could not be written,
@@ -87,7 +87,7 @@ extension CairnNode {
             try decoded.checked(network: engine.network, under: $0)
         }.first
         guard decoded.node == peer.id, let submission = checked else {
-            throw PeerRefusal(.unknownKey, "the submission is not stamped by the peer's node")
+            throw PeerRefusal(.unknownKey, "the submission is not signed by the peer's node")
         }
         do throws(OrderingError) {
             try await engine.take(submission, bytes, from: peer.member)
@@ -116,7 +116,10 @@ extension CairnNode {
         guard !follows, height > head, block.node == identity.node,
             block.header.network == engine.network, block.header.channel == engine.channel,
             block.holds(key: key)
-        else { throw PeerRefusal(.otherLog, "this node has lost no such block") }
+        else {
+            throw PeerRefusal(
+                .otherLog, "the header is not that of a block that this node ordered and lost")
+        }
         engine.halt(because: RestoredLedger.lost(peer.id, from: height + 1, head: head))
     }
 

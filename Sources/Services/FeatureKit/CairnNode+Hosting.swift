@@ -36,14 +36,14 @@ extension CairnNode {
         fragmentCall call: [UInt8], from peer: PeerDirectory.Node
     ) async throws -> FragmentReply {
         guard let hosted else {
-            throw PeerRefusal(.notHosting, "this node keeps no fragments of other members")
+            throw PeerRefusal(.notHosting, "this node does not host fragments for other members")
         }
         do {
             let reply = try await hosted.answer(call, of: peer.member)
             return FragmentReply(count: reply.count, bytes: { try await reply.bytes() })
         } catch is VaultError {
             throw NodeError(
-                .unavailable, "the disk for other members' fragments does not do what it is told")
+                .unavailable, "the disk that hosts other members' fragments reported an error")
         }
     }
 }

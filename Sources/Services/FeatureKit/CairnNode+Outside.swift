@@ -32,8 +32,9 @@ extension CairnNode {
     ) throws -> Witness {
         guard !configuration.witnessedLogs.contains(where: { $0.name == checkpoints.origin }) else {
             throw NodeError(
-                .conflict, "this node cosigns its own log as a member, and is no witness of it",
-                hint: "name other logs with --witness-log")
+                .conflict,
+                "this node cannot witness its own log, which it already cosigns as a member",
+                hint: "specify only other logs with --witness-log")
         }
         return try Witness(
             folder: configuration.directory.witness, logs: configuration.witnessedLogs,

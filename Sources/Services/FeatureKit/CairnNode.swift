@@ -94,7 +94,7 @@ package final class CairnNode: Sendable {
             guard !FileSystem.exists(directory.membership) else {
                 throw NodeError(
                     .conflict, "\(directory.path) belongs to a member that is not yet admitted",
-                    hint: "start it with --join once more")
+                    hint: "start it with --join again")
             }
             try directory.requireNothingCommitted()
             _ = try Founding.found(configuration.founding, in: directory, nowMs: clock())

@@ -18,7 +18,8 @@ extension LedgerReader {
             let header = try Header(bytes: block.headerBytes)
             let all = try acceptedDigests(block) + [block.hash]
             guard UInt64(all.count) <= header.logSize + 1 else {
-                throw NodeError(.damaged, "block \(height) has more transactions than its header")
+                throw NodeError(
+                    .damaged, "block \(height) has more transactions than its header allows")
             }
             let first = header.logSize + 1 - UInt64(all.count)
             let skipped = start > first ? Int(clamping: start - first) : 0

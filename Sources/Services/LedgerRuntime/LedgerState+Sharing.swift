@@ -51,7 +51,7 @@ extension LedgerState {
     package func requireOwn(_ record: Identifier, _ member: Identifier) throws {
         guard let custodian = try custodian(of: record, besides: member) else { return }
         throw NodeError(
-            .forbidden, "this is a copy of a record that member \(custodian) keeps",
+            .forbidden, "this is a shared copy of a record whose custodian is member \(custodian)",
             hint: "only that member can change it; write a record of your own that refers to it")
     }
 }

@@ -93,10 +93,11 @@ package struct PeerDirectory: Sendable {
         // other node is looked at: each request asks, and members add as many as they like.
         let named = try certificate.holder.flatMap { try self.node($0) }
         guard let node = named, node.transportKeys.contains(key) else {
-            throw PeerRefusal(.unknownKey, "the peer's key is of no node on the ledger")
+            throw PeerRefusal(
+                .unknownKey, "the peer's key belongs to no node on the ledger")
         }
         guard try state.member(node.member)?.isStruck != true else {
-            throw PeerRefusal(.struck, "the peer's member takes no part in the network any more")
+            throw PeerRefusal(.struck, "the peer's member was removed from the network")
         }
         guard !node.isRetired else {
             throw PeerRefusal(.retired, "the peer's node was retired")
@@ -104,7 +105,7 @@ package struct PeerDirectory: Sendable {
         let authorities = try (state.member(node.member)?.authorities ?? [])
             .compactMap { try? MemberCertificate(der: $0) }
         guard let newest = authorities.first else {
-            throw PeerRefusal(.untrusted, "the authority of the peer's member cannot be read")
+            throw PeerRefusal(.untrusted, "the CA certificate of the peer's member cannot be read")
         }
         // One that was replaced counts until it is ended.
         let issuer = authorities.first { certificate.isIssued(by: $0) } ?? newest

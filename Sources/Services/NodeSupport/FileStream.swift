@@ -91,7 +91,7 @@ package final class FileStream: Sendable {
         return NodeError(
             isFull ? .storageFull : .damaged, "\(what) \(path): \(reason)",
             hint: isFull
-                ? "free space there, and run it again; what was whole before is as it was"
-                : "check the folder, and that this user may read and write there")
+                ? "free space there and run the command again; files already complete are intact"
+                : "check the directory, and that this user may read and write there")
     }
 }

@@ -45,8 +45,8 @@ package struct Membership: Sendable {
                     limitBytes: bytesMax))
         } catch is MalformedBytes {
             throw NodeError(
-                .damaged, "\(directory.membership) does not read back",
-                hint: "restore your backup into a new folder, and copy this file from there")
+                .damaged, "\(directory.membership) is damaged",
+                hint: "restore your backup into a new directory, and copy this file from there")
         }
     }
 

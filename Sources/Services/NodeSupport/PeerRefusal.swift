@@ -30,17 +30,19 @@ package struct PeerRefusal: Error, Sendable, Hashable {
 
     private static func hint(_ code: Code) -> String {
         switch code {
-        case .malformed, .untrusted: "start the peer's node again: it issues its certificate anew"
+        case .malformed, .untrusted: "restart the peer's node: it reissues its certificate"
         case .unknownKey: "join with an invitation: cairn serve --join URL#INVITATION"
         case .retired: "its member's administrator can add a node"
         case .struck: "it can join again as a new member: cairn serve --join URL#INVITATION"
         case .notYetValid: "compare the clocks of both machines"
         case .expired: "compare the clocks of both machines; nodes renew certificates in time"
-        case .invitationWrong: "copy it whole, or ask for a new one: cairn network invite"
-        case .invitationUsed: "each is for one member; ask for a new one: cairn network invite"
+        case .invitationWrong:
+            "copy the whole invitation, or ask for a new one: cairn network invite"
+        case .invitationUsed:
+            "an invitation admits one member; ask for a new one: cairn network invite"
         case .invitationExpired: "ask for a new one: cairn network invite"
         case .knockInvalid: "join again from an empty data directory"
-        case .notOrdering: "name the address of the node that invited"
+        case .notOrdering: "use the address of the node that issued the invitation"
         case .otherLog: "run cairn verify on both nodes' data"
         case .notHosting: "its operator can start it with --host-fragments SIZE"
         }

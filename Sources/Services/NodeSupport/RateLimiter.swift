@@ -47,8 +47,8 @@ package struct RateLimiter {
         let source = caller.member == member ? caller.person : caller.member
         guard !isStaff, !takes(count, of: source) else { return }
         throw NodeError(
-            .busy, "you have asked for more than this node keeps receipts of at once",
-            hint: "try again in a while, and ask for less at a time")
+            .busy, "you have exceeded this node's rate limit for audited reads",
+            hint: "try again later, and request fewer records at a time")
     }
 
     /// Takes all or none; gives whether it did.

@@ -14,7 +14,7 @@ extension LostVersions {
         for version in all where try !isErased(version.record) {
             report.warn(
                 "records", "record \(version.record) version \(version.number)",
-                "it is lost: written after the backup from which this folder came, or damaged")
+                "the version is lost: it was written after the restored backup, or is damaged")
         }
     }
 }

@@ -35,7 +35,7 @@ package struct ProofMaker: Sendable {
 
     private static let tileMissing = NodeError(
         .damaged, "a tile of the log is missing",
-        hint: "move the state folder away; it is rebuilt from the chain")
+        hint: "move the state directory away; it is rebuilt from the chain")
 
     /// The proof file of one version of a record; of its newest where `version` is `nil`.
     ///
@@ -58,7 +58,7 @@ package struct ProofMaker: Sendable {
         guard
             let write = try RecordsCommand.writes(found.transaction.intent.command)
                 .firstIndex(where: { $0.record == record })
-        else { throw NodeError(.damaged, "the version's transaction does not name its record") }
+        else { throw NodeError(.damaged, "the version's transaction does not refer to its record") }
         let stored = opening ? try await opened(row) : nil
         let seal = try self.seal(of: found)
         let made =
@@ -90,7 +90,7 @@ package struct ProofMaker: Sendable {
     ) async throws -> (content: [UInt8], secret: Digest) {
         guard try records.vault.contentSize(row.locator) <= records.files.provenBytesMax else {
             throw NodeError(
-                .unprocessable, "the file is too large to go along with its proof",
+                .unprocessable, "the file is too large to include in its proof",
                 hint: "ask for the proof without its content")
         }
         let opened = try await records.vault.open(row.locator)
@@ -200,14 +200,15 @@ package struct ProofMaker: Sendable {
         if let since, since > 0, try publication.finality.root(size: since) == nil {
             throw NodeError(
                 .notFound, "this node's log never had \(since) leaves",
-                hint: "where a checkpoint says so, keep it: it convicts the log; compare with "
-                    + "another member's node")
+                hint: "if a checkpoint has that size, keep it as evidence against the log, and "
+                    + "compare with another member's node"
+            )
         }
         let final = try await publication.wait(
             covering: max(leaf, max(since ?? 0, 1) - 1), atMostMs: ProofMaker.waitMs)
         if let final { return final }
         throw NodeError(
-            .unavailable, "no checkpoint that a quorum of members cosigned covers this record yet",
+            .unavailable, "no checkpoint cosigned by a quorum of members covers this record yet",
             hint: "try again once the other members' nodes are reachable"
         )
     }

@@ -18,8 +18,8 @@ extension NodeError {
     /// Why there is nothing to read.
     package init(erased id: Digest) {
         self.init(
-            .gone, "this record was erased for good; its certificate is \(id)",
-            hint: "GET /api/v1/erasures/\(id) says on which ground, and who decided")
+            .gone, "this record was permanently erased; its certificate is \(id)",
+            hint: "GET /api/v1/erasures/\(id) shows the legal ground and who decided")
     }
 }
 

@@ -74,8 +74,8 @@ extension Records {
         guard changed.isEmpty else {
             let names = Set(changed.map(\.reference)).sorted().joined(separator: ", ")
             throw NodeError(
-                .conflict, "changed: since somebody asked for this, others wrote \(names)",
-                hint: "look at it, refuse this, and ask for what shall go now")
+                .conflict, "changed: since the erasure was requested, others wrote \(names)",
+                hint: "review the changes, refuse this request, and request the erasure again")
         }
     }
 

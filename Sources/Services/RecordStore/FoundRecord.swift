@@ -34,10 +34,10 @@ extension RecordIndex {
             record: row.record, type: row.type, subject: row.subject, bytes: row.access)
         guard let data else {
             throw NodeError(
-                .damaged, "the query index does not say who may know of record \(row.record)",
-                hint:
-                    "stop the node, remove index/\(Index.fileName) from its folder, and "
-                    + "start it: it builds the index again")
+                .damaged, "the search index has no valid access data for record \(row.record)",
+                hint: "stop the node, remove index/\(Index.fileName) from its data directory, and "
+                    + "restart it to rebuild the index"
+            )
         }
         return FoundRecord(row: self.row(row), data: data)
     }

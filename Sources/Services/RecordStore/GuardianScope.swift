@@ -51,8 +51,8 @@ extension GuardianScope {
 
     private static var problem: NodeError {
         NodeError(
-            .unprocessable, "the RelatedPerson's extension \(url) is not understood",
-            hint: "it has extensions except, each with the valueCode of a class ("
+            .unprocessable, "the RelatedPerson's extension \(url) is not valid",
+            hint: "allowed sub-extensions are except, with a sensitivity class as valueCode ("
                 + Choice<Sensitivity>.all.codes.joined(separator: ", ")
                 + "), and acts with the valueCode read; docs/reference/access-rules.md has an "
                 + "example"

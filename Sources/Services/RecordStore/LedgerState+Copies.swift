@@ -9,7 +9,7 @@ extension LedgerState {
         if let erasure = try erasure(of: sidecar.record) { throw NodeError(erased: erasure) }
         guard let share = try share(origin.share), !share.isOver(atMs: nowMs) else {
             throw NodeError(
-                .gone, "member \(origin.custodian) does not share this record any more",
+                .gone, "member \(origin.custodian) no longer shares this record",
                 hint: "ask that member")
         }
     }

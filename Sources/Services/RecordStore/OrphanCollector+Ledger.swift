@@ -19,7 +19,7 @@ extension OrphanCollector {
             accepted: { transaction in
                 guard try ledger.state.store.transaction(transaction) != nil else { return [] }
                 guard let found = try ledger.transaction(transaction) else {
-                    throw NodeError(.damaged, "the chain lacks an accepted transaction")
+                    throw NodeError(.damaged, "an accepted transaction is missing from the chain")
                 }
                 return Set(Self.versions(of: found.transaction).map(\.locator))
             }, hold: { CollectionHold.forRound(directory) })

@@ -205,7 +205,8 @@ package final class OrphanCollector: Sendable {
         let isGone = try await vault.removeReplaced(limit: OrphanCollector.roundPacks)
         isLeft = isLeft || !isGone
         guard !isLeft else {
-            throw NodeError(.unavailable, "a provider has not let go of a collected pack")
+            throw NodeError(
+                .unavailable, "a storage backend has not deleted a garbage-collected pack")
         }
         let isMore = doomed.count == OrphanCollector.roundVersions
         state.withLock { $0.retryAt = isMore ? .now : nil }

@@ -47,14 +47,16 @@ package struct ProviderTies: Sendable {
         let member = peer.member
         guard member != identity.member else {
             throw ProvidersFile.unusable(
-                directory, "\(peer.name) is this member's own node: name a folder or a bucket")
+                directory, "\(peer.name) is this member's own node: use a directory or a bucket")
         }
         // Asked at each placement: this node may hear of the member only later.
         let law: @Sendable () -> String? = { [state] in try? state.jurisdiction(of: member) }
         if let declared = peer.declaredJurisdiction, let law = law(), law != declared {
             throw ProvidersFile.unusable(
                 directory,
-                "\(peer.name) has the jurisdiction \(declared), its member on the ledger \(law)")
+                "\(peer.name) has the jurisdiction \(declared), but the ledger lists \(law) for "
+                    + "its member"
+            )
         }
         let way = try peers?.way(
             FragmentPeers.Host(url: peer.place, member: member), identity,

@@ -32,11 +32,11 @@ package struct Recovery {
         var headerBytes = [UInt8]()
         if let tip {
             guard let place = try state.store.block(tip.height) else {
-                throw damaged(tip.height, "the applied state does not know its own block")
+                throw damaged(tip.height, "the applied state has no entry for its own block")
             }
             let block = try Block(bytes: try chain.read(place.position).payload)
             guard block.hash == tip.hash else {
-                throw damaged(tip.height, "the applied state is of another chain")
+                throw damaged(tip.height, "the applied state belongs to another chain")
             }
             headerBytes = block.headerBytes
         }
@@ -101,7 +101,7 @@ package struct Recovery {
         }
         guard executed.block.headerBytes == entry.block.headerBytes else {
             throw damaged(
-                height, "the block in the chain is not what its batch and the state lead to")
+                height, "the block in the chain differs from the result of re-executing its batch")
         }
         return executed
     }
@@ -116,10 +116,11 @@ package struct Recovery {
         if let applied, applied > tip.height {
             throw NodeError(
                 .damaged,
-                "chain and state end at block \(tip.height), and the index had block \(applied): "
-                    + "older ones lie in their place",
-                hint: "put the newest ones back; where there are none, restore the whole folder "
-                    + "from your backup")
+                "chain and state end at block \(tip.height), but the index had block \(applied): "
+                    + "they were replaced with older copies",
+                hint: "put the newest copies back; if there are none, restore the whole data "
+                    + "directory from your backup"
+            )
         }
         // What lies before a snapshot is with other nodes, and none of it is this member's.
         let next = max(applied.map { $0 + 1 } ?? 0, reader.firstBody ?? 0)
@@ -133,7 +134,8 @@ package struct Recovery {
         var waiting = [PublishedBlock]()
         for height in next...tip.height {
             guard let block = try reader.block(height) else {
-                throw damaged(height, "the chain lacks a block that the state has")
+                throw damaged(
+                    height, "a block that the state has applied is missing from the chain")
             }
             var versions = [PublishedVersion]()
             for transaction in try accepted(block) {
@@ -161,7 +163,7 @@ package struct Recovery {
     private func damaged(_ height: UInt64, _ what: String) -> NodeError {
         NodeError(
             .damaged, "height \(height): \(what)",
-            hint: "run cairn verify on the data directory; it names what is damaged")
+            hint: "run cairn verify on the data directory; it reports what is damaged")
     }
 }
 

@@ -138,7 +138,7 @@ package final class TokenIndex: Sendable {
             count += 1
             guard count <= TokenIndex.entriesMax else {
                 throw NodeError(
-                    .tooLarge, "a token index takes \(TokenIndex.entriesMax) entries at most")
+                    .tooLarge, "a token index can have at most \(TokenIndex.entriesMax) entries")
             }
             switch entry {
             case .identifier(let value):

@@ -50,7 +50,7 @@ package struct AuditSource: Sendable {
             var next = from + 1
             while next <= to {
                 guard let block = try source.reader.block(next) else {
-                    throw NodeError(.damaged, "the chain lacks block \(next)")
+                    throw NodeError(.damaged, "block \(next) is missing from the chain")
                 }
                 try await send(AuditSource.framed(block.bytes))
                 next += 1
@@ -71,16 +71,16 @@ package struct AuditSource: Sendable {
         guard from <= to else {
             throw NodeError(
                 .badRequest, "the first state is newer than the second",
-                hint: "name the older one first")
+                hint: "specify the older one first")
         }
         if let first = reader.firstBody, from + 1 < first, from < to {
             throw NodeError(
-                .gone, "this node began with a snapshot, and holds blocks from \(first) on",
-                hint: "ask a node that was there, or compare from a newer checkpoint")
+                .gone, "this node started from a snapshot and stores blocks from \(first) on",
+                hint: "ask a node that has the older blocks, or compare from a newer checkpoint")
         }
         guard let fromHeader = try reader.headerBytes(from),
             let toHeader = try reader.header(to)
-        else { throw NodeError(.damaged, "the chain lacks a header") }
+        else { throw NodeError(.damaged, "a block header is missing from the chain") }
         var head = WireAuditHead()
         head.genesis = genesis.bytes.field
         head.channel = channel
@@ -91,7 +91,7 @@ package struct AuditSource: Sendable {
         let size = try Header(bytes: fromHeader).logSize + 1
         let store = engine.state.store
         guard let log = try LogTree(size: size, tile: { try Tiles.read($0, $1, from: store) })
-        else { throw NodeError(.damaged, "the log's tiles do not read back") }
+        else { throw NodeError(.damaged, "the log's tiles are missing or damaged") }
         head.edge = log.edge.map { $0.bytes.field }
         let tiles = reader.tiles(size: size)
         let shown = try reader.membership()
@@ -142,7 +142,8 @@ package struct AuditSource: Sendable {
         else {
             throw NodeError(
                 .conflict,
-                "no block of this node's log ends with \(size) leaves: it has another history",
+                "no block of this node's log ends at \(size) leaves: the log has a "
+                    + "different history",
                 hint: "keep the checkpoint; compare with another member's node")
         }
         return height
@@ -154,8 +155,9 @@ package struct AuditSource: Sendable {
         guard let status = follower?.status else { return }
         guard status.isConnected, status.blocksBehind == 0 else {
             throw NodeError(
-                .unavailable, "this node is behind the one that it follows, and has not got so far",
-                hint: "ask again when /readyz says that it is not behind, or ask another node")
+                .unavailable,
+                "this node is behind the ordering node and has not reached that point yet",
+                hint: "try again when /readyz shows that it has caught up, or ask another node")
         }
     }
 

@@ -66,7 +66,8 @@ package struct Joining: Sendable {
     package func with(_ invitation: Invitation, url: String) throws -> Joining {
         guard invitation.network == membership.network else {
             throw NodeError(
-                .conflict, "the invitation is to another network than this directory waits for",
+                .conflict,
+                "the invitation is for a different network from the one this directory is joining",
                 hint: "use an empty data directory for another network")
         }
         var changed = membership
@@ -98,8 +99,8 @@ package struct Joining: Sendable {
     package func check(genesis bytes: [UInt8]) throws {
         guard let genesis = try? Genesis(bytes: bytes), genesis.digest == membership.network else {
             throw NodeError(
-                .conflict, "genesis mismatch: that node serves another network than the invitation",
-                hint: "ask the member that invited for a new invitation")
+                .conflict, "genesis mismatch: that node's network is not the one in the invitation",
+                hint: "ask the inviting member for a new invitation")
         }
     }
 

@@ -84,7 +84,8 @@ package final class QuorumLease: Sendable {
             "this node has not heard from a majority of the members for \(maxMs / 1_000) s, "
                 + "and cannot know whether they still share their "
                 + (isSensitive ? "sensitive records" : "records"),
-            hint: "ask the custodian; copies are read again once the others are reached, and "
-                + "/network shows who is not")
+            hint: "ask the custodian; shared copies are readable again once a majority is "
+                + "reachable, and /network shows who is not"
+        )
     }
 }

@@ -49,8 +49,8 @@ package final class RestoredLedger: Sendable {
         guard follows() ?? true else {
             return NodeError(
                 .unavailable,
-                "this node was restored from a backup, and does not know yet what was erased since",
-                hint: "it goes on by itself once it has caught up with the ordering node")
+                "this node was restored from a backup and does not yet know of later erasures",
+                hint: "the node resumes automatically once it has caught up with the ordering node")
         }
         unlink(path)
         isCurrent.store(true, ordering: .releasing)
@@ -66,8 +66,9 @@ package final class RestoredLedger: Sendable {
             .unavailable,
             "this ledger was restored from a backup, and it is not known yet whether a member is "
                 + "ahead of it: \(names)",
-            hint: "it goes on by itself once a node of each has connected; where one never will, "
-                + "stop this node, remove \(path) and start it again")
+            hint: "the node resumes once a node of each of these members has connected; if one "
+                + "never will, stop this node, remove \(path) and restart it"
+        )
     }
 
     /// A node of that member is not ahead. Returns whether that was the last one.
@@ -83,8 +84,8 @@ package final class RestoredLedger: Sendable {
     package static func lost(_ node: Identifier, from height: UInt64, head: UInt64) -> NodeError {
         NodeError(
             .halted,
-            "halted at height \(head): node \(node) holds blocks up to \(height - 1) that this "
-                + "node ordered and has lost; its folder is older than what members hold",
-            hint: "restore a newer backup; ordering from here would be a second history")
+            "halted at height \(head): node \(node) has blocks up to \(height - 1) that this node "
+                + "ordered and has lost; this data directory is older than the members' ledger",
+            hint: "restore a newer backup; ordering from here would fork the ledger")
     }
 }

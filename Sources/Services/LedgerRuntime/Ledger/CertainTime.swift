@@ -24,6 +24,6 @@ extension LedgerEngine {
         return NodeError(
             .unavailable,
             "the ordering node's clock is ten years ahead of the newest block; nothing was stored",
-            hint: "set the clock of the node that orders, then try again")
+            hint: "correct the ordering node's clock, then try again")
     }
 }

@@ -84,7 +84,7 @@ enum StampRefusal {
         switch error {
         case StampProblem.unknownKey:
             NodeError(
-                .forbidden, "a stamp names a key that the ledger does not know",
+                .forbidden, "the signing key is not enrolled on the ledger",
                 hint: "enrol the wallet's key first: cairn person add-key")
         case StampProblem.doesNotHold(_, let fault, _): NodeError(fault)
         default: error
@@ -98,22 +98,24 @@ extension NodeError {
         switch fault {
         case .webauthn(let found):
             self.init(
-                .forbidden, "a passkey's stamp does not hold: \(found.rawValue)",
-                hint: "stamp on a page of the origins that the key was enrolled for, with PIN or "
-                    + "biometrics; the challenge is the digest of the stamp's message")
+                .forbidden, "a passkey signature is not valid: \(found.rawValue)",
+                hint: "sign on an origin that the key was enrolled for, with PIN or biometrics; "
+                    + "the challenge is the digest of the e-stamp's message"
+            )
         case .malleable:
             self.init(
-                .forbidden, "a stamp has the second form of its signature",
-                hint: "of ECDSA, replace an s above half the order by the order minus s; of "
-                    + "Ed25519, an S that is not below the order by S minus it")
+                .forbidden, "a signature is not in canonical form",
+                hint: "for ECDSA, replace an s above half the group order n with n - s; for "
+                    + "Ed25519, replace an S that is not below the group order L with S - L"
+            )
         case .scheme:
             self.init(
-                .forbidden, "a stamp names another scheme than its key's",
-                hint: "stamp with the scheme that the key was enrolled for")
+                .forbidden, "a signature's scheme does not match its key",
+                hint: "sign with the scheme that the key was enrolled for")
         case .place, .signature:
             self.init(
-                .forbidden, "a stamp does not hold for what was sent",
-                hint: "stamp the exact bytes that are sent, with the key that is named")
+                .forbidden, "a signature is not valid for the data that was sent",
+                hint: "sign the exact bytes that you send, with the key that the signature names")
         }
     }
 }
@@ -122,14 +124,16 @@ extension NodeError {
 package enum OrderingProblem {
     /// The decision has not come in time.
     static let undecided = NodeError(
-        .unavailable, "the ordering node has not decided in time; the write may still be ordered",
-        hint: "repeat it under the same Idempotency-Key: it finds out, and stores nothing twice")
+        .unavailable, "timed out waiting for the ordering node; the write may still be committed",
+        hint: "retry with the same Idempotency-Key: you get the outcome, and nothing is "
+            + "stored twice")
 
     /// The block stands, and the index has no room for it.
     static let notShown = NodeError(
         .storageFull, "the write is on the ledger, but the disk is full: it cannot be read yet",
-        hint: "free space on the node's disk, then repeat it under the same Idempotency-Key: "
-            + "nothing is stored twice")
+        hint: "free space on the node's disk, then retry with the same Idempotency-Key: nothing is "
+            + "stored twice"
+    )
 
     package static func error(_ error: OrderingError) -> NodeError {
         switch error {
@@ -138,16 +142,16 @@ package enum OrderingProblem {
                 .unavailable,
                 "the ordering node is not reachable, or this node has yet to catch up with it; "
                     + "nothing was stored",
-                hint: "reads go on; try the write again in a moment")
+                hint: "reads still work; try the write again in a moment")
         case .closed:
             NodeError(.unavailable, "the node is stopping", hint: "try again in a moment")
         case .refused(let reason):
             NodeError(
-                .unavailable, "the ordering node does not take it: \(reason); nothing was stored",
-                hint: "tell the operators of both nodes")
+                .unavailable, "the ordering node refused the write: \(reason); nothing was stored",
+                hint: "report this to the operators of both nodes")
         case .full, .tooLong:
             NodeError(
-                .busy, "the ordering service does not take more at the moment",
+                .busy, "the ordering service is at capacity",
                 hint: "try again in a second")
         }
     }
@@ -159,7 +163,7 @@ extension LackedVersion {
         NodeError(
             .halted, "halted before height \(height): \(message)",
             hint: (release.isEmpty ? "install a newer Cairn" : "install Cairn \(release) or newer")
-                + " and start the node again; until then it reads, and takes nothing")
+                + " and restart the node; until then it is read-only")
     }
 }
 
@@ -190,8 +194,8 @@ struct Divergence: Error {
         let what = parts.isEmpty ? "header" : parts.joined(separator: ", ")
         error = NodeError(
             .halted,
-            "halted at height \(own.height): this node does not come to the same block as the "
+            "halted at height \(own.height): this node computed a different block from the "
                 + "ordering node; different: \(what)",
-            hint: "run cairn verify on both nodes' data; it names which of them was altered")
+            hint: "run cairn verify on both nodes' data; it shows which of them was altered")
     }
 }

@@ -93,7 +93,7 @@ extension LedgerEngine {
             for waiter in waiters { waiter.resume(with: .failure(problem)) }
         } else if !arrivals.offer(contentsOf: transactions) {
             let busy = NodeError(
-                .busy, "more transactions wait than this node takes at once",
+                .busy, "too many transactions are queued on this node",
                 hint: "try again in a second")
             for transaction in transactions { fail(transaction.digest, busy) }
         }

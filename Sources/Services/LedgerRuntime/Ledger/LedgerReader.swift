@@ -41,12 +41,13 @@ package struct LedgerReader: Sendable {
 
     private func absence(of height: UInt64) -> NodeError {
         guard let first = firstBody, height < first else {
-            return NodeError(.damaged, "the chain lacks block \(height)")
+            return NodeError(.damaged, "block \(height) is missing from the chain")
         }
         return NodeError(
             .gone,
-            "this node began with a snapshot and holds transactions from block \(first) on, not "
-                + "those of block \(height)", hint: "ask a node that was there")
+            "this node started from a snapshot and stores transactions from block \(first) on, not "
+                + "those of block \(height)",
+            hint: "ask a node that has the older blocks")
     }
 
     /// The height of the block with that hash.

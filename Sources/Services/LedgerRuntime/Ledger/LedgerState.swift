@@ -245,8 +245,8 @@ extension LedgerTip {
     package init?(readFrom store: any LedgerStore) throws {
         guard let head = try store.head()?.bytes else { return nil }
         let damaged = NodeError(
-            .damaged, "the head of the applied state does not read back",
-            hint: "move the state folder away; it is rebuilt from the chain at the next start")
+            .damaged, "the head of the applied state is damaged",
+            hint: "move the state directory away; it is rebuilt from the chain at the next start")
         // Before seals were begun in one block and ended in another, the last eight were not there.
         let end = 24 + Digest.size
         guard head.count == end || head.count == end + 8, let hash = Digest(head[24..<end])

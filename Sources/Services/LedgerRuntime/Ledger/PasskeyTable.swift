@@ -141,9 +141,10 @@ extension LedgerEngine {
         guard doubted.contains(where: { $0.key != removed }) else { return nil }
         return NodeError(
             .forbidden,
-            "this passkey may have been copied: its stamp does not go on from those before",
-            hint: "try once more; if it stays so, get another key, and remove this one under "
-                + "“Your keys”")
+            "this passkey may have been copied: its counter or flags conflict with earlier use",
+            hint: "try again; if it still fails, enrol another key and remove this one under "
+                + "“Your keys”"
+        )
     }
 
     private static func removedKey(_ intent: Intent) -> Digest? {

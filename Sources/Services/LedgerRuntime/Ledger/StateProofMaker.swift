@@ -63,8 +63,8 @@ package struct StateProofMaker: Sendable {
             if let made = try attempt(key: key, wanted) { return made }
             guard ContinuousClock.now < end else {
                 throw NodeError(
-                    .unavailable, "no state root that covers this block came in time",
-                    hint: "try again in a moment; under load a root comes every second")
+                    .unavailable, "timed out waiting for a state root that covers this block",
+                    hint: "try again in a moment; under load a root is computed every second")
             }
             try await Task.sleep(for: .milliseconds(StateProofMaker.pollMs))
         }
@@ -106,15 +106,15 @@ package struct StateProofMaker: Sendable {
         guard proof.holds(key: key, root: sealed.root) else {
             throw NodeError(
                 .damaged,
-                "the state's pages do not lead to the root of block \(sealed.stateHeight)",
-                hint: "move the state folder away; it is rebuilt from the chain")
+                "the state's pages do not match the root of block \(sealed.stateHeight)",
+                hint: "move the state directory away; it is rebuilt from the chain")
         }
         return proof
     }
 
     private func gone(_ height: UInt64) -> NodeError {
         NodeError(
-            .gone, "the state after block \(height) is not kept any more",
+            .gone, "the state after block \(height) is no longer stored",
             hint: "ask for a newer height")
     }
 

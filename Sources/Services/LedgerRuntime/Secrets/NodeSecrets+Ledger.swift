@@ -141,9 +141,9 @@ extension NodeSecrets {
         guard !others.isEmpty else { return nil }
         return NodeError(
             .unavailable,
-            "the ledger names other keys of this node than it has: "
+            "these keys of this node differ from those on the ledger: "
                 + others.joined(separator: ", "),
-            hint: "replace each of them once more with cairn secrets rotate")
+            hint: "replace each of them again with cairn secrets rotate")
     }
 
     /// Why this node cannot speak for itself; `nil` where it has the key that the ledger names.
@@ -154,7 +154,9 @@ extension NodeSecrets {
         else { return nil }
         return NodeError(
             .unavailable,
-            "the ledger names another stamp key for this node than its file of keys has",
-            hint: "restore a newer backup of the keys: with these it can hand nothing in")
+            "this node's key file lacks the signing key (stamp) that the ledger lists for it",
+            hint: "restore a newer backup of the keys: with these the node cannot submit "
+                + "transactions"
+        )
     }
 }

@@ -137,7 +137,7 @@ package final class NodeSecrets: Sendable {
     /// The file takes no further key.
     var full: NodeError {
         NodeError(
-            .busy, "\(directory.nodeKeys) holds as many replaced keys as it can",
+            .busy, "\(directory.nodeKeys) already contains the maximum number of replaced keys",
             hint: "docs/operations/node-keys.md says how long each is kept")
     }
 

@@ -27,12 +27,13 @@ struct ColdSettings: Decodable {
     /// - Throws: `VaultError.refused` for settings that do not go together.
     func tier(_ tiers: [String: String], code: ErasureCode) throws -> ColdTier? {
         guard tiers.values.allSatisfy({ ["hot", "cold"].contains($0) }) else {
-            throw VaultError.refused("a tier is hot or cold")
+            throw VaultError.refused("tier must be hot or cold")
         }
         let cold = Set(tiers.filter { $0.value == "cold" }.keys)
         guard let afterDays else {
             guard cold.isEmpty else {
-                throw VaultError.refused("coldAfterDays must say when packs go to cold providers")
+                throw VaultError.refused(
+                    "coldAfterDays is required when a storage backend has the tier cold")
             }
             return nil
         }

@@ -126,12 +126,12 @@ package struct DataDirectory: Sendable {
         let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else {
             throw NodeError(
-                .notFound, "no data directory at \(path)", hint: "name one with --data DIR")
+                .notFound, "no data directory at \(path)", hint: "specify one with --data DIR")
         }
         guard flock(descriptor, LOCK_EX | LOCK_NB) == 0 else {
             close(descriptor)
             throw NodeError(
-                .conflict, "another process holds the data directory \(path)",
+                .conflict, "another process has locked the data directory \(path)",
                 hint: "stop the node that runs on it first")
         }
         return DataDirectoryLock(descriptor: descriptor)
@@ -187,7 +187,7 @@ package enum FileSystem {
             try makeDirectory(String(path[..<slash]), mode: mode)
             if mkdir(path, mode) == 0 || errno == EEXIST { return }
         }
-        throw failure("cannot make the folder", path)
+        throw failure("cannot create directory", path)
     }
 
     /// Reads a whole small file.

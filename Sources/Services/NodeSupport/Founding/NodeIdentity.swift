@@ -71,7 +71,7 @@ package struct NodeIdentity: Sendable {
             genesis = try Genesis(bytes: bytes)
         } catch {
             throw NodeError(
-                .damaged, "the genesis file \(directory.genesis) does not check: \(error)",
+                .damaged, "the genesis file \(directory.genesis) is not valid: \(error)",
                 hint: "restore it from another member or a backup; it never changes")
         }
         let opened = try directory.openKeys()
@@ -86,8 +86,8 @@ package struct NodeIdentity: Sendable {
         }
         if let joined = try joined(directory, genesis, opened) { return joined }
         throw NodeError(
-            .damaged, "the keys in \(directory.keys) are of no node of this network",
-            hint: "keys and genesis belong together; restore both from the same backup")
+            .damaged, "the keys in \(directory.keys) do not belong to any node of this network",
+            hint: "the keys and the genesis file must match; restore both from the same backup")
     }
 
     /// What a node is whose member joined later; `nil` where the directory holds no such.

@@ -30,8 +30,8 @@ package struct ProvidersEdit: Sendable {
         guard let new = configuration.providers.last else { return }
         do { if !(new is PeerProvider) { try await new.tryOut() } } catch {
             throw NodeError(
-                .unavailable, "\(new.name) does not keep a fragment: \(error)",
-                hint: "check its place and who may write there, then run it again")
+                .unavailable, "\(new.name) failed to store a test fragment: \(error)",
+                hint: "check its location and write permissions, then run the command again")
         }
         try write(text)
     }
@@ -48,7 +48,9 @@ package struct ProvidersEdit: Sendable {
         {
             throw NodeError(
                 error.code, error.message,
-                hint: "where too few are left, `cairn vault provider add` another first")
+                hint: "if too few storage backends remain, add one first with `cairn vault "
+                    + "provider add`"
+            )
         }
         try write(text)
     }
@@ -64,7 +66,7 @@ package struct ProvidersEdit: Sendable {
         }
         guard isMarked, state(of: name) == .drained else {
             throw NodeError(
-                .conflict, "fragments may lie at \(name)",
+                .conflict, "\(name) may still store fragments",
                 hint: "run `cairn vault provider drain \(name)` first, and wait until it is empty")
         }
         file.entries.remove(at: index)
@@ -103,9 +105,10 @@ package struct ProvidersEdit: Sendable {
             }
             guard let index else {
                 throw NodeError(
-                    .notFound, "there is no provider \(name)",
-                    hint: "\(directory.providersFile) names them; without it they are 1 to "
-                        + "\(DataDirectory.providerCount)")
+                    .notFound, "there is no storage backend \(name)",
+                    hint: "\(directory.providersFile) lists them; without that file they are 1 to "
+                        + "\(DataDirectory.providerCount)"
+                )
             }
             return index
         }
@@ -128,8 +131,9 @@ package struct ProvidersEdit: Sendable {
     private func read() throws -> File {
         guard FileSystem.exists(directory.genesis) else {
             throw NodeError(
-                .notFound, "\(directory.path) holds no network: there is no genesis.cairn",
-                hint: "name a node's folder with --data DIR")
+                .notFound,
+                "\(directory.path) is not a node's data directory: genesis.cairn is missing",
+                hint: "specify a node's data directory with --data DIR")
         }
         // What cannot be used is told in its own words.
         _ = try ProvidersFile.configuration(directory)

@@ -89,7 +89,7 @@ package struct ProvidersFile: Decodable {
         scrubDays = try number(.scrubDays, or: pace.days)
         scrubMiBPerSecond = try number(.scrubMiBPerSecond, or: pace.bytesPerSecond >> 20)
         guard (0...3_650).contains(scrubDays), (1...100_000).contains(scrubMiBPerSecond) else {
-            throw Problem(text: "scrubDays is 0 to 3650, scrubMiBPerSecond 1 to 100000")
+            throw Problem(text: "scrubDays must be 0 to 3650, and scrubMiBPerSecond 1 to 100000")
         }
     }
 
@@ -105,7 +105,7 @@ package struct ProvidersFile: Decodable {
         static func requireKnown(_ decoder: any Decoder, _ known: [String]) throws {
             for key in try decoder.container(keyedBy: AnyKey.self).allKeys
             where !known.contains(key.stringValue) {
-                throw Problem(text: "there is no setting \(key.stringValue)")
+                throw Problem(text: "unknown setting \(key.stringValue)")
             }
         }
     }
@@ -142,7 +142,8 @@ extension ProvidersFile {
             try configuration.check()
             try requirePlaces(configuration.providers)
             if let name = file.tokenIndex, holder(name, among: configuration) == nil {
-                throw Problem(text: "tokenIndex names a provider that is a peer, not \(name)")
+                throw Problem(
+                    text: "tokenIndex must name a storage backend that is a peer, not \(name)")
             }
         } catch let error as NodeError {
             throw error
@@ -165,7 +166,9 @@ extension ProvidersFile {
                 continue
             }
             throw Problem(
-                text: "\(provider.name) lies where \(other) does: both would be lost at once")
+                text:
+                    "\(provider.name) has the same location as \(other): both would be lost at once"
+            )
         }
     }
 
@@ -223,22 +226,22 @@ extension ProvidersFile {
     package static func unusable(_ directory: DataDirectory, _ what: String) -> NodeError {
         NodeError(
             .conflict, "\(directory.providersFile): \(what)",
-            hint: "docs/operations/storage.md shows what stands in it")
+            hint: "docs/operations/storage.md describes the file's format")
     }
 
     private static func words(_ error: DecodingError) -> String {
         switch error {
         case .keyNotFound(let key, _): "\(key.stringValue) is missing"
         case .typeMismatch(_, let context), .valueNotFound(_, let context):
-            "\(context.codingPath.last?.stringValue ?? "a value") is of another kind"
-        default: "it is not JSON"
+            "\(context.codingPath.last?.stringValue ?? "a value") has the wrong type"
+        default: "the file is not valid JSON"
         }
     }
 
     /// An ISO 3166-1 code of two letters.
     fileprivate static func jurisdiction(_ code: String) throws -> String {
         guard code.utf8.count == 2, code.utf8.allSatisfy({ (0x41...0x5a).contains($0) }) else {
-            throw Problem(text: "a jurisdiction is an ISO 3166-1 code such as DE, not \(code)")
+            throw Problem(text: "jurisdiction must be an ISO 3166-1 code such as DE, not \(code)")
         }
         return code
     }
@@ -258,24 +261,24 @@ extension ProvidersFile.Entry {
             }
         }
         guard isPlain, (1...Self.nameBytesMax).contains(name.utf8.count) else {
-            throw ProvidersFile.problem("a name has 1 to 64 letters, digits, '-', '.' and '_'")
+            throw ProvidersFile.problem("a name must have 1 to 64 letters, digits, '-', '.' or '_'")
         }
         let jurisdiction = try jurisdiction.map(ProvidersFile.jurisdiction)
         if peer != nil || member != nil { return try peerProvider(jurisdiction) }
         if let path = self.directory {
             guard bucket == nil, endpoint == nil, region == nil, credentials == nil else {
-                throw ProvidersFile.problem("\(name) is a directory, or a bucket, not both")
+                throw ProvidersFile.problem("\(name) must be a directory or a bucket, not both")
             }
             return DirectoryProvider(
                 name: name, path: try folder(path, directory), jurisdiction: jurisdiction)
         }
         guard let bucket, let endpoint, let region else {
             throw ProvidersFile.problem(
-                "\(name) has neither a directory nor bucket, endpoint and region, nor a peer")
+                "\(name) needs a directory, a peer, or a bucket with endpoint and region")
         }
         let style = addressing ?? S3Bucket.Addressing.path.rawValue
         guard let addressing = S3Bucket.Addressing(rawValue: style) else {
-            throw ProvidersFile.problem("the addressing of \(name) is path or host")
+            throw ProvidersFile.problem("the addressing of \(name) must be path or host")
         }
         return S3Provider(
             name: name,
@@ -289,13 +292,13 @@ extension ProvidersFile.Entry {
     private func peerProvider(_ jurisdiction: String?) throws -> PeerProvider {
         guard directory == nil, bucket == nil, endpoint == nil, region == nil, credentials == nil
         else {
-            throw ProvidersFile.problem("\(name) is a peer, a directory or a bucket, one alone")
+            throw ProvidersFile.problem("\(name) must be only one of peer, directory and bucket")
         }
         guard let peer, peer.hasPrefix("https://"),
             let member = member.flatMap(Identifier.init(hex:))
         else {
             throw ProvidersFile.problem(
-                "\(name) needs the https address of a node as peer, and the id of its member")
+                "\(name) needs a node's https URL in peer, and its member's id in member")
         }
         return PeerProvider(name: name, address: peer, member: member, jurisdiction: jurisdiction)
     }
@@ -307,8 +310,9 @@ extension ProvidersFile.Entry {
         let start = "\(directory.path)/providers/"
         guard !place.hasPrefix(start) || !place.dropFirst(start.count).contains("/") else {
             throw ProvidersFile.problem(
-                "\(name) must lie directly in the folder providers, or elsewhere: a backup takes "
-                    + "no folders of folders")
+                "\(name) must be directly inside the providers directory, or outside it: backups "
+                    + "skip nested directories"
+            )
         }
         return place
     }

@@ -72,13 +72,13 @@ package final class ReplayTable: Sendable {
     package func keep(_ entry: ReplayGuard.Remembered, nowSeconds: Int64) throws {
         try state.withLock { state in
             guard let slot = state.slot(for: entry.signer, nowSeconds: nowSeconds) else {
-                throw NodeError(.busy, "too many requests are signed ahead of their time")
+                throw NodeError(.busy, "too many requests have a signature dated in the future")
             }
             let bytes = ReplayTable.bytes(entry)
             let written = pwrite(
                 state.descriptor, bytes, bytes.count, off_t(slot * ReplayTable.slotBytes))
             guard written == bytes.count, fdatasync(state.descriptor) == 0 else {
-                throw NodeError(.busy, "a request signed ahead of its time cannot be noted")
+                throw NodeError(.busy, "cannot record a future-dated request for replay protection")
             }
             state.seconds[slot] = entry.created
             state.signers[slot] = entry.signer

@@ -17,7 +17,7 @@ package enum SensitivityFile {
         } catch {
             throw NodeError(
                 .conflict, "\(path), line \(error.line): \(error.reason)",
-                hint: "docs/guides/sensitivity.md shows what stands in it")
+                hint: "docs/guides/sensitivity.md describes the file's format")
         }
     }
 }

@@ -36,7 +36,7 @@ package final class SpaceGuard: Sendable {
         }
         guard free >= reserveBytes + bytes else {
             throw NodeError(
-                .storageFull, "the disk is nearly full; writes are refused, reads go on",
+                .storageFull, "the disk is nearly full; writes are refused, but reads still work",
                 hint: "free space on the node's disk, then try again")
         }
     }

@@ -48,13 +48,16 @@ struct AccessCheck {
         if FileSystem.exists(directory.accessRestored) {
             report.warn(
                 AccessCheck.part, directory.accessLog,
-                "it has \(receipts) receipts and the ledger a root over \(root.receipts) others: "
-                    + "it is of an older backup, and the next root will say so")
+                "the audit log has \(receipts) events, but the ledger's root covers "
+                    + "\(root.receipts) different ones: the log is from an older backup, and the "
+                    + "next root will record that"
+            )
         } else {
             report.damage(
                 AccessCheck.part, directory.accessLog,
-                "the root that the ledger has over \(root.receipts) receipts is not that of these "
-                    + "\(receipts)")
+                "the ledger's root over \(root.receipts) audit events does not match the "
+                    + "\(receipts) in this log"
+            )
         }
     }
 }

@@ -34,8 +34,9 @@ package struct DataVerifier: Sendable {
         var report = VerificationReport()
         guard FileSystem.exists(directory.genesis) else {
             throw NodeError(
-                .notFound, "\(directory.path) holds no network: there is no genesis.cairn",
-                hint: "name the data directory of a node with --data DIR")
+                .notFound,
+                "\(directory.path) is not a node's data directory: genesis.cairn is missing",
+                hint: "specify a node's data directory with --data DIR")
         }
         guard let identity = try openIdentity(&report) else { return report }
         report.network = identity.genesis.digest.description
@@ -52,7 +53,7 @@ package struct DataVerifier: Sendable {
                 bytes: try FileSystem.read(directory.genesis, limitBytes: WireLimit.genesisBytes))
         } catch {
             let reason = (error as? NodeError)?.message ?? "\(error)"
-            report.damage("genesis", directory.genesis, "it does not check: \(reason)")
+            report.damage("genesis", directory.genesis, "the file is not valid: \(reason)")
             return nil
         }
         do {
@@ -128,9 +129,11 @@ extension DataVerifier {
                 if try inspector.keysLeft(of: [locator]).isEmpty { return }
                 // As a crash leaves it, or a backup that is older than the keys.
                 if error as? VaultError == .unnamed(locator) {
-                    report.warn("records", place, "only its keys are here; its custodian has it")
+                    report.warn(
+                        "records", place,
+                        "only the copy's keys are stored here; the custodian has the content")
                 } else {
-                    report.damage("records", place, "it cannot be rebuilt: \(error)")
+                    report.damage("records", place, "the copy cannot be rebuilt: \(error)")
                 }
             }
         }

@@ -32,11 +32,12 @@ struct ErasedCheck {
             guard let version = gone[locator] else { continue }
             report.damage(
                 "records", "record \(version.record) version \(version.version)",
-                "it was erased, and its keys are still there")
+                "the version was erased, but its keys still exist")
         }
         for record in underWay.sorted() {
             report.warn(
-                "records", "record \(record)", "it is being erased; the next start goes on with it")
+                "records", "record \(record)",
+                "erasure is in progress and resumes at the next start")
         }
     }
 }

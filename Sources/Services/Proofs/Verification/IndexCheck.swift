@@ -24,7 +24,7 @@ struct IndexCheck {
             report.warn("index", directory, IndexError.clear.description)
             return
         } catch {
-            report.damage("index", directory, "it does not open: \(error)")
+            report.damage("index", directory, "cannot be opened: \(error)")
             return
         }
         defer { try? copy.close() }
@@ -42,8 +42,10 @@ struct IndexCheck {
             if !isCurrent {
                 report.warn(
                     "index", directory,
-                    "an earlier version made it, and its search rows were not compared; to have it "
-                        + "built again, stop the node and remove \(Index.fileName) there")
+                    "an earlier Cairn version built the index, so its search rows were not "
+                        + "compared; to rebuild it, stop the node and remove "
+                        + "\(Index.fileName) there"
+                )
             }
             var missing = Set(
                 versions.filter { $0.value.contains { $0.committed.height <= applied } }.keys)
@@ -60,7 +62,7 @@ struct IndexCheck {
                 }
             }
             for record in missing.sorted() {
-                report.damage("index", "record \(record)", "the index does not know it")
+                report.damage("index", "record \(record)", "the record is missing from the index")
             }
             if orphans > 0 {
                 report.damage("index", directory, "\(orphans) search rows belong to no resource")
@@ -75,9 +77,9 @@ struct IndexCheck {
         var records = 0
         _ = try copy.index.forEachRecord { _ in records += 1 }
         if records == 0 {
-            report.warn("index", directory, "it is empty; the next start builds it")
+            report.warn("index", directory, "the index is empty; the next start builds it")
         } else {
-            report.damage("index", directory, "it does not say which blocks it holds")
+            report.damage("index", directory, "the index has records but no block height")
         }
     }
 
@@ -88,9 +90,11 @@ struct IndexCheck {
         let heights = UInt64(report.blocks) + before
         if applied >= heights {
             report.damage(
-                "index", directory, "it holds height \(applied), the chain has \(heights) blocks")
+                "index", directory,
+                "the index is at height \(applied), but the chain has \(heights) blocks")
         } else if applied + 1 < heights {
-            report.warn("index", directory, "it is behind; the next start brings it up")
+            report.warn(
+                "index", directory, "the index is behind the chain; the next start updates it")
         }
     }
 
@@ -101,7 +105,7 @@ struct IndexCheck {
         _ record: IndexedRecord, _ expected: [CheckedVersion], isCurrent: Bool
     ) -> String? {
         guard let first = expected.first, let newest = expected.last else {
-            return "the chain committed no such record"
+            return "the record is in the index but not on the chain"
         }
         let row = newest.row
         // Where another record had its id before, it goes by its first locator.
@@ -112,9 +116,11 @@ struct IndexCheck {
             newest.isOverlooked || record.row.subject == newest.patient,
             record.row.access == newest.access,
             record.row.createdHeight == expected.first?.committed.height
-        else { return "its row differs from the newest version" }
+        else { return "the index row differs from the newest version" }
         guard record.versions.count == expected.count else {
-            return "it has \(record.versions.count) versions, \(expected.count) were committed"
+            return
+                "the index has \(record.versions.count) versions, but \(expected.count) were "
+                + "committed"
         }
         for (found, wanted) in zip(record.versions, expected) {
             guard found.version == UInt64(wanted.row.version), found.locator == wanted.row.locator,
@@ -122,11 +128,11 @@ struct IndexCheck {
                 found.transaction == wanted.committed.transaction,
                 found.lastUpdatedMs == wanted.row.lastUpdatedMs, found.type == wanted.row.type,
                 found.fhirId == record.row.fhirId, found.isDeleted == wanted.row.deleted
-            else { return "its row of version \(wanted.row.version) differs" }
+            else { return "the index row of version \(wanted.row.version) differs from the chain" }
         }
         let entries = digest(record.entries)
         guard digest(record.packedEntries) == entries, entries == newest.entries || !isCurrent
-        else { return "its search rows differ from its content" }
+        else { return "the search rows differ from the record's content" }
         return nil
     }
 

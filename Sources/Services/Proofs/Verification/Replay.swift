@@ -52,11 +52,13 @@ struct Replay {
             if let applied, record.height == applied.height, !broken { compare(applied, &report) }
         }
         if let tip { report.head = "\(tip.height) \(tip.hash)" }
-        if tip == nil { report.damage("chain", directory.chain, "there is no block") }
+        if tip == nil { report.damage("chain", directory.chain, "the chain has no blocks") }
         if let applied, applied.height > tip?.height ?? 0, !broken {
             report.damage(
                 "chain", directory.chain,
-                "it ends at height \(tip?.height ?? 0), the state has height \(applied.height)")
+                "the chain ends at height \(tip?.height ?? 0), but the state is at height "
+                    + "\(applied.height)"
+            )
         }
     }
 
@@ -76,7 +78,7 @@ struct Replay {
             ) { height, block in
                 guard let record = places[height], record.payload == block else {
                     throw NodeError(
-                        .damaged, "the chain has another block at height \(height), or none")
+                        .damaged, "the chain's block at height \(height) is different or missing")
                 }
                 return record.position
             }.run(directory.snapshot)
@@ -98,7 +100,8 @@ struct Replay {
             let block = try Block(bytes: record.payload)
             let executed = try await execute(block)
             guard executed.block.bytes == record.payload else {
-                throw NodeError(.damaged, "the block is not what its batch and the state lead to")
+                throw NodeError(
+                    .damaged, "the block differs from the result of re-executing its batch")
             }
             try memory.commit(executed.commit(at: record.position))
             tip = executed.tip
@@ -158,17 +161,17 @@ extension ChainFinding {
     /// What is wrong, without the place.
     fileprivate var reason: String {
         switch kind {
-        case .segmentHeaderDamaged: "the segment's header is not as it was written"
-        case .foreignSegment: "the segment is of another network or channel"
-        case .unknownFile: "it is no segment of a chain"
-        case .recordDamaged: "the record of height \(height) is not as it was written"
+        case .segmentHeaderDamaged: "the segment header is damaged"
+        case .foreignSegment: "the segment belongs to another network or channel"
+        case .unknownFile: "the file is not a chain segment"
+        case .recordDamaged: "the record at height \(height) is damaged"
         case .tornTail(let bytes):
-            "\(bytes) bytes of a record that was never durable; the next start cuts them off"
+            "\(bytes) bytes of a record that was never durable; the next start truncates them"
         case .heightUnexpected(let found):
-            "a record of height \(found) lies where height \(height) belongs"
+            "found a record of height \(found) where height \(height) was expected"
         case .tailMissing(let last):
-            last.map { "the chain ends at height \($0), height \(height) was durable" }
-                ?? "the chain is empty, height \(height) was durable"
+            last.map { "the chain ends at height \($0), but height \(height) was durable" }
+                ?? "the chain is empty, but height \(height) was durable"
         }
     }
 }

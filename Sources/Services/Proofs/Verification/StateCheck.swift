@@ -17,17 +17,20 @@ struct StateCheck {
             if store.isOlderForm {
                 report.warn(
                     "state", directory,
-                    "an earlier version wrote it; the next start builds it again from the chain")
+                    "an earlier Cairn version wrote the state; the next start rebuilds it from "
+                        + "the chain"
+                )
                 return nil
             }
             guard let head = try store.head() else {
                 report.warn(
-                    "state", directory, "it is empty; the next start builds it from the chain")
+                    "state", directory,
+                    "the state is empty; the next start builds it from the chain")
                 return nil
             }
             height = head.height
         } catch {
-            report.damage("state", directory, "it does not open: \(error)")
+            report.damage("state", directory, "cannot be opened: \(error)")
             return nil
         }
     }
@@ -45,7 +48,7 @@ struct StateCheck {
                 if let wrong = comparison.firstWrong {
                     report.damage(
                         "state", "\(directory), \(kind) entry \(Hex.encode(wrong))",
-                        "it is not what the chain leads to")
+                        "the entry differs from the replayed chain")
                 }
             } catch {
                 report.damage("state", "\(directory), \(kind) entries", "\(error)")

@@ -25,12 +25,13 @@ struct VersionCheck {
         do {
             let version = try result.get()
             guard holds(committed.commitment, version) else {
-                report.damage("records", place, "the content is not what its commitment names")
+                report.damage("records", place, "the content does not match its commitment")
                 return
             }
             let sidecar = try Sidecar(bytes: version.sidecar)
             guard sidecar.record == committed.record, sidecar.version == committed.version else {
-                report.damage("records", place, "the sidecar is of another version")
+                report.damage(
+                    "records", place, "the stored metadata (sidecar) belongs to another version")
                 return
             }
             let content = version.content ?? []
@@ -41,7 +42,8 @@ struct VersionCheck {
                 CheckedVersion(
                     committed: committed, indexed: indexed, isOverlooked: overlooked != nil))
         } catch {
-            report.damage("records", place, "it cannot be rebuilt from fragments: \(error)")
+            report.damage(
+                "records", place, "the version cannot be rebuilt from fragments: \(error)")
         }
     }
 

@@ -39,8 +39,8 @@ package final class AnswerMemoryBudget: Sendable {
         guard let all else {
             throw NodeError(
                 .tooLarge,
-                "the answer would have more than \(AnswerMemoryBudget.bytesMax >> 20) MiB",
-                hint: "ask for this by itself")
+                "the response would exceed \(AnswerMemoryBudget.bytesMax >> 20) MiB",
+                hint: "send this as a separate request")
         }
         return all
     }

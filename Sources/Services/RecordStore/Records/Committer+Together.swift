@@ -73,7 +73,7 @@ extension Committer {
         let versions = try versions(item.writes, item.naming)
         guard versions.allSatisfy({ $0.sidecar.count <= Limits.sidecarBytes }) else {
             throw NodeError(
-                .tooLarge, "what the node keeps beside this content is too large",
+                .tooLarge, "the metadata stored with this resource is too large",
                 hint: "split the resource: it has too many references")
         }
         return versions

@@ -241,12 +241,12 @@ package enum VaultProblem {
         switch error {
         case .full:
             return NodeError(
-                .storageFull, "no space left for sealed records; nothing was stored",
-                hint: "free space where the providers lie, then try again")
+                .storageFull, "no space left for encrypted records; nothing was stored",
+                hint: "free space on the storage backends, then try again")
         case .providersUnavailable:
             return NodeError(
-                .unavailable, "too few storage providers answer; nothing was stored",
-                hint: "bring the providers back, then try again")
+                .unavailable, "too few storage backends are reachable; nothing was stored",
+                hint: "bring the storage backends online, then try again")
         case .busy:
             return NodeError(
                 .unavailable, "too many large writes are under way; nothing was stored",
@@ -254,11 +254,11 @@ package enum VaultProblem {
         case .unrecoverable:
             return NodeError(
                 .unavailable, "too few fragments of this record are reachable at the moment",
-                hint: "bring the missing providers back; cairn verify names the fragments")
+                hint: "bring the missing storage backends online; cairn verify lists the fragments")
         default:
             return NodeError(
-                .damaged, "the sealed record does not open",
-                hint: "run cairn verify on the node's data; it names what is damaged")
+                .damaged, "the record cannot be decrypted",
+                hint: "run cairn verify on the node's data; it reports what is damaged")
         }
     }
 }

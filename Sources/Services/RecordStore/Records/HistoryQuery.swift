@@ -18,7 +18,7 @@ package struct HistoryQuery: Sendable {
                 before = UInt32(try HistoryQuery.number(name, value, 1...Int(UInt32.max)))
             default:
                 throw NodeError(
-                    .badRequest, "a history takes only _count and _cursor",
+                    .badRequest, "_history supports only _count and _cursor",
                     hint: "leave the other parameters out")
             }
         }
@@ -38,7 +38,8 @@ package struct HistoryQuery: Sendable {
     ) throws -> Int {
         guard let number = Int(text), range.contains(number), String(number) == text else {
             throw NodeError(
-                .badRequest, "\(name) is a number from \(range.lowerBound) to \(range.upperBound)")
+                .badRequest,
+                "\(name) must be a number from \(range.lowerBound) to \(range.upperBound)")
         }
         return number
     }

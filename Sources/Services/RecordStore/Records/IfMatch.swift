@@ -21,7 +21,7 @@ struct IfMatch {
             inside.utf8.allSatisfy({ $0 > 0x20 && $0 != UInt8(ascii: "\"") && $0 != 0x7f })
         else {
             throw NodeError(
-                .badRequest, "If-Match is no list of entity tags",
+                .badRequest, "If-Match is not a valid list of entity tags",
                 hint: "send the ETag of the version that you read, such as W/\"3\"")
         }
         return String(inside)
@@ -41,7 +41,7 @@ struct IfMatch {
         }
         guard isAny || tags.contains(String(current.version)) else {
             throw NodeError(
-                .preconditionFailed, "If-Match names another version of this \(type)",
+                .preconditionFailed, "If-Match does not match the current version of this \(type)",
                 hint: "read it again and repeat your change on the newest version")
         }
     }

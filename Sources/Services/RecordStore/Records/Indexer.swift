@@ -111,10 +111,11 @@ package final class Indexer: Sendable {
 
     /// Somebody started a copy of the folder beside it, or put an older one in its place.
     private static let writtenElsewhere = NodeError(
-        .damaged, "this node wrote a record whose keys are not in this folder",
-        hint: "where a copy of the folder runs as well, stop that one for good; then, or where "
-            + "this is an older copy, make an empty file named restored in the folder, and start "
-            + "the node again")
+        .damaged, "this node wrote a record whose keys are not in this data directory",
+        hint: "if a copy of this directory is also running, stop it permanently; then, or if this "
+            + "is an older copy, create an empty file named restored in the directory and restart "
+            + "the node"
+    )
 
     private func read(_ locator: Identifier) async throws -> IndexedVersion {
         var sidecar = try Sidecar(bytes: try await vault.openSidecar(locator))

@@ -14,9 +14,10 @@ extension Planner {
             Planner.optsOut(consent) || consent["provision"].map(Planner.denies) ?? false
         else { return }
         throw NodeError(
-            .unprocessable, "as a record, a Consent forbids nobody anything",
-            hint: "send it to /api/v1/consents and stamp what comes back, or use cairn consent "
-                + "refuse; what held elsewhere is stored with the status inactive")
+            .unprocessable, "a Consent stored as a plain resource does not restrict access",
+            hint: "send it to /api/v1/consents and sign the response, or use cairn consent refuse; "
+                + "store a Consent that applied elsewhere with the status inactive"
+        )
     }
 
     /// Whether its rule alone keeps all out, and no provision says more than for how long.

@@ -14,11 +14,13 @@ extension Planner {
         guard request.caller.tier.rawValue < least else { return }
         guard least == Tier.bound.rawValue else {
             throw NodeError(
-                .forbidden, "at this member records are written by the author's own key alone",
-                hint: "sign the request with a wallet key (RFC 9421), or stamp what it writes")
+                .forbidden, "this member requires writes to be signed with the author's own key",
+                hint: "sign the request with a wallet key (RFC 9421), or send a Cairn-Stamp for "
+                    + "the write"
+            )
         }
         throw NodeError(
-            .forbidden, "at this member a token writes records only where it is bound to a key",
-            hint: "bind it by DPoP (RFC 9449), or sign the request with a wallet key (RFC 9421)")
+            .forbidden, "this member accepts writes with a token only if it is bound to a key",
+            hint: "bind it with DPoP (RFC 9449), or sign the request with a wallet key (RFC 9421)")
     }
 }

@@ -82,7 +82,7 @@ package struct Planner {
         guard matches.count < 2 else {
             throw NodeError(
                 .preconditionFailed, "If-None-Exist matches more than one \(type)",
-                hint: "make the criteria precise")
+                hint: "narrow the criteria")
         }
         target.satisfiedBy = matches.first
         return target
@@ -106,7 +106,7 @@ package struct Planner {
         if let current, try request.reader?.hides(current, for: .update) == true {
             try check(ifMatch, against: nil, type: type)
             throw NodeError(
-                .forbidden, "another \(type) has this id, and it is not for you to see",
+                .forbidden, "another \(type) has this id, and you may not see it",
                 hint: "let the server choose an id: POST it")
         }
         // Before a condition is compared: a copy's version says nothing to whoever wants to write.
@@ -126,7 +126,8 @@ package struct Planner {
             throw NodeError(erased: erasure)
         }
         guard request.stamp?.follows == nil else {
-            throw NodeError(.conflict, "the stamp follows a version of a record that is not there")
+            throw NodeError(
+                .conflict, "the Cairn-Stamp refers to a version of a record that does not exist")
         }
         let record = newRecord(position)
         var target = Target(
@@ -168,8 +169,8 @@ package struct Planner {
         else {
             try request.reader?.noteNamed([current])
             var error = NodeError(
-                .conflict, "the stamp does not follow the record's newest version",
-                hint: "stamp it anew with the record and version in the answer's headers")
+                .conflict, "the Cairn-Stamp is not based on the record's newest version",
+                hint: "sign again with the record and version from the response headers")
             error.existing = (current.record.description, index.newest(current))
             throw error
         }
@@ -188,7 +189,7 @@ package struct Planner {
             if let id { parameters.append(("_id", id)) }
             let query = try SearchQuery(type: type, parameters: parameters, base: request.base)
             guard !query.criteria.isEmpty else {
-                throw NodeError(.badRequest, "If-None-Exist names no criteria")
+                throw NodeError(.badRequest, "If-None-Exist has no search criteria")
             }
             return query
         } catch let error as SearchError {
@@ -204,8 +205,8 @@ package struct Planner {
     func validate(_ resource: JSONView, type: String) throws {
         guard type != "Subscription" else {
             throw NodeError(
-                .unprocessable, "a Subscription is no record",
-                hint: "begin one with POST /fhir/Subscription, and end it with DELETE")
+                .unprocessable, "a Subscription cannot be stored as a record",
+                hint: "create one with POST /fhir/Subscription, and end it with DELETE")
         }
         let issues = validator.validate(resource, expectedType: type)
         guard issues.contains(where: \.isError) else {
@@ -216,8 +217,10 @@ package struct Planner {
         let structural = issues.contains(where: \.isStructural)
         throw NodeError(
             structural ? .badRequest : .unprocessable,
-            structural ? "this is no FHIR R4 \(type)" : "the \(type) breaks rules of FHIR R4",
-            hint: "correct the elements that are named, then send it again", issues: issues)
+            structural
+                ? "this is not a valid FHIR R4 \(type)"
+                : "the \(type) violates FHIR R4 constraints",
+            hint: "correct the listed elements, then send the resource again", issues: issues)
     }
 
     /// The write of a FHIR resource with its references resolved.

@@ -43,13 +43,13 @@ package final class RecordIndex: Sendable {
             return try body()
         } catch IndexError.altered {
             throw NodeError(
-                .damaged, "the query index was altered on the disk, or is damaged",
-                hint:
-                    "stop the node, remove index/\(Index.fileName) from its folder, and "
-                    + "start it: it builds the index again")
+                .damaged, "the search index was altered on disk, or is damaged",
+                hint: "stop the node, remove index/\(Index.fileName) from its data directory, and "
+                    + "restart it to rebuild the index"
+            )
         } catch IndexError.full {
             throw NodeError(
-                .storageFull, "no space left for the query index",
+                .storageFull, "no space left for the search index",
                 hint: "free space on the node's disk, then try again")
         }
     }
@@ -191,12 +191,12 @@ package final class RecordIndex: Sendable {
             sealed = try sealedDocuments(plan, in: scope)
         } catch IndexError.cursorUnusable {
             throw NodeError(
-                .badRequest, "the _cursor is not one of this search",
-                hint: "follow the next link of a page as it is")
+                .badRequest, "the _cursor is not valid for this search",
+                hint: "follow the page's next link unchanged")
         } catch IndexError.queryTooLarge {
             throw NodeError(
-                .badRequest, "the search has too many values, or counts too much",
-                hint: "split it, or name a patient")
+                .badRequest, "the search has too many values, or too many matches to count",
+                hint: "split the search, or restrict it to one patient")
         }
         return Page(
             found: try result.rows.map(found), total: result.total.map(Int.init),

@@ -223,8 +223,8 @@ package final class FileUpload {
                 try await !records.replay(claim).isEmpty
             {
                 throw NodeError(
-                    .busy, "another request under this Idempotency-Key came first",
-                    hint: "send it again, to be compared with that one")
+                    .busy, "another request with this Idempotency-Key came first",
+                    hint: "send this request again; it is then compared with the first")
             }
             throw LedgerProblem.error(refusal.reason)
         }

@@ -40,15 +40,15 @@ extension Records {
         }
         guard bundle.entries.count <= WireLimit.writesPerIntent else {
             throw NodeError(
-                .tooLarge, "a bundle has at most \(WireLimit.writesPerIntent) entries",
-                hint: "split it")
+                .tooLarge, "a bundle may have at most \(WireLimit.writesPerIntent) entries",
+                hint: "split the bundle")
         }
         switch bundle.kind {
         case .transaction: return try await transaction(bundle, request)
         case .batch: return try await batch(bundle, request)
         default:
             throw NodeError(
-                .unprocessable, "only bundles of type transaction and batch can be carried out",
+                .unprocessable, "only bundles of type transaction or batch can be processed",
                 hint: "PUT or POST the resources of other bundles one by one, or use cairn load")
         }
     }
@@ -278,8 +278,9 @@ extension BundleEntry {
     fileprivate func requireRecord() throws {
         guard request?.interaction.type == "Subscription" else { return }
         throw NodeError(
-            .unprocessable, "entry \(index) is about a Subscription, which is no record",
-            hint: "send it by itself, to /fhir/Subscription")
+            .unprocessable,
+            "entry \(index) targets a Subscription, which is not supported in a bundle",
+            hint: "send it as a separate request to /fhir/Subscription")
     }
 
     /// What a repetition of the entry must ask for; `nil` for one that writes nothing.

@@ -56,7 +56,7 @@ extension Records {
         } catch let error as NodeError {
             return .failed(error)
         } catch {
-            return .failed(NodeError(.damaged, "the entry could not be carried out"))
+            return .failed(NodeError(.damaged, "the entry could not be processed"))
         }
     }
 
@@ -75,8 +75,8 @@ extension Records {
         case .delete: .written(WriteOutcome(effect: .unchanged, row: nil, receipt: nil))
         default:
             throw NodeError(
-                .unprocessable, "entry \(entry.index) asks for what this version does not do",
-                hint: "POST, PUT, DELETE and GET by id, and searches, are carried out")
+                .unprocessable, "entry \(entry.index) requests an unsupported interaction",
+                hint: "bundles support POST, PUT, DELETE, GET by id and searches")
         }
     }
 

@@ -16,8 +16,8 @@ extension Records {
             try await Task.sleep(for: .milliseconds(Self.indexLookMs))
         }
         throw NodeError(
-            .busy, "the first request under this Idempotency-Key is being finished",
-            hint: "ask again in a second")
+            .busy, "the first request with this Idempotency-Key is still in progress",
+            hint: "try again in a second")
     }
 
     private static var indexLooks: Int { 500 }

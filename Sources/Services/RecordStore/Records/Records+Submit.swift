@@ -79,12 +79,13 @@ extension Records {
         let intent = received.intent
         guard !item.stamps.isEmpty || intent.author == caller.person else {
             throw NodeError(
-                .forbidden, "the node stamps only for the person who asks",
-                hint: "stamp the intent with its author's key")
+                .forbidden, "the node signs only on behalf of the caller",
+                hint: "sign the intent with its author's key")
         }
         guard intent.contract == Contracts.Name.records.rawValue else {
             guard item.contents.isEmpty else {
-                throw NodeError(.badRequest, "only records commands carry content")
+                throw NodeError(
+                    .badRequest, "only commands of the records contract may carry content")
             }
             guard !item.stamps.isEmpty else { throw MalformedBytes("transaction", .tooMany) }
             try reader?.requireRoom(forQuestionOf: caller)
@@ -124,8 +125,8 @@ extension Records {
         }
         guard isOpened else {
             throw NodeError(
-                .badRequest, "a content is not what its commitment names",
-                hint: "commit to the exact bytes that are sent, under the secret that is sent")
+                .badRequest, "a content does not match its commitment",
+                hint: "compute the commitment from the exact bytes and the secret that you send")
         }
         guard content.mediaType.utf8.count <= Records.mediaTypeBytesMax else {
             throw NodeError(.badRequest, "a media type is too long")
@@ -149,11 +150,13 @@ extension Records {
             target.type = view["resourceType"]?.string ?? ""
             try planner.validate(view, type: target.type)
             guard current == nil || current?.type == target.type else {
-                throw NodeError(.unprocessable, "a record keeps its type")
+                throw NodeError(.unprocessable, "a record's resource type cannot change")
             }
             resource = view
         } else if form.isFile, target.type != "Binary" {
-            throw NodeError(.unprocessable, "a record keeps its type, and a file is a Binary")
+            throw NodeError(
+                .unprocessable,
+                "a record's resource type cannot change, and a file must be a Binary")
         }
         var planned = try planner.submitted(
             target, write, content, form: form, resource: resource, author: author)

@@ -31,8 +31,8 @@ extension Records {
             try planner.validate(resource, type: type)
             guard resource["id"]?.string == id else {
                 throw NodeError(
-                    .badRequest, "the resource's id is not the one of the URL",
-                    hint: "put the same id into both")
+                    .badRequest, "the resource's id does not match the id in the URL",
+                    hint: "use the same id in both")
             }
             let target = try planner.updateTarget(
                 type: type, id: id, ifMatch: ifMatch, position: 0)
@@ -59,7 +59,7 @@ extension Records {
         do {
             let document = try JSONDocument(parsing: body)
             guard document.root.kind == .object else {
-                throw NodeError(.badRequest, "the body is no JSON object")
+                throw NodeError(.badRequest, "the body is not a JSON object")
             }
             return document.root
         } catch let error as JSONError {
@@ -161,7 +161,7 @@ extension Records {
             key.utf8.allSatisfy({ (0x21...0x7e).contains($0) })
         else {
             throw NodeError(
-                .badRequest, "Idempotency-Key has 1 to 255 visible ASCII characters",
+                .badRequest, "Idempotency-Key must have 1 to 255 visible ASCII characters",
                 hint: "use a random one, such as a UUID, for each new request")
         }
         return claimKeys.idempotency(author: request.caller.person, key: key, entry: entry)
@@ -178,26 +178,26 @@ package enum LedgerProblem {
                 hint: "read the newest version and repeat your change")
         case "outside-window":
             NodeError(
-                .badRequest, "the stamp's validity window does not cover this moment",
-                hint: "check the clock of the stamping machine, then stamp anew")
+                .badRequest, "the current time is outside the signature's validity window",
+                hint: "check the clock of the signing machine, then sign again")
         case "duplicate":
             NodeError(
-                .conflict, "this stamped intent was accepted before",
-                hint: "stamp a new intent for a new write")
+                .conflict, "this signed intent was already accepted",
+                hint: "sign a new intent for a new write")
         case "contract-paused":
             NodeError(
                 .unavailable, "the members have paused the records contract; nothing was stored",
-                hint: "reads go on; `cairn network contracts` shows what is paused")
+                hint: "reads still work; `cairn network contracts` shows what is paused")
         case "record-erased":
-            NodeError(.gone, "this record was erased for good; nothing can be written to it")
+            NodeError(.gone, "this record was permanently erased; nothing can be written to it")
         case "legal-hold":
             NodeError(
-                .conflict, "legal-hold: a record must stay as long as a hold is on it",
+                .conflict, "legal-hold: a record under a legal hold must be kept",
                 hint: "`cairn erasure list` names the officer who placed it")
         case "erasure-waits", "erasure-closed", "same-officer":
             NodeError(
                 .conflict, "the ledger refused the transaction: \(reason)",
-                hint: "`cairn erasure list` shows how it stands, and who may go on")
+                hint: "`cairn erasure list` shows the request's status and who may act next")
         case "policy-not-met", "key-revoked", "stamp-invalid", "stamp-missing", "unknown-author",
             "stamp-not-allowed", "not-custodian":
             NodeError(
@@ -207,9 +207,9 @@ package enum LedgerProblem {
             "hand-over-not-accepted":
             NodeError(
                 .forbidden, "the ledger refused the transaction: \(reason)",
-                hint:
-                    "each hand-over names the stamp before it and one receiver, and that key alone "
-                    + "accepts it; stamp the intent anew")
+                hint: "each hand-over names the previous signature and one receiver, and only that "
+                    + "key can accept it; sign the intent again"
+            )
         default:
             NodeError(.refusedByLedger, "the ledger refused the transaction: \(reason)")
         }

@@ -72,7 +72,9 @@ package final class Records: Sendable {
             throw try state.missing(type, id)
         }
         let row = try self.row(current, version: version)
-        guard !row.deleted else { throw NodeError(.gone, "this version is the deletion") }
+        guard !row.deleted else {
+            throw NodeError(.gone, "this version is a deletion and has no content")
+        }
         return try await open(row)
     }
 

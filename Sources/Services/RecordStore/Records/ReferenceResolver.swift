@@ -145,8 +145,8 @@ final class ReferenceResolver {
                 if !isBundle, let own = base?.resource(url) { result.append((occurrence, own)) }
             case .urn where isTransaction && occurrence.text.hasPrefix("urn:uuid:"):
                 throw NodeError(
-                    .badRequest, "a urn:uuid reference names no entry of the transaction",
-                    hint: "give the entry it means that fullUrl")
+                    .badRequest, "a urn:uuid reference matches no entry of the transaction",
+                    hint: "set that fullUrl on the entry that it refers to")
             default: continue
             }
         }
@@ -175,7 +175,7 @@ final class ReferenceResolver {
         guard occurrence.kind != .uri, let meant = unnamed[occurrence.text] else { return nil }
         guard meant.count == 1 else {
             throw NodeError(
-                .badRequest, "a reference may mean several entries of the transaction",
+                .badRequest, "a reference matches several entries of the transaction",
                 hint: "give each of them a fullUrl")
         }
         return meant.first
@@ -208,7 +208,7 @@ final class ReferenceResolver {
         } catch let error as SearchError {
             throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
         } catch {
-            throw NodeError(.badRequest, "a conditional reference does not parse: \(error)")
+            throw NodeError(.badRequest, "a conditional reference is not valid: \(error)")
         }
         let matches = try matches(search)
         guard matches.count == 1 else {
@@ -216,7 +216,9 @@ final class ReferenceResolver {
                 .preconditionFailed,
                 "a conditional reference to \(type) matches "
                     + (matches.isEmpty ? "nothing" : "more than one resource"),
-                hint: "load the resources it names first, and make its criteria precise")
+                hint: "load the resource it refers to first, and use criteria that match only "
+                    + "that one"
+            )
         }
         found[text] = matches[0]
         return matches[0]

@@ -34,8 +34,8 @@ extension Records {
             }
             guard refusal.reason != RefusalReason.outsideWindow.rawValue else {
                 throw NodeError(
-                    .unavailable, "the transaction's window does not cover this moment",
-                    hint: "send the end again in a minute or two")
+                    .unavailable, "the current time is outside the transaction's validity window",
+                    hint: "send the last part again in a minute or two")
             }
             // What a block refused stays so.
             if refusal.receipt != nil { try await end(&draft) }
@@ -73,8 +73,11 @@ extension Records {
             guard let first = draft.stamp, stamp.seed == first.seed, stamp.follows == first.follows
             else {
                 throw NodeError(
-                    .badRequest, "the stamp is not of the seed with which the upload began",
-                    hint: "HEAD gives that stamp; sign it anew with a later window")
+                    .badRequest,
+                    "the Cairn-Stamp has a different seed from the one that began the upload",
+                    hint: "HEAD returns the first Cairn-Stamp; sign it again with a later "
+                        + "validity window"
+                )
             }
             if !draft.upload.isWhole { try await draft.setStamp(stamp) }
         }
@@ -84,8 +87,8 @@ extension Records {
 
     private static var staleStamp: NodeError {
         NodeError(
-            .conflict, "the stamp's window ended while the file came",
-            hint: "send the end again with a new Cairn-Stamp of the same seed")
+            .conflict, "the Cairn-Stamp expired during the upload",
+            hint: "send the last part again with a new Cairn-Stamp that has the same seed")
     }
 
     /// The write and its intent: those that were handed in before, as long as they may be accepted.

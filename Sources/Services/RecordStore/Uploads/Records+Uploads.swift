@@ -83,7 +83,7 @@ extension Records {
             guard part.isLast else { return UploadAnswer.more(status(draft)) }
             guard draft.lengthBytes ?? draft.sizeBytes == draft.sizeBytes else {
                 throw problem(
-                    NodeError(.badRequest, "less came than the length that was told before"), draft)
+                    NodeError(.badRequest, "the upload is shorter than its declared length"), draft)
             }
             do { return .finished(try await finish(&draft, request)) } catch {
                 throw problem(VaultProblem.error(error), draft)
@@ -136,8 +136,8 @@ extension Records {
 
     static var noUpload: NodeError {
         NodeError(
-            .notFound, "there is no such upload, or no longer",
-            hint: "an unfinished one ends after some days; begin a new one")
+            .notFound, "this upload does not exist or has expired",
+            hint: "unfinished uploads expire after a few days; start a new one")
     }
 
     private func requireOwn(_ draft: UploadDraft, _ request: WriteRequest) throws {
@@ -146,7 +146,7 @@ extension Records {
 
     func checkLength(_ bytes: UInt64) throws {
         guard bytes <= files.bytesMax else {
-            throw NodeError(.tooLarge, "a file has at most \(files.bytesMax) bytes")
+            throw NodeError(.tooLarge, "a file may have at most \(files.bytesMax) bytes")
         }
     }
 
@@ -154,13 +154,14 @@ extension Records {
         guard part.offset == draft.sizeBytes else {
             throw problem(
                 NodeError(
-                    .conflict, "the upload stands at byte \(draft.sizeBytes), not \(part.offset)",
-                    hint: "go on from there"), draft)
+                    .conflict, "the upload is at byte \(draft.sizeBytes), not \(part.offset)",
+                    hint: "resume from that offset"), draft)
         }
         guard let length = part.lengthBytes else { return }
         guard length >= part.offset, draft.lengthBytes.map({ $0 == length }) ?? true else {
             throw problem(
-                NodeError(.badRequest, "the file's length is not the one that was told before"),
+                NodeError(
+                    .badRequest, "the file's length differs from the length declared earlier"),
                 draft)
         }
         do {
@@ -177,7 +178,7 @@ extension Records {
         guard size <= draft.lengthBytes ?? .max else {
             // Nobody knows which bytes are the file's.
             try await end(&draft)
-            throw NodeError(.badRequest, "more came than the length that was told before")
+            throw NodeError(.badRequest, "the upload is longer than its declared length")
         }
         try committer.space.check(forBytes: UInt64(bytes.count))
         try await draft.upload.append(bytes, isProvisional: part.isSigned)

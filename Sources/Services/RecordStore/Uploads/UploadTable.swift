@@ -17,7 +17,7 @@ final class UploadTable: Sendable {
             guard drafts.count < FileLimits.uploadsMax, own < FileLimits.onesUploadsMax else {
                 throw NodeError(
                     .busy, "\(drafts.count) uploads are unfinished, \(own) of them yours",
-                    hint: "finish or cancel some; the oldest end by themselves")
+                    hint: "finish or cancel some; the oldest expire automatically")
             }
         }
     }

@@ -165,7 +165,7 @@ package final class Publication: Sendable {
             }
             return signature
         } catch {
-            let problem = (error as? NodeError)?.message ?? "it does not answer"
+            let problem = (error as? NodeError)?.message ?? "the witness does not respond"
             let now = clock()
             shared.withLock { shared in
                 shared.states[index].problem = problem
@@ -188,7 +188,8 @@ package final class Publication: Sendable {
                 let path = try reader.tiles(size: checkpoint.size).consistency(from: oldSize)
             else {
                 throw NodeError(
-                    .unavailable, "it has cosigned \(oldSize) leaves, more than are final here")
+                    .unavailable,
+                    "the witness has cosigned \(oldSize) leaves, more than are final here")
             }
             let request = WitnessRequest(oldSize: oldSize, path: path, checkpoint: checkpoint)
             let answer = try await transport.post(
@@ -199,16 +200,20 @@ package final class Publication: Sendable {
             case 409:
                 let size = try Publication.size(answer.body)
                 guard size != oldSize else {
-                    throw NodeError(.conflict, "it has cosigned another history of this log")
+                    throw NodeError(
+                        .conflict, "the witness has cosigned a different history of this log")
                 }
                 oldSize = size
                 shared.withLock { $0.states[index].size = size }
-            case 404: throw NodeError(.notFound, "it does not know this log")
-            case 403: throw NodeError(.forbidden, "it knows this log under another key")
-            default: throw NodeError(.unavailable, "it answers with status \(answer.status)")
+            case 404: throw NodeError(.notFound, "the witness does not know this log")
+            case 403: throw NodeError(.forbidden, "the witness has a different key for this log")
+            default:
+                throw NodeError(.unavailable, "the witness responded with status \(answer.status)")
             }
         }
-        throw NodeError(.unavailable, "others show it checkpoints of this log at the same time")
+        throw NodeError(
+            .unavailable,
+            "other nodes are sending the witness checkpoints of this log at the same time")
     }
 
     private static func read(
@@ -221,13 +226,16 @@ package final class Publication: Sendable {
                 if let seconds = key.verify(checkpoint.with(line)) { return (line, seconds) }
             }
         }
-        throw NodeError(.conflict, "its cosignature is not by the key that was configured")
+        throw NodeError(.conflict, "the witness's cosignature does not match the configured key")
     }
 
     private static func size(_ body: [UInt8]) throws -> UInt64 {
         guard let text = String(validating: body, as: UTF8.self), text.hasSuffix("\n"),
             let size = UInt64(text.dropLast()), "\(size)\n" == text
-        else { throw NodeError(.unavailable, "it does not say what it has cosigned") }
+        else {
+            throw NodeError(
+                .unavailable, "the witness did not report the log size that it has cosigned")
+        }
         return size
     }
 }

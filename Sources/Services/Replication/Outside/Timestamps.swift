@@ -91,9 +91,9 @@ package final class Timestamps: Sendable {
         guard let plan, plan.isRequired, try pendingMs() > plan.windowMs else { return }
         throw NodeError(
             .unavailable,
-            "no timestamp has come for \(plan.windowMs / 1_000) s, and this node takes no writes "
-                + "without; reads go on",
-            hint: "the node's operator finds the reason in its log and under /readyz")
+            "no timestamp was received for \(plan.windowMs / 1_000) s, and this node requires one "
+                + "to accept writes; reads still work",
+            hint: "the node's log and /readyz show the reason")
     }
 
     /// How long the oldest block that no timestamp covers has been there.
@@ -193,7 +193,7 @@ package final class Timestamps: Sendable {
             TimestampAuthority.responseBytesMax, nil)
         guard answer.status == 200 else {
             throw NodeError(
-                .unavailable, "the timestamp authority answers with status \(answer.status)")
+                .unavailable, "the timestamp authority responded with status \(answer.status)")
         }
         let timestamp = try await plan.authority.check(answer.body, of: request)
         let now = clock()
@@ -217,7 +217,7 @@ package final class Timestamps: Sendable {
         switch error {
         case let error as TimestampError: "\(error.rawValue): \(error.description)"
         case let error as NodeError: error.message
-        default: "the timestamp authority does not answer"
+        default: "the timestamp authority does not respond"
         }
     }
 }

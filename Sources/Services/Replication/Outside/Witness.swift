@@ -57,8 +57,10 @@ package final class Witness: Sendable {
                 let checkpoint = try? Checkpoint(note: text), checkpoint.origin == origin
             else {
                 throw NodeError(
-                    .damaged, "\(path) does not read back, which says what was cosigned last",
-                    hint: "put the log's newest checkpoint with this node's line in its place")
+                    .damaged, "\(path), which stores the last cosigned checkpoint, is damaged",
+                    hint: "replace it with the log's newest checkpoint that has this node's "
+                        + "cosignature"
+                )
             }
             newest[origin] = checkpoint
         }
@@ -111,8 +113,9 @@ package final class Witness: Sendable {
     private static func restored(_ folder: String) -> OperatorHold {
         OperatorHold(
             "witnessing", path: folder + "/restored",
-            hint: "make sure that it has what each log published last with this node's line "
-                + "(docs/operations/backup.md)")
+            hint: "check that it has each log's last published checkpoint with this node's "
+                + "cosignature (docs/operations/backup.md)"
+        )
     }
 
     /// Has a witness of this folder wait for its operator.

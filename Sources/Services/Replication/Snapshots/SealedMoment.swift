@@ -46,8 +46,9 @@ struct SealedMoment: Sendable {
             _ = await engine.heads.wait(above: tip.height, atMostMs: pollMs)
         }
         throw NodeError(
-            .unavailable, "the ledger's state was not sealed in \(Int(waitSeconds)) seconds",
-            hint: "a stopped node whose last second was cut off seals after its next start")
+            .unavailable,
+            "no state root was computed for the ledger within \(Int(waitSeconds)) seconds",
+            hint: "if the node stopped abruptly, start it once so that it computes the root")
     }
 
     /// The entries of exactly that height; `nil` where a block came meanwhile.

@@ -35,7 +35,7 @@ package struct SnapshotBeginning {
                 if let known = known[height] {
                     guard known.digest == Digest.sha256(block) else {
                         throw SnapshotRefusal(
-                            .otherHistory, "the chain has another block at height \(height)")
+                            .otherHistory, "the chain has a different block at height \(height)")
                     }
                     return known.position
                 }
@@ -46,7 +46,7 @@ package struct SnapshotBeginning {
         } catch let refusal as SnapshotRefusal {
             throw NodeError(
                 .damaged, "\(directory.snapshot): \(refusal.message) (\(refusal.reason.rawValue))",
-                hint: "join again from an empty folder with another snapshot")
+                hint: "join again from an empty data directory with another snapshot")
         }
     }
 }

@@ -95,20 +95,20 @@ package struct SnapshotExport: Sendable {
     /// seal is its last leaf.
     private func checkpoint(covering height: UInt64) async throws -> (Checkpoint, UInt64) {
         guard let header = try reader.header(height) else {
-            throw NodeError(.damaged, "the chain lacks block \(height)")
+            throw NodeError(.damaged, "block \(height) is missing from the chain")
         }
         let final = try await finality.wait(
             covering: header.logSize, atMostMs: SnapshotExport.checkpointWaitMs)
         guard var final else {
             throw NodeError(
                 .unavailable,
-                "no checkpoint that a quorum of members cosigned covers the state yet",
+                "no checkpoint cosigned by a quorum of members covers the state yet",
                 hint: "export from a running node, once the other members' nodes are reachable")
         }
         final.signatures.removeAll { $0.name == final.origin }
         guard let newest = try reader.height(sealedBySize: final.size),
             try reader.header(newest)?.logSize == final.size - 1
-        else { throw NodeError(.damaged, "the newest checkpoint is not of a block's seal") }
+        else { throw NodeError(.damaged, "the newest checkpoint does not end at a block header") }
         return (final, newest)
     }
 
@@ -116,7 +116,7 @@ package struct SnapshotExport: Sendable {
     private func firstBody(_ stateHeight: UInt64) throws -> UInt64 {
         func time(_ height: UInt64) throws -> UInt64 {
             guard let header = try reader.header(height) else {
-                throw NodeError(.damaged, "the chain lacks block \(height)")
+                throw NodeError(.damaged, "block \(height) is missing from the chain")
             }
             return header.timeMs
         }
@@ -147,7 +147,7 @@ package struct SnapshotExport: Sendable {
         }
         while next <= manifest.height {
             guard let block = try reader.block(next) else {
-                throw NodeError(.damaged, "the chain lacks block \(next)")
+                throw NodeError(.damaged, "block \(next) is missing from the chain")
             }
             var wire = WireSnapshotBlock()
             if next >= manifest.firstBody {

@@ -48,7 +48,8 @@ package struct SnapshotImport {
                     guard manifest.genesis.digest == genesis.digest, manifest.channel == channel
                     else {
                         throw SnapshotRefusal(
-                            .genesisNotTrusted, "the snapshot is of another network or channel")
+                            .genesisNotTrusted, "the snapshot belongs to another network or channel"
+                        )
                     }
                     work.manifest = manifest
                 },
@@ -60,7 +61,8 @@ package struct SnapshotImport {
         let summary = try walk.run()
         try step(work)
         guard work.root == summary.stateRoot, let tip = work.tip else {
-            throw SnapshotRefusal(.stateMismatch, "the tree over the entries has another root")
+            throw SnapshotRefusal(
+                .stateMismatch, "the snapshot's entries do not match its state root")
         }
         try store.load(work.rows, head: AppliedHead(height: tip.height, bytes: tip.headBytes))
         return summary

@@ -22,7 +22,7 @@ package final class SnapshotSource: Sendable {
         self.path = path
         descriptor = open(path, O_RDONLY | O_CLOEXEC)
         guard descriptor >= 0 else {
-            throw NodeError(.notFound, "\(path) cannot be read", hint: "check the name")
+            throw NodeError(.notFound, "\(path) cannot be read", hint: "check the path")
         }
     }
 
@@ -90,7 +90,7 @@ struct BaseBlocks {
 
     private static func damaged(_ path: String) -> NodeError {
         NodeError(
-            .damaged, "\(path) does not hold the blocks that this node began with",
+            .damaged, "\(path) does not contain the blocks that this node started from",
             hint: "run cairn snapshot verify on it")
     }
 }

@@ -32,7 +32,7 @@ package struct BlockFeed: Sendable {
             let (tip, headerBytes) = engine.head
             while next <= tip.height {
                 guard let block = try reader.block(next) else {
-                    throw NodeError(.damaged, "the chain lacks block \(next)")
+                    throw NodeError(.damaged, "block \(next) is missing from the chain")
                 }
                 try await send(try message(next, block.headerBytes, block))
                 next += 1

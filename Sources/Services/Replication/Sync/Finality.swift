@@ -176,7 +176,8 @@ package final class Finality: Sendable {
         guard checkpoint.origin == signer.origin, try root(size: checkpoint.size) == checkpoint.root
         else {
             throw PeerRefusal(
-                .otherLog, "the checkpoint of \(checkpoint.size) leaves is not of this node's log")
+                .otherLog,
+                "the checkpoint of \(checkpoint.size) leaves does not match this node's log")
         }
         let voters = try self.voters(size: checkpoint.size)
         // An old checkpoint is of fewer members than there are.
@@ -299,7 +300,7 @@ package final class Finality: Sendable {
     private func seal(ofBlock height: UInt64) throws -> UInt64 {
         if let known = shared.withLock({ $0.seals[height] }) { return known }
         guard let leaf = try reader.header(height)?.logSize else {
-            throw NodeError(.damaged, "the chain lacks block \(height)")
+            throw NodeError(.damaged, "block \(height) is missing from the chain")
         }
         shared.withLock { $0.seals[height] = leaf }
         return leaf

@@ -65,7 +65,7 @@ package final class Follower: Sendable {
         }
         guard let leader else {
             throw NodeError(
-                .unavailable, "the ledger has no node in service that orders",
+                .unavailable, "the ledger lists no active ordering node",
                 hint: "ask the member that founded the network")
         }
         return leader
@@ -146,7 +146,8 @@ package final class Follower: Sendable {
         // Every receipt has a signed header: whoever shows one need not have made the block.
         guard Domain.batch.digest(block.batchBytes) == head.header.batch else {
             throw NodeError(
-                .damaged, "block \(head.header.height) came with a batch that is not its own")
+                .damaged,
+                "block \(head.header.height) came with a batch that does not match its header")
         }
         let batch = try Batch(bytes: block.batchBytes)
         signatures.keep(head)
@@ -174,7 +175,7 @@ package final class Follower: Sendable {
             if try leader().signed(head) { return true }
         }
         throw NodeError(
-            .damaged, "a block is not signed by the ordering node, or is of another ledger")
+            .damaged, "a block is not signed by the ordering node, or belongs to another ledger")
     }
 
     /// Notes where the other node stands.
@@ -198,8 +199,9 @@ package final class Follower: Sendable {
         guard !isLate else {
             throw NodeError(
                 .unavailable,
-                "nothing was heard of the ordering node for more than "
-                    + "\(Follower.silenceMsMax / 1_000) seconds")
+                "nothing was received from the ordering node for more than "
+                    + "\(Follower.silenceMsMax / 1_000) seconds"
+            )
         }
     }
 
@@ -294,8 +296,9 @@ package final class Follower: Sendable {
         let error = NodeError(
             .halted, "halted at height \(height): the ordering node signed two histories",
             hint: path.map {
-                "tell the other members, and give them \($0); cairn verify --evidence checks it"
-            } ?? "tell the other members; its first statement was not kept, so there is no evidence"
+                "notify the other members and send them \($0); cairn verify --evidence checks it"
+            }
+                ?? "notify the other members; there is no evidence, as the first header was not kept"
         )
         note(error.message)
         engine.halt(because: error)

@@ -42,8 +42,9 @@ package final class Invitations: Sendable {
                     what: "invitations", limitBytes: Invitations.fileBytesMax)
             } catch is MalformedBytes {
                 throw NodeError(
-                    .damaged, "the file of invitations \(path) does not read back",
-                    hint: "move it away and invite again; members that joined are not concerned")
+                    .damaged, "the invitations file \(path) is damaged",
+                    hint: "move it away and invite again; members that have joined are not affected"
+                )
             }
         }
         self.list = Mutex(list)
@@ -53,7 +54,9 @@ package final class Invitations: Sendable {
     package func make() throws -> Invitation {
         var random = SystemRandomNumberGenerator()
         let bytes = Identifier(using: &random).bytes + Identifier(using: &random).bytes
-        guard let secret = Digest(bytes) else { throw NodeError(.damaged, "no secret was drawn") }
+        guard let secret = Digest(bytes) else {
+            throw NodeError(.damaged, "cannot generate an invitation secret")
+        }
         let invitation = Invitation(
             network: network, transportKey: try transportKey(), secret: secret)
         let now = clock()
@@ -61,7 +64,7 @@ package final class Invitations: Sendable {
             var changed = list
             changed.entries.removeAll { $0.expiresMs + Invitations.keptMs < now }
             guard changed.entries.count < Invitations.countMax else {
-                throw NodeError(.busy, "more invitations are open than this node keeps")
+                throw NodeError(.busy, "this node has too many open invitations")
             }
             var entry = WireInvitationEntry()
             entry.secretDigest = invitation.secretDigest.bytes.field
@@ -115,12 +118,15 @@ package final class Invitations: Sendable {
         let secretDigest = Digest.sha256(knock.secret.bytes).bytes.field
         return try list.withLock { list in
             guard let index = list.entries.firstIndex(where: { $0.secretDigest == secretDigest })
-            else { throw PeerRefusal(.invitationWrong, "this invitation is none of this node's") }
+            else {
+                throw PeerRefusal(.invitationWrong, "this invitation was not issued by this node")
+            }
             let entry = list.entries[index]
             if entry.hasAdmit {
                 guard Wire.encode(entry.admit) == knock.admitBytes else {
                     throw PeerRefusal(
-                        .invitationUsed, "another member has knocked with this invitation")
+                        .invitationUsed,
+                        "another member has already requested to join with this invitation")
                 }
             } else {
                 guard now < entry.expiresMs else {

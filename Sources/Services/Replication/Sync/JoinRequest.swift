@@ -58,14 +58,15 @@ package struct JoinRequest: Sendable {
             person.roles.contains(Role.administrator.rawValue)
         else {
             throw PeerRefusal(
-                .knockInvalid, "a member joins with one node and one administrator's key")
+                .knockInvalid,
+                "a join request must have exactly one node and one administrator's key")
         }
         guard let authority = try? MemberCertificate(der: [UInt8](admit.member.authority)),
             authority.publicKey != nil, let transport = try? PublicKey(node.transportKey),
             transport.id == transportKey.id
         else {
             throw PeerRefusal(
-                .knockInvalid, "the connection's key is not the one that the guest names")
+                .knockInvalid, "the connection's key does not match the key in the join request")
         }
         let message = JoinRequest.message(network: network, admit: admitBytes)
         let checkpointKey = try? PublicKey(
@@ -78,7 +79,8 @@ package struct JoinRequest: Sendable {
             guard let key, let parsed = try? ParsedKey(key),
                 parsed.verifies(signature, over: message)
             else {
-                throw PeerRefusal(.knockInvalid, "a key that the guest names has not signed")
+                throw PeerRefusal(
+                    .knockInvalid, "the join request lacks a valid signature from one of its keys")
             }
         }
     }
