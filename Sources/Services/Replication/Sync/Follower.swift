@@ -298,7 +298,7 @@ package final class Follower: Sendable {
             hint: path.map {
                 "notify the other members and send them \($0); cairn verify --evidence checks it"
             }
-                ?? "notify the other members; there is no evidence, as the first header was not kept"
+                ?? "notify the other members; no evidence exists: its first header was not kept"
         )
         note(error.message)
         engine.halt(because: error)
