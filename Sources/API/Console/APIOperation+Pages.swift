@@ -3,13 +3,13 @@ import HTTPKit
 extension APIOperation {
     static var home: APIOperation {
         APIOperation(
-            summary: "Where a person begins.",
+            summary: "The console's home page.",
             answers: [(200, [("text/html", APISchema.string)]), (303, [])], form: .page)
     }
 
     static var asset: APIOperation {
         APIOperation(
-            summary: "Scripts and styles of the pages.",
+            summary: "The console's scripts and styles.",
             answers: [(200, [("*/*", APISchema.anything)]), (304, [])], problems: [404])
     }
 
@@ -31,13 +31,13 @@ extension APIOperation {
 
     static var patientProof: APIOperation {
         one(
-            "A proof of a patient's record, or of a file that it names.",
+            "A proof of a patient's record or of an attached file.",
             "application/octet-stream", APISchema.binary, problems: [404, 410, 413, 503])
     }
 
     static var patientFile: APIOperation {
         APIOperation(
-            summary: "A file that a record names.",
+            summary: "A file attached to a record.",
             answers: [
                 (200, [("*/*", APISchema.anything)]),
                 (206, [("*/*", APISchema.anything)]),
@@ -47,15 +47,15 @@ extension APIOperation {
 
     static var patientFileProof: APIOperation {
         one(
-            "A proof of a patient's record, or of a file that it names.",
+            "A proof of a patient's record or of an attached file.",
             "application/octet-stream", APISchema.binary, problems: [404, 410, 413, 503])
     }
 
     static var ownKeys: APIOperation {
-        page("One's own keys.")
+        page("The current user's keys.")
     }
 
     static var network: APIOperation {
-        page("Who keeps the ledger.")
+        page("The network's members, blocks and storage.")
     }
 }

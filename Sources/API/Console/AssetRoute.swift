@@ -14,7 +14,7 @@ extension Handlers {
             $0.assets[name]
         }
         guard let file = Asset.files[name] ?? contributed.first else {
-            throw NodeError(.notFound, "there is nothing at this path")
+            throw NodeError(.notFound, "nothing exists at this path")
         }
         var headers = HTTPFields()
         headers[.eTag] = file.etag

@@ -56,15 +56,15 @@ package enum ConsoleProblem {
         let problem =
             error as? NodeError
             ?? NodeError(
-                .damaged, "the node could not do this (incident \(requestID))",
-                hint: "tell the operator this incident's number")
+                .damaged, "internal error (incident \(requestID))",
+                hint: "report this incident ID to the node's operator")
         var response: Response
         if problem.code == .unauthorized {
             response = LogInPage.answer(
                 network: network, problem: problem, accountLink: accountLink)
         } else {
             let page = ConsolePage(
-                title: "Not possible", kind: "problem", guardToken: outcome?.session?.guardToken,
+                title: "Request failed", kind: "problem", guardToken: outcome?.session?.guardToken,
                 caller: outcome?.caller, network: network, nowMs: nowMs)
             let html = page.html { html in
                 html.element("section", [("class", "notice")]) { html in
@@ -74,9 +74,11 @@ package enum ConsoleProblem {
                     }
                     if !sections.isEmpty, problem.code == .notFound {
                         html.element(
-                            "p", "You read the same where you may not see somebody’s records.")
+                            "p",
+                            "This message also appears if you are not allowed to "
+                                + "see the records.")
                     }
-                    html.element("p") { $0.element("a", [("href", "/")], "Back to the start") }
+                    html.element("p") { $0.element("a", [("href", "/")], "Back to the home page") }
                 }
                 for section in sections { section(&html) }
             }

@@ -24,8 +24,8 @@ extension Handlers {
                 html.element("h1", "Your keys")
                 html.element(
                     "p", [("class", "lead")],
-                    "With a key you say what nobody else can say for you, such as who may see your "
-                        + "records. Have two, on two devices.")
+                    "You use a key to sign decisions that only you can make, such as who may "
+                        + "see your records. Keep two keys, on different devices.")
                 html.element("table", [("id", "own-keys")]) { html in
                     html.element("tbody") { html in
                         for key in person.keys {
@@ -39,7 +39,7 @@ extension Handlers {
                 html.element("p") { html in
                     html.element(
                         "button", [("type", "button"), ("class", "first"), ("id", "make")],
-                        "Make a passkey")
+                        "Create a passkey")
                 }
                 html.element("p", [("role", "status"), ("id", "state")], "")
                 KeysPage.writeBrowserKey(&html)
@@ -64,7 +64,7 @@ enum KeysPage {
             html.element("td") { html in
                 html.text(
                     key.fromMs > nowMs
-                        ? "Good from \(FHIRTime.minute(Int64(clamping: key.fromMs)))" : "In use")
+                        ? "Valid from \(FHIRTime.minute(Int64(clamping: key.fromMs)))" : "In use")
                 if isDoubted { html.text("; may have been copied") }
             }
             html.element("td") { html in
@@ -79,21 +79,21 @@ enum KeysPage {
     /// What goes on while somebody is away, where there is anything.
     static func write(_ applications: [Handlers.LastingApplication], to html: inout HTML) {
         guard !applications.isEmpty else { return }
-        html.element("h2", "Applications that go on while you are away")
+        html.element("h2", "Applications with access while you are logged out")
         html.element("table", [("id", "applications")]) { html in
             html.element("tbody") { html in
                 for (name, lasting) in applications {
                     let used = FHIRTime.minute(Int64(clamping: lasting.usedMs))
                     html.element("tr") { html in
                         html.element("th", [("scope", "row")], name)
-                        html.element("td", "Used last on \(used)")
+                        html.element("td", "Last used on \(used)")
                         html.element("td") { html in
                             html.element(
                                 "button",
                                 [
                                     ("type", "button"), ("class", "plain"),
                                     ("data-end", "\(lasting.name)"),
-                                ], "End")
+                                ], "End access")
                         }
                     }
                 }
@@ -116,14 +116,14 @@ enum KeysPage {
             html.element("summary", "No passkey on this device?")
             html.element(
                 "p",
-                "This browser can keep a key, which no page and no program reads out of it. But it "
-                    + "does not ask who you are: whoever uses this browser can stamp in your name, "
-                    + "also after you have logged out, and so can its add-ons. It is gone when the "
-                    + "browser's data are cleared. Keep none where others use the browser, too.")
+                "This browser can store a key that no page or program can export. However, it "
+                    + "does not check who you are: anyone who uses this browser, and its add-ons, "
+                    + "can sign in your name, even after you log out. Clearing the browser's data "
+                    + "deletes the key. Do not use this in a shared browser.")
             html.element("p") { html in
                 html.element(
                     "button", [("type", "button"), ("class", "plain"), ("id", "keep")],
-                    "Keep a key in this browser")
+                    "Store a key in this browser")
             }
         }
     }
@@ -132,14 +132,18 @@ enum KeysPage {
     static func sentence(_ person: WirePersonState, nowMs: UInt64) -> String {
         let next = FHIRTime.minute(Int64(clamping: person.nextRecoveryMs))
         let changes =
-            person.nextRecoveryMs > nowMs ? " From \(next) on it is as you said last." : ""
+            person.nextRecoveryMs > nowMs
+            ? " Your latest recovery plan takes effect on \(next)." : ""
         guard let recovery = person.recovery(atMs: nowMs) else {
-            let others = " Or name people who can give you one: cairn person plan-recovery."
-            return "If you lose them all, an administrator registers a new one, which waits three "
+            let others =
+                " You can also choose people who can give you a new key: cairn person "
+                + "plan-recovery."
+            return "If you lose all your keys, an administrator can register a new one, "
+                + "which becomes valid after three "
                 + "days.\(changes.isEmpty ? others : changes)"
         }
         let count = recovery.trustees.count + recovery.members.count
-        return "If you lose them all, \(recovery.threshold) of the \(count) whom you named give "
-            + "you a new one.\(changes)"
+        return "If you lose all your keys, \(recovery.threshold) of your \(count) trustees "
+            + "can give you a new one.\(changes)"
     }
 }

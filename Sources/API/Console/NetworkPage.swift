@@ -84,19 +84,19 @@ enum NetworkPage {
             signed * 2 > all
             ? "It is final: \(signed) of \(all) \(all == 1 ? "member" : "members") signed it."
             : "It is not final yet: \(signed) of \(all) members signed it."
-        return "The ledger stands at block \(head.header.height). \(state)"
+        return "The ledger is at block \(head.header.height). \(state)"
     }
 
     /// How this node follows the one that orders.
     static func following(_ status: FollowStatus, waits: Bool, halted: NodeError?) -> String {
         let lag = FollowWords.lag(status)
         if let halted, halted.code == .halted {
-            return "This node has \(halted.message). It goes on reading and writes nothing."
+            return "This node has \(halted.message). It still serves reads but refuses writes."
         }
         if waits { return "No space is left on this node's disk for the next block: \(lag)." }
         return status.isConnected
             ? "This node follows the ordering node: \(lag)."
-            : "This node does not reach the ordering node and takes no writes: \(lag)."
+            : "This node cannot reach the ordering node and refuses writes: \(lag)."
     }
 
     static func members(
@@ -106,7 +106,7 @@ enum NetworkPage {
         html.element("section", [("aria-labelledby", "h-members")]) { html in
             html.element("h2", [("id", "h-members")], "Members")
             html.element("table", [("id", "members")]) { html in
-                headings(&html, ["Member", "Nodes", "Signed the head", "Lag", "In since block"])
+                headings(&html, ["Member", "Nodes", "Signed the head", "Lag", "Joined at block"])
                 html.element("tbody") { html in
                     for cosigner in cosigners {
                         member(
@@ -117,8 +117,8 @@ enum NetworkPage {
             if cosigners.count == 1 {
                 html.element(
                     "p", [("class", "quiet")],
-                    "One member alone is no witness against itself: keep checkpoints elsewhere, or "
-                        + "invite a second member.")
+                    "With only one member, nobody independent witnesses the ledger. Store "
+                        + "checkpoints elsewhere, or invite a second member.")
             }
         }
     }
@@ -170,7 +170,7 @@ enum NetworkPage {
             html.element("h2", [("id", "h-blocks")], "Blocks")
             html.element(
                 "p", [("class", "quiet")],
-                "They appear as they are made. Each names the one before it by its hash.")
+                "New blocks appear live. Each contains the hash of the previous block.")
             html.element("table", [("id", "blocks")]) { html in
                 headings(&html, ["Block", "Time", "Transactions", "Log", "Hash"])
                 let known = String(decoding: newest, as: UTF8.self)
@@ -184,10 +184,10 @@ enum NetworkPage {
             html.element("h2", [("id", "h-storage")], "Storage of this node")
             html.element(
                 "p", [("class", "quiet")],
-                "Every record lies sealed and split over \(storage.fragments) providers; any "
-                    + "\(storage.needed) give it back.")
+                "Every record is encrypted and split across \(storage.fragments) storage "
+                    + "backends; any \(storage.needed) can restore it.")
             html.element("table") { html in
-                headings(&html, ["Provider", "State", "Fragments", "Size"])
+                headings(&html, ["Storage backend", "State", "Fragments", "Size"])
                 html.element("tbody") { html in
                     for provider in storage.providers {
                         html.element("tr") { html in
@@ -207,7 +207,7 @@ enum NetworkPage {
             }
             scrub(&html, storage.scrub)
             if let free = storage.freeBytes {
-                html.element("p", [("class", "quiet")], "\(size(free)) are free on this disk.")
+                html.element("p", [("class", "quiet")], "\(size(free)) free on this disk.")
             }
         }
     }
@@ -224,40 +224,43 @@ enum NetworkPage {
             let found = round.counts.filter {
                 ["missing", "rotten", "misplaced", "unseen"].contains($0.name) && $0.count > 0
             }.map { "\($0.count) \($0.name)" }
-            let words = found.isEmpty ? "all were good" : found.joined(separator: ", ")
+            let words = found.isEmpty ? "all were intact" : found.joined(separator: ", ")
             let end =
-                found.isEmpty ? "" : round.isWhole ? "; all are good now" : "; not all are good"
+                found.isEmpty
+                ? "" : round.isWhole ? "; all are intact now" : "; not all are confirmed intact"
             html.element(
                 "p", [("class", round.isWhole ? "quiet" : "bad"), ("id", "scrub")],
-                "All fragments were looked over by \(FHIRTime.minute(Int64(clamping: endedMs))): "
+                "Last check of all fragments finished "
+                    + "\(FHIRTime.minute(Int64(clamping: endedMs))): "
                     + words + end + ".")
         }
         if let problem = scrub.fileProblem { html.element("p", [("class", "bad")], problem) }
     }
 
     private static func state(_ provider: StorageReport.Provider) -> String {
-        if provider.isDrained { return "empty: nothing goes there any more" }
-        if provider.isDraining { return "being emptied" }
-        guard provider.isThere else { return "missing: records open without it" }
-        guard provider.wrong > 0 else { return "there" }
-        return "gave wrong bytes \(provider.wrong) times: records open without them"
+        if provider.isDrained { return "drained: no longer used" }
+        if provider.isDraining { return "draining" }
+        guard provider.isThere else { return "missing: records are read from the other backends" }
+        guard provider.wrong > 0 else { return "available" }
+        return "returned corrupt data \(provider.wrong) times: records are read from the "
+            + "other backends"
     }
 
     static func facts(_ html: inout HTML, _ genesis: Genesis, did: String?) {
         html.element("section", [("aria-labelledby", "h-facts")]) { html in
-            html.element("h2", [("id", "h-facts")], "What names this network")
+            html.element("h2", [("id", "h-facts")], "Network identity")
             html.element("dl", [("class", "facts")]) { html in
                 html.element("dt", "Genesis digest")
                 html.element("dd") { $0.element("code", "\(genesis.digest)") }
                 html.element("dt", "Founded")
                 html.element("dd", FHIRTime.minute(Int64(clamping: genesis.body.createdMs)))
                 if let did {
-                    html.element("dt", "This member elsewhere")
+                    html.element("dt", "This member's DID")
                     html.element("dd") { $0.element("code", did) }
                 }
                 if genesis.body.parameters.sample {
                     html.element("dt", "Kind")
-                    html.element("dd", "A sample network: its people are invented.")
+                    html.element("dd", "A sample network with fictional people.")
                 }
             }
         }

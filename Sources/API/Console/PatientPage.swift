@@ -47,7 +47,7 @@ extension Handlers {
                         }
                         PatientPage.launches(&html, launches)
                         if let custodian {
-                            html.element("p", "A copy of what \(custodian) keeps")
+                            html.element("p", "A copy of records kept by \(custodian)")
                             if let note {
                                 html.element("p", PatientPage.words(note))
                             }
@@ -66,8 +66,9 @@ enum PatientPage {
     /// Where copies come from whose custodian's node is away, and what else it keeps.
     static func words(_ note: WireEmergencyNote) -> String {
         let all = note.manifest.map { "\($0.count) \($0.type)" }.joined(separator: ", ")
-        return "Its node does not answer. This is its emergency set, as of "
-            + "\(FHIRTime.minute(Int64(clamping: note.asOfMs))). It keeps \(all)."
+        return "That organisation's node is not responding. This is its emergency data set "
+            + "as of \(FHIRTime.minute(Int64(clamping: note.asOfMs))). The full record "
+            + "has \(all)."
     }
 
     static func identifiers(_ html: inout HTML, _ patient: JSONView) {
@@ -93,8 +94,8 @@ enum PatientPage {
             html.element("p", [("role", "note")]) { html in
                 html.text(
                     isReplaced
-                        ? "This record is not used any more. It goes on in "
-                        : "More about the same person stands in ")
+                        ? "This record is no longer used. It was replaced by "
+                        : "There is more about this person in ")
                 html.element("a", [("href", "/patients/\(id)")], "another record")
                 html.text(".")
             }
@@ -130,7 +131,7 @@ enum PatientPage {
         html.element("section", [("class", "summary"), ("aria-label", "Summary")]) { html in
             group(
                 &html, "Allergies", "allergies", summary.allergies,
-                empty: "None is recorded here. That does not say that there is none.")
+                empty: "No allergies are recorded here. The patient may still have some.")
             group(
                 &html, "Problems", "problems", summary.problems,
                 empty: "No active problem is recorded here.")
@@ -139,7 +140,7 @@ enum PatientPage {
                 empty: "No current medication is recorded here.")
             group(
                 &html, "New", "new", summary.news,
-                empty: "Nothing yet. What is written next appears here.")
+                empty: "Nothing yet. New records will appear here.")
         }
     }
 
@@ -214,8 +215,8 @@ enum PatientPage {
         html.element("section", [("class", "list"), ("aria-labelledby", "h-list")]) { html in
             html.element("div", [("class", "tools")]) { html in
                 html.element("h2", [("id", "h-list")], "Records")
-                html.raw("<label class=\"hidden\" for=\"kind\">Kind of record</label>")
-                html.raw("<select id=\"kind\"><option value=\"\">All kinds</option></select>")
+                html.raw("<label class=\"hidden\" for=\"kind\">Record type</label>")
+                html.raw("<select id=\"kind\"><option value=\"\">All types</option></select>")
             }
             html.raw("<ol id=\"list\"></ol>")
             html.raw("<button type=\"button\" class=\"plain\" id=\"more\" hidden>Older</button>")

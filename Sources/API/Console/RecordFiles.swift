@@ -43,8 +43,8 @@ enum RecordFiles {
     static func kept(_ attachment: JSONView) throws -> (id: String, version: String?) {
         guard let file = binary(attachment) else {
             throw NodeError(
-                .notFound, "the file is kept elsewhere, or nowhere",
-                hint: "ask whoever wrote the record")
+                .notFound, "the file is not stored on this node",
+                hint: "ask the record's author")
         }
         return file
     }
@@ -75,7 +75,7 @@ extension Handlers {
         let wantsShown = parameters.value("show") == "1"
         if let data = attachment["data"]?.filled {
             guard let bytes = Base64.decode(data) else {
-                throw NodeError(.unprocessable, "the record's data is no base64")
+                throw NodeError(.unprocessable, "the record's data is not valid base64")
             }
             let type = attachment["contentType"]?.filled ?? Answer.octets
             let answer = Answer.file(
@@ -102,7 +102,7 @@ extension Handlers {
         guard file.sizeBytes <= RecordFiles.provenBytesMax else {
             throw NodeError(
                 .unprocessable, "the file is too large to be checked in a browser",
-                hint: "keep its proof with cairn proof, and check it with cairn verify")
+                hint: "save its proof with cairn proof, and check it with cairn verify")
         }
         try await reader.requireProvable(
             file.row.record, isOpened: true, version: file.row.version)
@@ -143,7 +143,7 @@ extension Handlers {
         guard let type = RecordFiles.shownType(first) else {
             throw NodeError(
                 .unsupportedMediaType, "this file is neither a PDF nor a PNG or JPEG",
-                hint: "keep it, and open it with a program for it")
+                hint: "download it and open it in a suitable application")
         }
         var answer = answer
         answer.headers[.contentType] = type

@@ -26,7 +26,7 @@ extension Handlers {
         let history = try reader.ledgerHistory(of: row.record)
         guard let newest = history.first,
             let found = try node.reader.accepted(newest.place.transaction)
-        else { throw NodeError(.damaged, "the ledger does not hold this version") }
+        else { throw NodeError(.damaged, "this version is not on the ledger") }
         let document = try JSONDocument(parsing: served)
         let shown = try JSONDocument(parsing: try await reader.forPeople().opened(row).served())
         var writer = JSONWriter(capacityBytes: served.count + 8_192)
@@ -53,7 +53,7 @@ extension Handlers {
         let row = try await recordRow(call)
         let version = try parameters.value("version").map { text in
             guard let number = UInt32(text), number > 0 else {
-                throw NodeError(.badRequest, "version is a number from 1 on")
+                throw NodeError(.badRequest, "version must be a positive integer")
             }
             return number
         }
@@ -67,7 +67,7 @@ extension Handlers {
         let patient = try await patientRow(call)
         let type = call.argument(1)
         guard FHIRDefinitions.shared.isResourceType(type) else {
-            throw NodeError(.notFound, "this is no resource type of FHIR R4")
+            throw NodeError(.notFound, "unknown FHIR R4 resource type")
         }
         return try reader(call).row(
             ofPatient: patient.record, type: type, id: try call.resourceID(2))

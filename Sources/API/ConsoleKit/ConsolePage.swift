@@ -65,15 +65,17 @@ package struct ConsolePage {
                 header(&html)
                 if hasWaitingKey {
                     html.element("p", [("class", "waiting")]) { html in
-                        html.text("Others have given you a new key. If you do not want it, ")
+                        html.text("Others have registered a new key for you. To reject it, ")
                         html.element("a", [("href", "/keys")], "remove it")
-                        html.text(" before it is good.")
+                        html.text(" before it becomes valid.")
                     }
                 }
                 if hasDoubtedKey {
                     html.element("p", [("class", "waiting")]) { html in
-                        html.text("A passkey of yours may have been copied. Get another key, and ")
-                        html.element("a", [("href", "/keys")], "remove that one")
+                        html.text(
+                            "One of your passkeys may have been copied. Add another "
+                                + "key, and ")
+                        html.element("a", [("href", "/keys")], "remove the copied one")
                         html.text(".")
                     }
                 }
@@ -152,7 +154,7 @@ package struct ConsolePage {
         }
         html.element(
             "a",
-            [("class", "head"), ("href", "/network"), ("title", "The chain's head, live")]
+            [("class", "head"), ("href", "/network"), ("title", "Latest block, updated live")]
         ) { html in
             html.raw("<span class=\"mark half\" data-live=\"mark\" aria-hidden=\"true\"></span>")
             html.raw("<span class=\"wide\">Block </span><span data-live=\"height\">…</span>")
@@ -169,13 +171,13 @@ package struct ConsolePage {
 
     private static func help(_ html: inout HTML) {
         html.element("dialog", [("id", "help"), ("aria-labelledby", "help-title")]) { html in
-            html.element("h2", [("id", "help-title")], "Keys")
+            html.element("h2", [("id", "help-title")], "Keyboard shortcuts")
             html.element("dl", [("class", "keys")]) { html in
                 for (key, what) in [
                     ("/", "find a patient"), ("j", "next record"), ("k", "previous record"),
                     ("Enter", "open the record"), ("v", "verify the open record"),
                     ("+ −", "zoom the timeline"), ("← →", "move the timeline"),
-                    ("0", "show all of it"), ("Esc", "close"), ("?", "this help"),
+                    ("0", "show the whole timeline"), ("Esc", "close"), ("?", "this help"),
                 ] {
                     html.element("dt") { $0.element("kbd", key) }
                     html.element("dd", what)
@@ -183,7 +185,7 @@ package struct ConsolePage {
             }
             html.element("p", [("class", "legend")]) { html in
                 html.raw("<span class=\"mark hollow\" aria-hidden=\"true\"></span> stored ")
-                html.raw("<span class=\"mark half\" aria-hidden=\"true\"></span> in the order ")
+                html.raw("<span class=\"mark half\" aria-hidden=\"true\"></span> on the ledger ")
                 html.raw("<span class=\"mark full\" aria-hidden=\"true\"></span> ")
                 html.text("verified in this browser")
             }

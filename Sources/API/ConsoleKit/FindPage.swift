@@ -41,7 +41,8 @@ extension Handlers {
                     html.element(
                         "p", [("role", "status")],
                         ConsolePage.sentence(hold.message)
-                            + " Until somebody reviews that, only another emergency opens any.")
+                            + " Until it is reviewed, you can open records only with new "
+                            + "emergency access.")
                 }
                 if let withheld {
                     html.element(
@@ -115,17 +116,20 @@ package enum FindPage {
             switch (words.isEmpty, count) {
             case (_, 0) where !isAll:
                 html.text(
-                    "There are too many to look through. Type a whole name, a date of birth such "
-                        + "as 17 May 1980, or a whole identifier.")
+                    "There are too many patients to search. Enter a full name, a date of "
+                        + "birth such as 17 May 1980, or a full identifier.")
             case (true, 0):
-                html.text("No patient is recorded at this member yet. The first one appears here.")
-            case (true, _): html.text("The \(count) whose data changed last.")
+                html.text("No patients are recorded at this organisation yet.")
+            case (true, _): html.text("The \(count) most recently updated.")
             case (false, 0):
                 html.text(
-                    "Nobody is found for “\(words)”. Try a part of the name, a date of birth "
-                        + "such as 17 May 1980, or a whole identifier.")
+                    "No patients found for “\(words)”. Try part of the name, a date of birth "
+                        + "such as 17 May 1980, or a full identifier.")
             case (false, _):
-                html.text(isAll ? "\(count) found." : "The first \(count). Type more to narrow it.")
+                html.text(
+                    isAll
+                        ? "\(count) found."
+                        : "Showing the first \(count). Type more to narrow the search.")
             }
         }
     }

@@ -41,7 +41,7 @@ extension Handlers {
     /// The caller as the ledger has them.
     package func ledgerPerson(_ call: Call) throws -> PeopleDirectory.Person {
         guard let person = try node.people.person(try call.requireCaller().person) else {
-            throw NodeError(.notFound, "the ledger knows no such person")
+            throw NodeError(.notFound, "person not found on the ledger")
         }
         return person
     }

@@ -77,9 +77,9 @@ extension Handlers {
         guard file.sizeBytes <= GatewayLimits.embeddedFileBytesMax else {
             throw NodeError(
                 .notAcceptable,
-                "a file of more than \(GatewayLimits.embeddedFileBytesMax >> 20) MiB is not put "
-                    + "into JSON",
-                hint: "ask for its own media type: leave Accept out")
+                "a file larger than \(GatewayLimits.embeddedFileBytesMax >> 20) MiB cannot be "
+                    + "embedded in JSON",
+                hint: "omit the Accept header to get the file in its own media type")
         }
         let frame = BinaryResource.frame(file.row, file.sidecar)
         let body = embeddedBody(

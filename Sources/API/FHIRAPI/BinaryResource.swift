@@ -57,14 +57,14 @@ package enum BinaryResource {
     /// The data and media type of a Binary that was sent as JSON.
     package static func content(_ json: [UInt8]) throws -> (bytes: [UInt8], mediaType: String) {
         guard let root = try? JSONDocument(parsing: json).root else {
-            throw NodeError(.damaged, "the stored Binary is no JSON")
+            throw NodeError(.damaged, "the stored Binary is not valid JSON")
         }
         let type = root["contentType"]?.string ?? ""
         let text = root["data"].map { Data($0.utf8) } ?? Data()
         guard let data = Data(base64Encoded: text, options: .ignoreUnknownCharacters) else {
             throw NodeError(
-                .notAcceptable, "the Binary's data is no base64",
-                hint: "ask with Accept: application/fhir+json")
+                .notAcceptable, "the Binary's data is not valid base64",
+                hint: "send Accept: application/fhir+json")
         }
         return ([UInt8](data), isPlain(type) ? type : Answer.octets)
     }

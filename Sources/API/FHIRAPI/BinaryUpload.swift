@@ -28,7 +28,7 @@ extension Handlers {
         guard call.header(.ifNoneExist) == nil else {
             throw NodeError(
                 .badRequest, "a file cannot be created conditionally",
-                hint: "use Idempotency-Key, so that sending it twice stores it once")
+                hint: "use Idempotency-Key to make retries safe")
         }
         let mediaType = call.header(.contentType) ?? Answer.octets
         guard BinaryResource.isPlain(mediaType) else {
@@ -36,7 +36,7 @@ extension Handlers {
         }
         let limit = records.files.bytesMax
         if let announced = call.body.announcedBytes, UInt64(clamping: announced) > limit {
-            throw NodeError(.tooLarge, "a file has at most \(limit) bytes")
+            throw NodeError(.tooLarge, "a file must not exceed \(limit) bytes")
         }
         if let isLast = UploadFields.flag(call.header(.uploadComplete)),
             !isLast || call.header(.idempotencyKey) == nil

@@ -30,7 +30,7 @@ enum ByteRange {
 
     static let beyond = NodeError(
         .rangeNotSatisfiable, "the range lies beyond the end of the file",
-        hint: "ask without Range, or see Content-Range for the size")
+        hint: "omit Range, or see Content-Range for the file size")
 
     /// `.some(nil)` for nothing; `nil` for what is no number.
     private static func number(_ text: Substring) -> Int?? {

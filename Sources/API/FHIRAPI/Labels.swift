@@ -59,13 +59,15 @@ extension Handlers {
         let root = try? JSONDocument(parsing: body).root
         if let record = root?["record"]?.string, let classes = root?["classes"] {
             guard case .relative(let type, let id, nil) = ReferenceTarget(record) else {
-                throw NodeError(.badRequest, "record names no record", hint: "write it as Type/id")
+                throw NodeError(
+                    .badRequest, "record is not a valid reference", hint: "use the form Type/id")
             }
             let names = classes.elements.map { $0.string ?? "" }.sorted()
             guard classes.kind == .array, let choice = Choice<Sensitivity>(codes: names) else {
                 let all = Sensitivity.allCases.map(\.rawValue).joined(separator: ", ")
                 throw NodeError(
-                    .badRequest, "classes is no list of classes", hint: "there are \(all)")
+                    .badRequest, "classes is not a valid list of sensitivity classes",
+                    hint: "valid classes: \(all)")
             }
             return .record(type: type, id: id, classes: choice)
         }
@@ -73,15 +75,15 @@ extension Handlers {
             guard let last = Identifier(hex: after) else {
                 guard after.isEmpty else {
                     throw NodeError(
-                        .badRequest, "after is not what an answer gave",
-                        hint: "send `last` of the answer before, or an empty text to begin")
+                        .badRequest, "after is not a valid cursor",
+                        hint: "send `last` from the previous response, or an empty string to start")
                 }
                 return .all(after: nil)
             }
             return .all(after: last)
         }
         throw NodeError(
-            .badRequest, "the body does not say what to label",
+            .badRequest, "the body does not specify what to label",
             hint: #"send {"record": "Type/id", "classes": ["hiv"]}, or {"after": ""} for all"#)
     }
 

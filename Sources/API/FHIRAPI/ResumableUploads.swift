@@ -17,8 +17,9 @@ extension Handlers {
     ) async throws -> Response {
         guard call.header(.idempotencyKey) == nil else {
             throw NodeError(
-                .badRequest, "an upload in parts takes no Idempotency-Key",
-                hint: "its own address does that: send the last part again, and get the same answer"
+                .badRequest, "a resumable upload does not accept Idempotency-Key",
+                hint: "the upload URL is idempotent: resending the last part returns the same "
+                    + "response"
             )
         }
         let part = try UploadFields.part(call, offset: 0, isLast: isLast)
@@ -63,7 +64,7 @@ extension Handlers {
         let id = try uploadID(call)
         guard call.header(.contentType)?.lowercased() == "application/partial-upload" else {
             throw NodeError(
-                .unsupportedMediaType, "a part of a file comes as application/partial-upload")
+                .unsupportedMediaType, "an upload part must be sent as application/partial-upload")
         }
         guard let offset = UploadFields.bytes(call.header(.uploadOffset)),
             let isLast = UploadFields.flag(call.header(.uploadComplete))
@@ -86,7 +87,7 @@ extension Handlers {
 
     private func uploadID(_ call: Call) throws -> Identifier {
         guard let id = Identifier(hex: call.argument(0)) else {
-            throw NodeError(.notFound, "there is no such upload, or no longer")
+            throw NodeError(.notFound, "the upload does not exist or has expired")
         }
         return id
     }

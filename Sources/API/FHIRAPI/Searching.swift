@@ -25,7 +25,7 @@ extension Handlers {
         let type = call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
         guard !call.body.isAnnounced || type == "application/x-www-form-urlencoded" else {
             throw NodeError(
-                .unsupportedMediaType, "a POST search takes a form",
+                .unsupportedMediaType, "a POST search requires a form-encoded body",
                 hint: "send Content-Type: application/x-www-form-urlencoded")
         }
         return try await call.body.collect(limitBytes: GatewayLimits.formBodyBytesMax) { form in
@@ -107,7 +107,7 @@ enum SearchBundle {
         if let withheld = page.withheld {
             let issue = Issue(
                 .transient, severity: .warning,
-                "some copies of other members' records are left out: \(withheld.message)")
+                "some shared copies of other members' records are omitted: \(withheld.message)")
             writer.append(
                 BundleWriter.Entry(
                     resource: OperationOutcome.json([issue]), searchMode: .outcome))
@@ -115,7 +115,7 @@ enum SearchBundle {
         if !page.unread.isEmpty {
             let issue = Issue(
                 .exception, severity: .warning,
-                "these match, and cannot be read at the moment: "
+                "these resources match but cannot be read at the moment: "
                     + page.unread.map(\.reference).joined(separator: ", "))
             writer.append(
                 BundleWriter.Entry(
@@ -135,8 +135,8 @@ enum SearchBundle {
         Issue(
             .suppressed, severity: .information,
             documents == 1
-                ? "1 document was sealed by its author: no search finds what is in it"
-                : "\(documents) documents were sealed by their authors: no search finds what is in "
-                    + "them")
+                ? "1 document is end-to-end encrypted: its content is not searchable"
+                : "\(documents) documents are end-to-end encrypted: their content is not "
+                    + "searchable")
     }
 }

@@ -42,7 +42,7 @@ enum UploadFields {
             let end = offset + UInt64(clamping: announced)
             guard length ?? end == end else {
                 throw NodeError(
-                    .badRequest, "Upload-Length is not what the request's own length comes to")
+                    .badRequest, "Upload-Length does not equal the offset plus Content-Length")
             }
             length = end
         }

@@ -20,13 +20,13 @@ extension Handlers {
                 read = try StampedRequest(header: header)
             } catch {
                 throw NodeError(
-                    .badRequest, "Cairn-Stamp cannot be read",
-                    hint: "it is the base64url of a RequestStamp (proto/cairn/v1/api.proto)")
+                    .badRequest, "Cairn-Stamp cannot be parsed",
+                    hint: "expected a base64url-encoded RequestStamp (proto/cairn/v1/api.proto)")
             }
             guard read.author == caller.person else {
                 throw NodeError(
-                    .forbidden, "the stamp's author is not who makes the request",
-                    hint: "stamp with the wallet that authenticates")
+                    .forbidden, "the author in Cairn-Stamp is not the authenticated user",
+                    hint: "sign with the same wallet that authenticates the request")
             }
             stamp = read
         }

@@ -47,8 +47,8 @@ extension Call {
     func requireNoIfNoneMatch() throws {
         guard header(.ifNoneMatch) == nil else {
             throw NodeError(
-                .badRequest, "If-None-Match is for reads alone",
-                hint: "POST with If-None-Exist creates only what is not there")
+                .badRequest, "If-None-Match is only supported on reads",
+                hint: "use POST with If-None-Exist for a conditional create")
         }
     }
 }

@@ -49,8 +49,8 @@ package struct GatewayResponder: HTTPResponder {
             record.isInterrupted = true
             response = ProblemAnswer.response(
                 NodeError(
-                    .badRequest, "the body broke off, or its framing is wrong",
-                    hint: "send it whole, with the right Content-Length or chunk sizes"),
+                    .badRequest, "the body is truncated or its framing is invalid",
+                    hint: "send the complete body with the correct Content-Length or chunk sizes"),
                 isFHIR: target.isFHIR)
         } catch {
             response = ProblemAnswer.response(
@@ -110,7 +110,7 @@ package struct GatewayResponder: HTTPResponder {
                 .badRequest, "the URL is too long", hint: "send long searches by POST to _search")
         }
         switch match {
-        case .unknown: throw NodeError(.notFound, "there is nothing at this path")
+        case .unknown: throw NodeError(.notFound, "nothing exists at this path")
         case .otherMethod(let allowed): throw MethodNotAllowed(allowed: allowed)
         case .found(let route, let arguments):
             record.pattern = route.pattern
@@ -180,8 +180,10 @@ package struct GatewayResponder: HTTPResponder {
         case .permitted:
             guard caller.scope == nil || route.traits.contains(.forApplications) else {
                 throw NodeError(
-                    .forbidden, "an application's token opens health records by FHIR, and no more",
-                    hint: "let the person do this themselves")
+                    .forbidden,
+                    "an application token only allows access to health records "
+                        + "through FHIR",
+                    hint: "the user must do this directly")
             }
             let access = handlers.node.access
             guard route.traits.contains(.onRecords),
@@ -194,18 +196,18 @@ package struct GatewayResponder: HTTPResponder {
             else { throw hold }
         case .elsewhere:
             throw NodeError(
-                .forbidden, "your roles are held at another member, and count at its nodes",
-                hint: "ask a node of your own member")
+                .forbidden, "your roles belong to another member and apply only on its nodes",
+                hint: "send the request to a node of your own member")
         case .needsOwnKey:
             throw NodeError(
-                .forbidden, "a token does not suffice for this",
+                .forbidden, "a token is not sufficient for this request",
                 hint: "sign the request with a wallet key (RFC 9421)")
         case .needsRole(let roles):
             let names = roles.map { $0.rawValue.replacing("-", with: " ") }.sorted()
                 .joined(separator: ", ")
             throw NodeError(
                 .forbidden, "your roles do not allow this",
-                hint: "it takes one of: \(names); an administrator can give it")
+                hint: "one of these roles is required: \(names); an administrator can grant it")
         }
     }
 
@@ -217,13 +219,13 @@ package struct GatewayResponder: HTTPResponder {
             guard authority.utf8.allSatisfy(isHostByte), head.headerFields[.secondHost] == nil
             else {
                 throw NodeError(
-                    .badRequest, "the Host header is no name with a port, or there are two",
+                    .badRequest, "the Host header is invalid or repeated",
                     hint: "send one, for example `Host: localhost:8080`")
             }
             return
         }
         if case .found(let route, _) = match, route.traits.contains(.health) { return }
-        throw NodeError(.badRequest, "the request names no host", hint: "send a Host header")
+        throw NodeError(.badRequest, "the request has no host", hint: "send a Host header")
     }
 
     /// The characters of a host and port (RFC 3986 section 3.2.2).
@@ -246,8 +248,8 @@ package struct GatewayResponder: HTTPResponder {
         let coding = head.headerFields[.contentEncoding]?.lowercased() ?? "identity"
         guard coding == "identity" || !announcesBody(head) else {
             throw NodeError(
-                .unsupportedMediaType, "bodies with a Content-Encoding are not taken",
-                hint: "send it unpacked, without Content-Encoding")
+                .unsupportedMediaType, "request bodies with a Content-Encoding are not supported",
+                hint: "send the body uncompressed, without Content-Encoding")
         }
     }
 

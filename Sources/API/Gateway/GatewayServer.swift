@@ -121,7 +121,7 @@ package struct GatewayServer: Service {
             } onCancelOrGracefulShutdown: {
                 lifecycle.move(to: .stopping)
                 lifecycle.transfers.endSoon()
-                logger.info("stopping: finishing the requests under way")
+                logger.info("stopping: finishing the requests in progress")
             }
         } catch let error as IOError where lifecycle.phase == .starting {
             throw ListenFailure(

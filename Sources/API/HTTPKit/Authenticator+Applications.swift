@@ -12,13 +12,14 @@ extension Authenticator {
     ) throws -> Outcome {
         guard let grant = applications.grant(ofAccess: token, nowMs: nowMs) else {
             throw Authenticator.refusal(
-                "the access token is unknown, or has ended",
-                hint: "refresh it, or let the person authorize the application anew")
+                "the access token is unknown or has expired or been revoked",
+                hint: "refresh the token, or have the user authorise the application again")
         }
         guard isBound == (grant.key != nil) else {
             throw Authenticator.refusal(
                 isBound
-                    ? "the access token is bound to no key" : "the access token is bound to a key",
+                    ? "the access token is not bound to a key"
+                    : "the access token is bound to a key",
                 hint: isBound
                     ? "send it as Authorization: Bearer"
                     : "send it as Authorization: DPoP, with a proof by that key (RFC 9449)")
@@ -29,7 +30,7 @@ extension Authenticator {
             let proof = try proof(head, token: token)
             guard proof?.key == grant.key else {
                 throw OAuthError(
-                    .invalidProof, "the DPoP proof is missing, or is not by the token's key")
+                    .invalidProof, "the DPoP proof is missing or not signed with the token's key")
             }
             if let proof {
                 // Applications draw their keys themselves: room is by person, and beside what the
@@ -44,13 +45,14 @@ extension Authenticator {
                 throw NodeError(.busy, error.message, hint: "try again in a second")
             }
             throw Authenticator.refusal(
-                error.message, hint: "make a new proof for each request, with the token's key")
+                error.message,
+                hint: "create a new DPoP proof for each request, with the token's key")
         }
         guard let person = try holder(of: grant, nowMs: nowMs) else {
             throw Authenticator.refusal(
-                "the token's person, or the key that let the application in, is no longer known "
-                    + "here",
-                hint: "let the person authorize it anew, or ask an administrator of this member")
+                "the token's user, or the key that authorised the application, is no longer "
+                    + "registered here",
+                hint: "have the user authorise it again, or ask an administrator of this member")
         }
         var caller = Caller(
             person: person.id, member: person.member, roles: person.knownRoles,
@@ -86,7 +88,9 @@ extension Authenticator {
         let proofs = head.headerFields[values: .dpop]
         guard let text = proofs.first else { return nil }
         guard proofs.count == 1, let base = address.base(head) else {
-            throw OAuthError(.invalidProof, "there are several DPoP proofs, or none can hold here")
+            throw OAuthError(
+                .invalidProof,
+                "the request has several DPoP proofs, or its host is not this node's address")
         }
         return try DPoPProof(
             text, method: head.method.rawValue, url: base + RequestTarget(head.path ?? "/").path,

@@ -12,8 +12,8 @@ extension Handlers {
     package func requireChannel(_ call: Call) throws {
         guard call.argument(0) == CairnNode.channel else {
             throw NodeError(
-                .notFound, "this node holds no such channel",
-                hint: "GET /.well-known/cairn names it")
+                .notFound, "channel not found on this node",
+                hint: "GET /.well-known/cairn returns the channel name")
         }
     }
 

@@ -11,8 +11,8 @@ package enum ContentNegotiation {
     /// `Accept`.
     package static func requireJSON(_ call: Call, format: String?) throws {
         let refusal = NodeError(
-            .notAcceptable, "only JSON is served",
-            hint: "ask with Accept: application/fhir+json or _format=json")
+            .notAcceptable, "only JSON is supported",
+            hint: "send Accept: application/fhir+json or _format=json")
         if let format {
             guard isJSONFormat(format) else { throw refusal }
             return

@@ -25,7 +25,7 @@ package struct FHIRParameters {
         let isName = unknown.name.utf8.count <= 64 && unknown.name.utf8.allSatisfy { $0 > 0x20 }
         let name = isName ? " \(unknown.name)" : ""
         throw NodeError(
-            .badRequest, "the parameter\(name) is not known here", hint: "leave it out",
+            .badRequest, "unknown parameter\(name)", hint: "remove it from the request",
             issues: [])
     }
 
@@ -44,7 +44,7 @@ extension Call {
     package func resourceType() throws -> String {
         let type = argument(0)
         guard FHIRDefinitions.shared.isResourceType(type) else {
-            throw NodeError(.notFound, "this is no resource type of FHIR R4")
+            throw NodeError(.notFound, "unknown FHIR R4 resource type")
         }
         return type
     }
@@ -54,7 +54,7 @@ extension Call {
         let id = argument(index)
         guard ReferenceTarget.isID(id) else {
             throw NodeError(
-                .badRequest, "this is no FHIR id",
+                .badRequest, "invalid FHIR id",
                 hint: "ids have 1 to 64 letters, digits, hyphens and dots")
         }
         return id

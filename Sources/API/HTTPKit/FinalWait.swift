@@ -23,8 +23,8 @@ enum FinalWait {
         guard others.count < parts.count else { return (call, false) }
         guard parts.contains("wait=final"), others.count + 1 == parts.count else {
             throw NodeError(
-                .badRequest, "wait can only be final",
-                hint: "write wait=final once, or leave it out")
+                .badRequest, "the only valid value of wait is final",
+                hint: "specify wait=final once, or omit it")
         }
         var rest = call
         rest.query = others.isEmpty ? nil : others.joined(separator: "&")

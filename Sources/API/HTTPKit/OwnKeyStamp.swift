@@ -44,7 +44,7 @@ extension Authenticator {
             throw NodeError(
                 error == .busy ? .busy : .forbidden, error.description,
                 hint:
-                    "try again; where that does not help, look whether this device's clock is right"
+                    "try again; if that fails, check this device's clock"
             )
         }
         // A copy refuses no emergency; the pages tell of it.
@@ -55,8 +55,9 @@ extension Authenticator {
     private static var noStamp: NodeError {
         NodeError(
             .forbidden,
-            "the stamp is not by a key that the ledger has of you, or not on this request",
-            hint: "reload the page and try again, or make a new key under “Your keys”")
+            "the signature was not made with one of your registered keys, or is for another "
+                + "request",
+            hint: "reload the page and try again, or create a new key under “Your keys”")
     }
 }
 

@@ -12,8 +12,8 @@ extension Handlers {
         try requireNoQuery(call)
         guard let did = authenticator.address.did, let base = authenticator.address.said else {
             throw NodeError(
-                .notFound, "the member has no did:web, for the node does not know its name",
-                hint: "start it with --public-url https://HOST")
+                .notFound, "the member has no did:web because the node has no public host name",
+                hint: "start the node with --public-url https://HOST")
         }
         var writer = JSONWriter(capacityBytes: 2_048)
         writer.beginObject()

@@ -5,35 +5,35 @@ package enum FollowWords {
     /// Of this node behind the one that orders.
     package static func lag(_ status: FollowStatus) -> String {
         guard let blocks = status.blocksBehind, let ms = status.msBehind else {
-            return "the ordering node was not heard since the start"
+            return "no contact with the ordering node since startup"
         }
         guard blocks > 0 else {
-            return status.isConnected ? "no block behind" : "no block behind when last heard"
+            return status.isConnected ? "up to date" : "up to date at last contact"
         }
         return "\(FollowWords.blocks(blocks)) and \(ms / 1_000) s behind"
-            + (status.isConnected ? "" : " when last heard")
+            + (status.isConnected ? "" : " at last contact")
     }
 
     /// That blocks were dated too long ago; `nil` where none was.
     static func misdated(_ blocks: MisdatedBlocks) -> String? {
         guard let newest = blocks.newest else { return nil }
-        return "blocks that came as they were made and were dated too long ago, since the start: "
-            + "\(blocks.count); the newest, block \(newest.height), by \(newest.ageMs / 1_000) s; "
-            + "compare this machine's clock with the ordering node's"
+        return "new blocks that arrived backdated since startup: \(blocks.count); the "
+            + "newest, block \(newest.height), by \(newest.ageMs / 1_000) s; compare this "
+            + "machine's clock with the ordering node's"
     }
 
     /// That the newest block is dated so far ahead that this node cosigns nothing.
     static func ahead(_ ms: UInt64) -> String {
-        "the newest block is dated \(ms / 1_000) s ahead of this machine's clock: until then this "
-            + "member cosigns nothing, and what is written may not become final; compare the clock "
-            + "with the ordering node's"
+        "the newest block is dated \(ms / 1_000) s ahead of this machine's clock: until then "
+            + "this member does not cosign, and writes may not become final; compare the clock with "
+            + "the ordering node's"
     }
 
     /// That a timestamp is late, and why.
     static func timestamps(_ status: Timestamps.Status) -> String {
-        "no timestamp from outside covers what was written \(status.pendingMs / 1_000) s ago"
+        "no external timestamp covers data written \(status.pendingMs / 1_000) s ago"
             + (status.problem.map { ": \($0)" } ?? "")
-            + (status.isClosed ? "; no writes are taken" : "")
+            + (status.isClosed ? "; writes are refused" : "")
     }
 
     /// "1 block", "12 blocks".
@@ -41,7 +41,7 @@ package enum FollowWords {
 
     /// A member's newest cosignature behind the head; `nil` blocks: none has come since the start.
     package static func cosignature(_ blocks: UInt64?) -> String {
-        guard let blocks else { return "not heard yet" }
+        guard let blocks else { return "no contact yet" }
         return blocks == 0 ? "none" : FollowWords.blocks(blocks)
     }
 }

@@ -41,7 +41,8 @@ extension Handlers {
         guard let status = node.follower?.status else { return ready("ready" + warnings) }
         if node.engine.isWaitingForSpace {
             return unready(
-                "no space is left for the ordering node's next block; \(FollowWords.lag(status))")
+                "no space is left for the ordering node's next block; "
+                    + "\(FollowWords.lag(status))")
         }
         return ready(
             "ready\n\(status.isConnected ? "following" : "not following: reads only"); "
@@ -64,7 +65,8 @@ extension Handlers {
         if let endMs = node.identity.authorityEndMs, endMs < clock() + Self.reminderMs {
             let day = FHIRTime.day(Int64(clamping: endMs))
             lines.append(
-                "the member's certificate authority ends on \(day): cairn secrets rotate authority")
+                "the member's certificate authority expires on \(day): cairn secrets rotate "
+                    + "authority")
         }
         if node.engine.held == nil, let problem = node.unknownKeys {
             lines.append("\(problem.message): \(problem.hint ?? "")")
@@ -72,7 +74,7 @@ extension Handlers {
         for hold in node.holds {
             if let reason = hold.reason { lines.append("not \(hold.what): \(reason)") }
         }
-        if let problem = node.access.log.problem { lines.append("receipts of reads: \(problem)") }
+        if let problem = node.access.log.problem { lines.append("audit log: \(problem)") }
         lines += node.services.all((any HealthSource).self).flatMap { $0.healthWarnings }
         for state in node.publication.states {
             if let problem = state.problem { lines.append("witness \(state.name): \(problem)") }

@@ -14,7 +14,7 @@ extension PeerResponder {
         let room = fragmentRoom.budget(of: peer.member)
         let announced = request.headers[.contentLength].flatMap { Int($0) } ?? limitBytes
         guard announced <= limitBytes else {
-            throw NodeError(.tooLarge, "a fragment has at most \(limitBytes) bytes")
+            throw NodeError(.tooLarge, "a fragment must not exceed \(limitBytes) bytes")
         }
         let reply = try await room.holding(announced) {
             let call = [UInt8](buffer: try await request.body.collect(upTo: limitBytes))

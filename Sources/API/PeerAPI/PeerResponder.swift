@@ -81,7 +81,7 @@ package struct PeerResponder: HTTPResponder {
         } catch {
             response = PeerProblem.response(error)
             logger.notice(
-                "refused a peer",
+                "refused a peer request",
                 metadata: ["why": "\(PeerProblem.words(error))", "method": "\(request.method)"])
             // The body may not have been read.
             response.headers[.connection] = "close"
@@ -91,7 +91,7 @@ package struct PeerResponder: HTTPResponder {
 
     private func answer(_ request: Request, _ context: GatewayContext) async throws -> Response {
         guard let shown = try await context.channel.nioSSL_peerCertificate().get() else {
-            throw PeerRefusal(.malformed, "the peer shows no certificate")
+            throw PeerRefusal(.malformed, "the peer presented no certificate")
         }
         let der = try shown.toDERBytes()
         let call = PeerCall(request: request, certificate: der, channel: context.channel)
@@ -99,7 +99,7 @@ package struct PeerResponder: HTTPResponder {
             if let response = try await provider.answer(call, self) { return response }
         }
         guard let route = Route(request.method, RequestTarget(request.head.path ?? "/")) else {
-            throw NodeError(.notFound, "there is nothing for peers at this path")
+            throw NodeError(.notFound, "no peer endpoint exists at this path")
         }
         if route.isForGuests { return try await guest(route, der, request) }
         let peer = try await peer(der, on: context.channel)
@@ -127,7 +127,7 @@ package struct PeerResponder: HTTPResponder {
             return Answer.empty(.noContent)
         case .fragments: return try await fragments(request, of: peer, on: context.channel)
         case .genesis, .knock, .joining:
-            throw NodeError(.notFound, "there is nothing for peers at this path")
+            throw NodeError(.notFound, "no peer endpoint exists at this path")
         }
     }
 
@@ -154,19 +154,21 @@ package struct PeerResponder: HTTPResponder {
             return knockAnswer(member, isAdmitted: try node.engine.state.member(member) != nil)
         default:
             guard let invitations = node.invitations else {
-                throw PeerRefusal(.notOrdering, "this node follows another and invites nobody")
+                throw PeerRefusal(.notOrdering, "this node is a follower and cannot invite members")
             }
             let knock = try JoinRequest(
                 bytes: try await body(request, limitBytes: JoinRequest.bytesMax))
             guard let certificate = try? MemberCertificate(der: der),
                 let key = PeerDirectory.key(of: certificate),
                 let authority = try? MemberCertificate(der: [UInt8](knock.admit.member.authority))
-            else { throw PeerRefusal(.malformed, "the guest's certificate cannot be read") }
+            else {
+                throw PeerRefusal(.malformed, "the joining node's certificate cannot be parsed")
+            }
             try await PeerDirectory.check(
                 certificate, by: authority,
                 at: Date(timeIntervalSince1970: Double(clock()) / 1_000))
             let (member, isAdmitted) = try invitations.knock(knock, transportKey: key)
-            logger.notice("a member knocks", metadata: ["member": "\(member)"])
+            logger.notice("received a join request", metadata: ["member": "\(member)"])
             return knockAnswer(member, isAdmitted: isAdmitted)
         }
     }
@@ -182,7 +184,7 @@ package struct PeerResponder: HTTPResponder {
 
     private func blocks(from height: UInt64, to peer: PeerDirectory.Node) -> Response {
         node.noteFollower(peer, from: height)
-        logger.info("a node follows", metadata: ["node": "\(peer.id)", "from": "\(height)"])
+        logger.info("a follower connected", metadata: ["node": "\(peer.id)", "from": "\(height)"])
         let isOver: @Sendable (UInt64) -> Bool = { [node, closing] next in
             let state = node.engine.state
             guard !closing.isClosing, let member = try? state.member(peer.member) else {
@@ -222,7 +224,7 @@ enum PeerProblem {
                 NodeError(.badRequest, error.description), isFHIR: false)
         default:
             return ProblemAnswer.response(
-                NodeError(.damaged, "the node could not do this"), isFHIR: false)
+                NodeError(.damaged, "internal error"), isFHIR: false)
         }
     }
 

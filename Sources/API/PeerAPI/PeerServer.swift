@@ -77,7 +77,7 @@ package struct PeerServer: Service {
                     GatewayLimits.peerConnectionsMax, logger: quiet)),
             onServerRunning: { channel in
                 let port = channel.localAddress?.port ?? port
-                logger.info("peers are let in", metadata: ["port": "\(port)"])
+                logger.info("listening for peers", metadata: ["port": "\(port)"])
                 await onReady(port)
             },
             logger: quiet)

@@ -6,56 +6,54 @@ import FHIR
 package struct BenchCommand: AsyncParsableCommand {
     package static let configuration = CommandConfiguration(
         commandName: "bench",
-        abstract: "Measure what this machine can do.",
+        abstract: "Run performance benchmarks on this machine.",
         discussion: """
             NAME is one of:
-              ledger  transactions a second in process: each with its own P-256 stamp, verified, \
-            ordered, applied, durable. The bound is P-256 verification alone, on all cores. With \
-            --prefill N it is measured again with N transactions in it.
-              catchup transactions a second that another member's node takes over: each stamp \
-            verified, each block applied and compared. The bound is the same.
-              load    FHIR resources a second, loaded over HTTP into a server process of their own \
-            with every guarantee on. The bound is parsing and validating them, on all cores.
-              submit  transactions a second over HTTP, each a sealed record of 256 bytes with its \
-            own P-256 stamp, acknowledged with a receipt: in batches of 500, or with --single one \
-            a request on 256 connections. The bound is P-256 verification alone, on all cores.
-              read    resources a second over HTTP, on 64 connections, with a token, and what \
-            their receipts cost: a server keeps them and keeps none, in turn. With --ledger \
-            transactions by their id, and proofs of them. The bound is /livez on as many.
+              ledger  in-process transactions per second, each P-256 signed, verified, ordered, \
+            applied and durable. The bound is P-256 verification alone, on all cores. --prefill N \
+            measures again with N transactions in the ledger.
+              catchup transactions per second that a follower replicates, verifying each \
+            signature and applying and comparing each block. Same bound as ledger.
+              load    FHIR resources per second, loaded over HTTP into a separate server process \
+            with all guarantees on. The bound is parsing and validation, on all cores.
+              submit  transactions per second over HTTP, each a P-256 signed, encrypted 256-byte \
+            record acknowledged with a receipt: in batches of 500, or with --single one per \
+            request on 256 connections. The bound is P-256 verification alone, on all cores.
+              read    resources read per second over HTTP with a token on 64 connections, and the \
+            cost of their audit events (alternating runs with and without). --ledger reads \
+            transactions by id, and their proofs. The bound is /livez on 64 connections.
               vault-put, vault-get
-                      MB a second of a file of 256 MiB, sealed and spread 4+2 over six folders, \
-            and put together again without local copies, also with two of the folders emptied. \
-            The bound is hashing, sealing, coding and the disk, each alone on all cores, one after \
-            the other.
+                      MB/s for a 256 MiB file, encrypted and erasure-coded 4+2 over six folders, \
+            then read back without local copies, also with two folders emptied. The bound is \
+            hashing, encryption, coding and disk I/O in sequence, each measured alone on all \
+            cores.
               vault-repair
-                      MB a second of fragments made again after one of six folders was emptied. \
-            The bound is made alike.
-              file    MB a second of such a file over HTTP, as `cairn put` sends it, and back. The \
-            bound is the same.
+                      MB/s of fragments rebuilt after one of six folders is emptied. The bound is \
+            computed the same way.
+              file    MB/s for uploading such a file over HTTP, as `cairn put` does, and \
+            downloading it. Same bound as vault-put.
               vault-small
-                      records of 1 kB a second, put in batches of 500, sealed and durable; and how \
-            long one read takes that a local copy answers. The bound is hashing and sealing, on \
+                      1 kB records per second, encrypted and durably stored in batches of 500, \
+            and the latency of a read from a local copy. The bound is hashing and encryption, on \
             all cores.
               vault-share
-                      how often a patient's 10,000 records are shared in a second: until the other \
-            member's node has their key. The bound is sealing and opening it, and the disk.
+                      shares per second of a patient's 10,000 records, until the other member's \
+            node has their key. The bound is encrypting and decrypting the key, plus disk I/O.
               vault-erase
-                      how often one of them is erased in a second: until no key opens it. The \
-            bound is sealing the others' keys anew, on all cores, and the disk.
+                      erasures per second of one of those records, until no key can decrypt it. \
+            The bound is re-encrypting the other records' keys on all cores, plus disk I/O.
               decision
-                      decisions a second whether somebody may read about a patient who gave 1,000 \
-            consents; and how long one takes whose rules are not in memory, which is the latency. \
-            With --prefill N so many consents are in force, 1,000 of each patient. The bound is \
-            deciding with the rules at hand.
+                      access decisions per second for a patient with 1,000 consents. The latency \
+            is that of a decision whose rules are not in memory. --prefill N puts N consents in \
+            force, 1,000 per patient. The bound is deciding without the rule lookup.
               receipts
-                      receipts of reads a second, durable, on 512 tasks. The bound is the disk \
-            alone.
-              timing  how often somebody guesses right by the time of one answer whether a record \
-            is hidden from them or never was, by its id and by a search. The bound is a coin.
+                      durable audit events per second, on 512 tasks. The bound is the disk alone.
+              timing  how often the response time reveals whether a record is hidden or does not \
+            exist, by id and by search. The bound is random guessing.
 
-            What it needs it makes in a temporary folder, and removes it. Each figure comes with \
-            the bound measured in the same run: on a busy machine the ratio tells more than the \
-            figure.
+            Benchmarks run in a temporary folder, which is removed afterwards. Each result comes \
+            with a bound measured in the same run: on a busy machine, the ratio is more \
+            meaningful than the absolute figure.
 
 
             """
@@ -87,23 +85,23 @@ package struct BenchCommand: AsyncParsableCommand {
             """)
     var name: Name
 
-    @Flag(help: "With submit: one transaction a request.")
+    @Flag(help: "With submit: send one transaction per request.")
     var single = false
 
-    @Flag(help: "With read: transactions of the ledger.")
+    @Flag(help: "With read: read ledger transactions instead of resources.")
     var ledger = false
 
     @Option(
         help: """
-            With ledger: how many transactions it holds when it is measured again. With decision: \
-            how many consents are in force.
+            With ledger: number of transactions in the ledger for the second measurement. With \
+            decision: number of consents in force.
             """)
     var prefill = 0
 
-    @Option(help: "With ledger: record versions in a transaction; 3 make an intent of 300 bytes.")
+    @Option(help: "With ledger: record versions per transaction; 3 make a 300-byte intent.")
     var writes = LedgerLoad.writesUsual
 
-    @Option(help: "How long to measure.")
+    @Option(help: "Duration of the measurement in seconds.")
     var seconds = 10
 
     @OptionGroup package var output: OutputOptions
@@ -112,21 +110,23 @@ package struct BenchCommand: AsyncParsableCommand {
 
     package func validate() throws {
         guard (1...BenchCommand.secondsMax).contains(seconds) else {
-            throw ValidationError("--seconds is a number from 1 to \(BenchCommand.secondsMax)")
+            throw ValidationError("--seconds must be from 1 to \(BenchCommand.secondsMax)")
         }
         guard !single || name == .submit else {
-            throw ValidationError("--single goes with submit")
+            throw ValidationError("--single only applies to submit")
         }
-        guard !ledger || name == .read else { throw ValidationError("--ledger goes with read") }
+        guard !ledger || name == .read else {
+            throw ValidationError("--ledger only applies to read")
+        }
         guard name == .ledger || writes == LedgerLoad.writesUsual else {
-            throw ValidationError("--writes goes with ledger")
+            throw ValidationError("--writes only applies to ledger")
         }
         guard name == .ledger || name == .decision || prefill == 0 else {
-            throw ValidationError("--prefill goes with ledger and decision")
+            throw ValidationError("--prefill only applies to ledger and decision")
         }
         guard (0...BenchCommand.prefillMax).contains(prefill), (1...16).contains(writes) else {
             throw ValidationError(
-                "--prefill is a number up to \(BenchCommand.prefillMax), --writes one from 1 to 16")
+                "--prefill must be at most \(BenchCommand.prefillMax), and --writes from 1 to 16")
         }
     }
 

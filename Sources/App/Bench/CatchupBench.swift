@@ -44,8 +44,8 @@ enum CatchupBench {
         guard second.engine.head.tip.hash == goal.hash else {
             throw CommandFailure(
                 .checkFailed, "not-caught-up",
-                "the second node did not come to the first one's state",
-                hint: "run it again with more seconds")
+                "the second node did not reach the first node's state",
+                hint: "run it again with a larger --seconds")
         }
         let done = Int(second.engine.head.tip.log.size - before)
         second.stop()

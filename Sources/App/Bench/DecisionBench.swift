@@ -72,19 +72,20 @@ enum DecisionBench {
         try node.close()
         return BenchResult(
             name: "decision", value: warm.perSecond, unit: "decisions/s", bound: bound.perSecond,
-            boundName: "the same without looking the rules up", p50Ms: cold.percentile(0.5),
+            boundName: "decisions without the rule lookup", p50Ms: cold.percentile(0.5),
             p99Ms: cold.percentile(0.99),
             fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 4 << 10),
             sample: warm.done, seconds: warm.seconds,
             details: [
                 microseconds("warm_us", "with the rules in memory:", 1_000 / warm.perSecond),
                 microseconds(
-                    "weighed_us", "where a thousand concern who asks:", 1_000 / weighed.perSecond),
+                    "weighed_us", "with 1,000 rules that apply to the caller:",
+                    1_000 / weighed.perSecond),
                 microseconds("cold_p50_us", "with the rules from the index: p50", cold, 0.5),
                 microseconds("cold_p99_us", "with the rules from the index: p99", cold, 0.99),
                 microseconds(
-                    "stored_p50_us", "before the system had the index in memory: p50", stored, 0.5),
-                microseconds("page_p50_us", "a page of 4 KiB from the disk: p50", page, 0.5),
+                    "stored_p50_us", "with the index not yet in the page cache: p50", stored, 0.5),
+                microseconds("page_p50_us", "one 4 KiB page from disk: p50", page, 0.5),
             ])
     }
 
@@ -167,8 +168,8 @@ enum DecisionBench {
     private static func check(_ decision: AccessDecision) throws {
         guard decision.step == .consent else {
             throw CommandFailure(
-                .checkFailed, "not-decided", "a consent did not permit what it says",
-                hint: "tell the maintainers")
+                .checkFailed, "not-decided", "a consent did not permit the access it grants",
+                hint: "report this to the maintainers")
         }
     }
 }

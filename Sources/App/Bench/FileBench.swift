@@ -33,16 +33,16 @@ enum FileBench {
         let megabytes = Double(VaultBench.fileBytes) / 1e6
         return BenchResult(
             name: "file", value: up.perSecond * megabytes, unit: "MB/s", bound: bound,
-            boundName: "hashing, sealing, coding and the disk, one after the other",
+            boundName: "hashing, encryption, erasure coding and disk I/O in sequence",
             p50Ms: up.latencies.percentile(0.5), p99Ms: up.latencies.percentile(0.99),
             fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 2 << 20), sample: up.done,
             seconds: up.seconds,
             details: [
                 .init(
-                    name: "get", words: "and back:", value: down.perSecond * megabytes,
+                    name: "get", words: "download:", value: down.perSecond * megabytes,
                     unit: "MB/s"),
                 .init(
-                    name: "server_mb", words: "the server's memory:",
+                    name: "server_mb", words: "server memory:",
                     value: Double(kilobytes) / 1e3, unit: "MB"),
             ])
     }
@@ -63,8 +63,8 @@ enum FileBench {
         }
         guard count.withLock({ $0 }) == VaultBench.fileBytes else {
             throw CommandFailure(
-                .checkFailed, "short-read", "the file came back with another length",
-                hint: "this is a defect of Cairn")
+                .checkFailed, "short-read", "the downloaded file has the wrong length",
+                hint: "this is a bug in Cairn")
         }
     }
 }

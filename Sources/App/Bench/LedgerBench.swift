@@ -46,8 +46,8 @@ enum LedgerBench {
             node: node, perSecond: half)
         var details: [BenchResult.Detail] = [
             .init(
-                name: "cpu_us", words: "processor time beside the signature",
-                value: (used - bound.processorSeconds) * 1e6, unit: "µs a transaction"),
+                name: "cpu_us", words: "CPU time excluding signature verification:",
+                value: (used - bound.processorSeconds) * 1e6, unit: "µs per transaction"),
             .init(
                 name: "half_p50_ms", words: "at half that load: p50",
                 value: paced.percentile(0.5), unit: "ms"),
@@ -60,10 +60,10 @@ enum LedgerBench {
             let (later, _) = try await full()
             details += [
                 .init(
-                    name: "late_rate", words: "with \(prefill) transactions in it:",
+                    name: "late_rate", words: "with \(prefill) transactions in the ledger:",
                     value: later.perSecond, unit: "transactions/s"),
                 .init(
-                    name: "late_ratio", words: "ratio to the rate before:",
+                    name: "late_ratio", words: "ratio to the initial rate:",
                     value: later.perSecond / max(measured.perSecond, 1), unit: ""),
             ]
             details += try Prefill.sizes(node, data)

@@ -34,10 +34,10 @@ enum Prefill {
         return [
             .init(
                 name: "disk_bytes", words: "chain and state on disk:", value: all / count,
-                unit: "bytes a transaction"),
+                unit: "bytes per transaction"),
             .init(
-                name: "chain_bytes", words: "of them the chain, close to the wire's size:",
-                value: chain / count, unit: "bytes a transaction"),
+                name: "chain_bytes", words: "chain only (close to the wire size):",
+                value: chain / count, unit: "bytes per transaction"),
             .init(
                 name: "inclusion_bytes", words: "inclusion proof:",
                 value: Double(path.count * Digest.size), unit: "bytes"),
@@ -57,10 +57,10 @@ enum Prefill {
         defer { server.stop() }
         return [
             .init(
-                name: "start_ms", words: "start, until it is ready:",
+                name: "start_ms", words: "startup time:",
                 value: ready.inSeconds * 1_000, unit: "ms"),
             .init(
-                name: "memory_mb", words: "resident memory then:",
+                name: "memory_mb", words: "resident memory after startup:",
                 value: Double(try server.residentKilobytes()) / 1_024, unit: "MB"),
         ]
     }

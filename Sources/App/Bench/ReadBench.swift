@@ -42,8 +42,8 @@ enum ReadBench {
                 targets.map { $0 + "/proof" }, for: .seconds(max(1, seconds / 2)), requests)
             details = [
                 .init(
-                    name: "proofs", words: "proofs that they are in the log:",
-                    value: proofs.perSecond, unit: "a second")
+                    name: "proofs", words: "inclusion proofs:",
+                    value: proofs.perSecond, unit: "per second")
             ]
         } else {
             let receipts = try await ReceiptBench.measure(
@@ -52,13 +52,13 @@ enum ReadBench {
                 receipts.processorSeconds * 1e6 / Double(max(1, receipts.measured.done))
             details = [
                 .init(
-                    name: "cpu_us", words: "processor time of a read:", value: used, unit: "µs"),
+                    name: "cpu_us", words: "CPU time per read:", value: used, unit: "µs"),
                 .init(
-                    name: "receipt_us", words: "of it for the receipt, measured apart:",
+                    name: "receipt_us", words: "audit event share, measured separately:",
                     value: receipt, unit: "µs"),
                 .init(
-                    name: "cpu_cost", words: "so a read with a receipt costs:",
-                    value: used / max(1, used - receipt), unit: "times one without"),
+                    name: "cpu_cost", words: "CPU cost of an audited read:",
+                    value: used / max(1, used - receipt), unit: "times an unaudited read"),
             ]
         }
         let after = try await get(["/livez"], for: part, requests)
@@ -69,7 +69,8 @@ enum ReadBench {
         return BenchResult(
             name: ofLedger ? "read --ledger" : "read", value: read.perSecond, unit: "reads/s",
             bound: (before.perSecond + after.perSecond) / 2,
-            boundName: "/livez on as many connections", p50Ms: read.latencies.percentile(0.5),
+            boundName: "/livez on the same number of connections",
+            p50Ms: read.latencies.percentile(0.5),
             p99Ms: read.latencies.percentile(0.99),
             fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
             sample: read.done, seconds: read.seconds, details: details)
@@ -130,8 +131,8 @@ enum ReadBench {
         } take: { connection, answer in
             guard answer.status == 200 else {
                 throw CommandFailure(
-                    .checkFailed, "not-read", "a read was answered with status \(answer.status)",
-                    hint: "run it again; where it stays so, this is a defect of Cairn")
+                    .checkFailed, "not-read", "a read returned status \(answer.status)",
+                    hint: "run it again; if it persists, this is a bug in Cairn")
             }
             results[connection].measured.withLock { measured in
                 measured.done += 1

@@ -54,7 +54,7 @@ enum ReceiptBench {
         return BenchResult(
             name: "receipts", value: measured.perSecond, unit: "receipts/s",
             bound: Double(inFlight) * 1_000 / max(writes.percentile(0.5), 0.001),
-            boundName: "\(inFlight) with each write to the disk, one after the other",
+            boundName: "sequential disk writes of \(inFlight) events each",
             p50Ms: measured.latencies.percentile(0.5), p99Ms: measured.latencies.percentile(0.99),
             fsyncP99Ms: writes.percentile(0.99), sample: measured.done, seconds: measured.seconds)
     }

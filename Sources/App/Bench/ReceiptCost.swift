@@ -111,10 +111,10 @@ enum ReceiptCost {
         }
         let writes = Machine.fsync(folder: folder.path, bytes: receiptBytes)
         let committed = spread(
-            "commit_ms", "the group commit of such a read takes: p50", commits, "ms")
+            "commit_ms", "group commit of an audited read: p50", commits, "ms")
         return details(all, alone) + committed + [
             BenchResult.Detail(
-                name: "write_ms", words: "one write to a disk that never rests takes: p50",
+                name: "write_ms", words: "one write to a continuously busy disk: p50",
                 value: writes.percentile(0.5), unit: "ms")
         ]
     }
@@ -124,12 +124,12 @@ enum ReceiptCost {
         let added = zip(alone.kept, alone.unkept).map { kept, unkept in
             kept.latencies.percentile(0.5) - unkept.latencies.percentile(0.5)
         }
-        return spread("kept", "reads with receipts, in turn:", kept, "a second")
-            + spread("unkept", "and without:", unkept, "a second")
+        return spread("kept", "audited reads (alternating runs):", kept, "per second")
+            + spread("unkept", "unaudited reads:", unkept, "per second")
             + spread(
-                "cost", "by that a read with a receipt costs:",
-                zip(kept, unkept).map { $1 / max($0, 1) }, "times one without")
-            + spread("added_ms", "it takes longer on one connection, p50 by:", added, "ms")
+                "cost", "throughput cost of an audited read:",
+                zip(kept, unkept).map { $1 / max($0, 1) }, "times an unaudited read")
+            + spread("added_ms", "added p50 latency on one connection:", added, "ms")
     }
 
     /// The median, the smallest and the largest.

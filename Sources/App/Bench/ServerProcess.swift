@@ -25,7 +25,7 @@ final class ServerProcess {
             process.terminate()
             throw CommandFailure(
                 .server, "cannot-start", "the server did not start",
-                hint: "see what `cairn serve --data DIR` says")
+                hint: "check the output of `cairn serve --data DIR`")
         }
         url = String(text.dropFirst("ready ".count))
         wallet = data + "/wallets/administrator.wallet"
@@ -35,7 +35,8 @@ final class ServerProcess {
     func address() throws -> ServerAddress {
         guard let address = ServerAddress(url) else {
             throw CommandFailure(
-                .server, "cannot-start", "the server said no address", hint: "run it again")
+                .server, "cannot-start", "the server did not report its address",
+                hint: "run it again")
         }
         return address
     }

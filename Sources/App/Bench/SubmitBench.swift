@@ -147,7 +147,7 @@ enum SubmitBench {
         guard try isDone && accepted(answer.body).count == size else {
             throw CommandFailure(
                 .checkFailed, "not-accepted", "not every transaction has a receipt",
-                hint: "run it again; where it stays so, this is a defect of Cairn")
+                hint: "run it again; if it persists, this is a bug in Cairn")
         }
     }
 
@@ -163,7 +163,7 @@ enum SubmitBench {
                 throw CommandFailure(
                     .checkFailed, "not-accepted",
                     "a transaction was not accepted: \(result.error)\(result.receipt.refused)",
-                    hint: "run it again; where it stays so, this is a defect of Cairn")
+                    hint: "run it again; if it persists, this is a bug in Cairn")
             }
             return try Digest(field: result.receipt.transaction, of: "receipt")
         }

@@ -41,14 +41,15 @@ enum TimingBench {
         let absences = latencies(read)
         return BenchResult(
             name: "timing", value: guess.read.right * 100, unit: "% of guesses right", bound: 50,
-            boundName: "a coin", p50Ms: absences.percentile(0.5), p99Ms: absences.percentile(0.99),
+            boundName: "random guessing", p50Ms: absences.percentile(0.5),
+            p99Ms: absences.percentile(0.99),
             fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 4 << 10),
             sample: guess.read.sample, seconds: (clock.now - start).inSeconds,
-            details: details("read", "reads of what is hidden:", guess.read)
-                + details("search", "searches for it:", guess.search) + [
-                    percent("seen", "reads of what may be seen:", guess.seen.right),
+            details: details("read", "reads of hidden records:", guess.read)
+                + details("search", "searches for hidden records:", guess.search) + [
+                    percent("seen", "reads of visible records:", guess.seen.right),
                     BenchResult.Detail(
-                        name: "seen_p50_ms", words: "these take: p50",
+                        name: "seen_p50_ms", words: "latency of visible reads: p50",
                         value: latencies(seen.filter(\.isThere)).percentile(0.5), unit: "ms"),
                 ])
     }
@@ -141,8 +142,8 @@ enum TimingBench {
             }
             guard try hasFound(answer) == (isSeen && isThere) else {
                 throw CommandFailure(
-                    .checkFailed, "not-hidden", "the server showed what it should hide, or failed",
-                    hint: "run it again; where it stays so, this is a defect of Cairn")
+                    .checkFailed, "not-hidden", "the server revealed a hidden record or failed",
+                    hint: "run it again; if it persists, this is a bug in Cairn")
             }
         }
         return asked.flatMap { $0.state.withLock { $0.answers } }

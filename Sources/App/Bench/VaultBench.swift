@@ -50,7 +50,7 @@ enum VaultBench {
                 name: "degraded", words: "with two of six folders emptied:",
                 value: degraded.perSecond * Double(fileBytes) / 1e6, unit: "MB/s"),
             BenchResult.Detail(
-                name: "degraded_ratio", words: "ratio to the whole:",
+                name: "degraded_ratio", words: "ratio to the rate with all folders:",
                 value: degraded.perSecond / whole.perSecond, unit: ""),
         ]
         return figure
@@ -70,15 +70,15 @@ enum VaultBench {
             let (tally, took) = try await timed(&clock) { try await scrubber.finish() }
             guard tally.missing > 0, tally.isWhole else {
                 throw CommandFailure(
-                    .checkFailed, "not-mended", "a lost provider was not made good",
-                    hint: "this is a defect of Cairn")
+                    .checkFailed, "not-mended", "a lost storage backend was not repaired",
+                    hint: "this is a bug in Cairn")
             }
             measured.add(took)
         }
         return result(
             "vault-repair", measured, bound, folder,
             bytes: fileBytes / ErasureCode.standard.dataShards,
-            boundName: "reading, hashing, coding and the disk, one after the other")
+            boundName: "reading, hashing, erasure coding and disk I/O in sequence")
     }
 
     private static func timed<Value>(
@@ -92,7 +92,7 @@ enum VaultBench {
     private static func result(
         _ name: String, _ measured: Measured, _ bound: Double, _ folder: BenchFolder,
         bytes: Int = fileBytes,
-        boundName: String = "hashing, sealing, coding and the disk, one after the other"
+        boundName: String = "hashing, encryption, erasure coding and disk I/O in sequence"
     ) -> BenchResult {
         BenchResult(
             name: name, value: measured.perSecond * Double(bytes) / 1e6, unit: "MB/s",
@@ -146,8 +146,8 @@ enum VaultBench {
             }
             guard bytes == fileBytes else {
                 throw CommandFailure(
-                    .checkFailed, "short-read", "the vault gave back \(bytes) bytes",
-                    hint: "this is a defect of Cairn")
+                    .checkFailed, "short-read", "the vault returned \(bytes) bytes",
+                    hint: "this is a bug in Cairn")
             }
         }
 

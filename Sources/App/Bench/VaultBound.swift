@@ -151,6 +151,6 @@ enum VaultBound {
     private static func failure(_ path: String) -> CommandFailure {
         CommandFailure(
             .server, "disk", "cannot write or read \(path): \(String(cString: strerror(errno)))",
-            hint: "give the temporary folder (TMPDIR) 2 GB of space")
+            hint: "make 2 GB available in the temporary folder (TMPDIR)")
     }
 }

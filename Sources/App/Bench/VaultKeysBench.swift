@@ -30,7 +30,7 @@ enum VaultKeysBench {
         let bound = hpke.percentile(0.5) + 2 * sync.percentile(0.5)
         return result(
             "vault-share", "shares/s", measured, boundMs: bound,
-            boundName: "sealing to X-Wing, opening, and two syncs of the disk", sync)
+            boundName: "X-Wing encryption, decryption and two disk syncs", sync)
     }
 
     // MARK: Erasing
@@ -54,8 +54,8 @@ enum VaultKeysBench {
             let start = ContinuousClock.now
             guard try await stage.vault.removeBytes(of: work) else {
                 throw CommandFailure(
-                    .checkFailed, "not-erased", "a folder has not let go of a fragment",
-                    hint: "this is a defect of Cairn")
+                    .checkFailed, "not-erased", "a fragment was not deleted from a folder",
+                    hint: "this is a bug in Cairn")
             }
             bytes.add(ContinuousClock.now - start)
             try stage.vault.finish(work)
@@ -64,10 +64,10 @@ enum VaultKeysBench {
         let bound = sealing * 1_000 + 5 * sync.percentile(0.5)
         var figure = result(
             "vault-erase", "erasures/s", measured, boundMs: bound,
-            boundName: "sealing as many keys anew on all cores, and five syncs of the disk", sync)
+            boundName: "re-encrypting as many keys on all cores, and five disk syncs", sync)
         figure.details = [
             BenchResult.Detail(
-                name: "bytes_p50_ms", words: "then its sealed bytes, at six folders: p50",
+                name: "bytes_p50_ms", words: "deleting its fragments from six folders: p50",
                 value: bytes.percentile(0.5), unit: "ms")
         ]
         return figure

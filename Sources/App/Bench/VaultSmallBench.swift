@@ -23,7 +23,7 @@ enum VaultSmallBench {
         let latencies = try await read(bench)
         return BenchResult(
             name: "vault-small", value: measured.perSecond, unit: "records/s", bound: bound,
-            boundName: "hashing and sealing each alone, on all cores",
+            boundName: "hashing and encryption, each measured alone on all cores",
             p50Ms: measured.latencies.percentile(0.5), p99Ms: measured.latencies.percentile(0.99),
             fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 1 << 20),
             sample: measured.done, seconds: measured.seconds,

@@ -22,7 +22,7 @@ export async function ask(place, options = {}) {
   try {
     answer = await fetch(place, { ...options, signal: patience.signal });
   } catch {
-    throw new Unanswered("The node does not answer. Check the connection, then try again.");
+    throw new Unanswered("The node is not responding. Check the connection, then try again.");
   }
   if (answer.ok) {
     // What is done without an answer (204) has no body that could be watched.
@@ -33,9 +33,9 @@ export async function ask(place, options = {}) {
     };
     return new Response(answer.body?.pipeThrough(new TransformStream({ transform })), answer);
   }
-  if (answer.status === 401) throw new Unanswered("Your session has ended. Load this page anew to log in.");
+  if (answer.status === 401) throw new Unanswered("Your session has ended. Reload this page to log in.");
   const error = (await answer.json().catch(() => null))?.error;
-  const words = [error?.message ?? "the node could not do this", error?.hint].filter(Boolean);
+  const words = [error?.message ?? "the request failed", error?.hint].filter(Boolean);
   throw Object.assign(new Error(words.map(sentence).join(" ")), { status: answer.status });
 }
 
@@ -44,7 +44,7 @@ export async function bytes(answer) {
   try {
     return new Uint8Array(await answer.arrayBuffer());
   } catch {
-    throw new Unanswered("The node stopped answering half-way. Try again.");
+    throw new Unanswered("The node's response was interrupted. Try again.");
   }
 }
 
@@ -71,7 +71,7 @@ export async function logIn(token) {
     return null;
   } catch (error) {
     return error instanceof Unanswered && /session/.test(error.message)
-      ? "This log-in link was used already, is older than ten minutes, or another node's. Make a new one: cairn link."
+      ? "This log-in link was already used, is older than ten minutes, or is for another node. Create a new one: cairn link."
       : error.message;
   }
 }

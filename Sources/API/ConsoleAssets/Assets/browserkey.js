@@ -35,7 +35,7 @@ export const forget = (id) => asked("readwrite", (keys) => keys.delete(id));
 
 /** Draws a key and keeps it; resolves to the public half as the ledger has it. */
 export async function draw() {
-  if (!crypto.subtle) throw new Error("Browsers keep keys for pages by https alone.");
+  if (!crypto.subtle) throw new Error("Storing a key requires a page loaded over HTTPS.");
   const pair = await crypto.subtle.generateKey(
     { name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]);
   const key = compressed(new Uint8Array(await crypto.subtle.exportKey("raw", pair.publicKey)));

@@ -6,20 +6,20 @@ const mm = 96 / 25.4; // CSS's millimetre in pixels
 
 export class EDF {
   constructor(bytes) {
-    if (bytes.length > bytesMax) throw new Error("the file is larger than 64 MiB; keep it instead");
+    if (bytes.length > bytesMax) throw new Error("the file is larger than 64 MiB; download it instead");
     const ascii = (from, length) => new TextDecoder("latin1").decode(bytes.subarray(from, from + length)).trim();
     const number = (from, length) => {
       const value = Number(ascii(from, length));
-      if (!Number.isFinite(value)) throw new Error("a number in its head is none");
+      if (!Number.isFinite(value)) throw new Error("the file header contains an invalid number");
       return value;
     };
-    if (bytes.length < 256 || ascii(0, 8) !== "0") throw new Error("it is no EDF file");
+    if (bytes.length < 256 || ascii(0, 8) !== "0") throw new Error("the file is not in EDF format");
     const head = number(184, 8);
     this.start = `${ascii(168, 8)} ${ascii(176, 8)}`;
     const records = number(236, 8);
     const seconds = number(244, 8);
     const count = number(252, 4);
-    if (count < 1 || count > 256 || head !== 256 + count * 256 || !(seconds >= 0)) throw new Error("its head does not fit together");
+    if (count < 1 || count > 256 || head !== 256 + count * 256 || !(seconds >= 0)) throw new Error("the file header is inconsistent");
     const field = (offset, size, index) => 256 + offset * count + index * size;
     this.signals = Array.from({ length: count }, (_, index) => ({
       label: ascii(field(0, 16, index), 16), unit: ascii(field(96, 8, index), 8),
@@ -56,7 +56,7 @@ const millivolts = (unit) => ({ mV: 1, uV: 0.001, "µV": 0.001, V: 1000 })[unit]
 
 export function drawECG(area, file) {
   const leads = file.signals.filter((signal) => millivolts(signal.unit) > 0 && signal.values.length > 1);
-  if (!leads.length) throw new Error("it holds no voltage");
+  if (!leads.length) throw new Error("the file contains no voltage signals");
   const shown = Math.min(file.seconds, 10);
   const width = Math.ceil((shown * 25 + 10) * mm);
   const rowMm = 25;
@@ -76,7 +76,7 @@ export function drawECG(area, file) {
   const note = document.createElement("p");
   note.className = "ecg-note";
   note.textContent = `25 mm/s, 10 mm/mV. ${leads.length} of ${file.signals.length} signals, ${shown} of ${file.seconds} seconds, from ${file.start}.`
-    + (file.isTorn ? " The file ends early." : "");
+    + (file.isTorn ? " The file is truncated." : "");
   area.replaceChildren(frame, note);
   const paint = () => {
     const pen = canvas.getContext("2d");

@@ -44,7 +44,7 @@ export class Panel {
       this.render();
     } catch (error) {
       if (this.reference !== reference) return;
-      this.root.replaceChildren(this.top("Not possible"), make("p", { class: "bad" }, error.message));
+      this.root.replaceChildren(this.top("Request failed"), make("p", { class: "bad" }, error.message));
     }
     this.root.querySelector("h2").focus();
   }
@@ -105,25 +105,25 @@ export class Panel {
     const own = transaction.stamps.some((stamp) => stamp.purpose === "author");
     const who = `person ${this.record.author.slice(0, 8)}${this.record.custodian ? ` of ${this.record.custodian}` : ""}`;
     return make("p", { class: "sentence" }, own
-      ? `Stamped by ${who} with their own key, and by the node that handed it in.`
-      : `Written by ${who}. The node stamped it on their behalf: they had logged in, and no key of theirs signed.`);
+      ? `Signed by ${who} with their own key, and by the node that submitted it.`
+      : `Written by ${who}. The node signed it on their behalf: they were logged in but did not sign with their own key.`);
   }
 
   receipt(transaction, newest) {
     const rows = make("dl");
     const row = (name, value) => rows.append(make("dt", {}, name), make("dd", {}, make("code", {}, String(value))));
-    rows.append(make("dt", {}, "Time of the block"), make("dd", {}, time(transaction.timeMs)));
+    rows.append(make("dt", {}, "Block time"), make("dd", {}, time(transaction.timeMs)));
     row("Block", transaction.height);
     row("Block hash", this.record.block);
-    row("Place in the block", transaction.index);
-    row("Place in the log", transaction.leaf);
+    row("Index in the block", transaction.index);
+    row("Index in the log", transaction.leaf);
     row("Transaction", transaction.id);
     row("Record", this.record.record);
-    transaction.stamps.forEach((stamp) => row(`Stamp, ${stamp.purpose}`, `${stamp.scheme} ${stamp.key}`));
+    transaction.stamps.forEach((stamp) => row(`Signature, ${stamp.purpose}`, `${stamp.scheme} ${stamp.key}`));
     row("Node", transaction.node);
     const write = transaction.writes.find((one) => one.record === this.record.record);
     if (write) row("Commitment", write.commitment);
-    return make("details", {}, make("summary", {}, "Stamps, block and write receipt"), rows);
+    return make("details", {}, make("summary", {}, "Signatures, block and write receipt"), rows);
   }
 
   history(versions) {
@@ -141,7 +141,7 @@ export class Panel {
     const title = file.title || "File";
     if (file.elsewhere !== undefined) {
       const place = file.elsewhere ? `, but at ${file.elsewhere}` : "";
-      return make("p", { class: "quiet" }, `${title} is not kept here${place}.`);
+      return make("p", { class: "quiet" }, `${title} is not stored here${place}.`);
     }
     const area = make("div");
     const acts = make("div", { class: "acts" });
@@ -158,7 +158,7 @@ export class Panel {
     }
     if (isSignal) act("Draw the signal", () => this.signal(url, area));
     if (file.mediaType === "application/vnd.cairn.sealed") {
-      const words = "Sealed by its author: no node can read it. Its recipients open it with cairn open.";
+      const words = "End-to-end encrypted by its author: no node can read it. Its recipients open it with cairn open.";
       area.append(make("p", { class: "quiet" }, words));
     }
     acts.append(make("a", { href: url, download: fileName(title, file.mediaType) }, `Download ${title}`));
@@ -191,11 +191,11 @@ export class Panel {
       if (state === "open") open.push(name);
       const mark = { ok: "full", bad: "bad", open: "hollow" }[state];
       list.append(make("li", { class: state, "data-step": name },
-        make("span", { class: `mark ${mark}`, role: "img", "aria-label": { ok: "holds", bad: "does not hold", open: "not checked" }[state] }),
+        make("span", { class: `mark ${mark}`, role: "img", "aria-label": { ok: "passed", bad: "failed", open: "not checked" }[state] }),
         make("span", { class: "name" }, name), make("span", { class: "words" }, said)));
     };
     try {
-      if (!globalThis.crypto?.subtle) throw new Unanswered("Browsers check records on pages by https alone.");
+      if (!globalThis.crypto?.subtle) throw new Unanswered("Verification requires a page loaded over HTTPS.");
       const [discovery, file] = await Promise.all([
         ask("/.well-known/cairn").then((answer) => answer.json()),
         ask(`${this.base}/proof?version=${version}`).then(bytesOf),
@@ -219,8 +219,8 @@ export class Panel {
       return;
     }
     const holds = !bad.length && !open.length;
-    verdict.textContent = bad.length ? `Does not hold: ${bad.join(", ")}`
-      : open.length ? `What this browser can check holds; not ${open.join(", ")}.` : "Verified in this browser";
+    verdict.textContent = bad.length ? `Verification failed: ${bad.join(", ")}`
+      : open.length ? `Partly verified. This browser could not check: ${open.join(", ")}.` : "Verified in this browser";
     verdict.classList.toggle("bad", bad.length > 0);
     this.check.append(make("details", { class: "limits" }, make("summary", {}, "What this does not check"),
       make("ul", { class: "not" }, ...unchecked.map((line) => make("li", {}, line)))));

@@ -48,7 +48,7 @@ function marked(ref, version, state) {
 function paint(mark, state) {
   mark.className = `mark ${state}`;
   mark.setAttribute("aria-label",
-    { half: "in the order", full: "verified here", bad: "does not hold" }[state]);
+    { half: "on the ledger", full: "verified here", bad: "verification failed" }[state]);
 }
 
 function row(item) {
@@ -182,8 +182,8 @@ async function load() {
   lanes.removeAttribute("aria-busy");
   const count = data.items.length;
   state.textContent = count
-    ? `${count.toLocaleString("en-GB")} ${count === 1 ? "record" : "records"}. Drag to move, + and − to zoom. Bands are reference ranges; adults' usual ones where a record brings none.`
-    : "Nothing is recorded yet. What is written for this patient appears here.";
+    ? `${count.toLocaleString("en-GB")} ${count === 1 ? "record" : "records"}. Drag to move, + and − to zoom. Bands show reference ranges, or typical adult ranges if a record has none.`
+    : "Nothing is recorded yet. New records for this patient will appear here.";
   const counts = new Map();
   for (const item of data.items) counts.set(data.types[item[1]], (counts.get(data.types[item[1]]) ?? 0) + 1);
   for (const [type, many] of [...counts].sort((a, b) => b[1] - a[1])) {

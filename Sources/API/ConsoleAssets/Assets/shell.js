@@ -37,7 +37,7 @@ function checkpoint(data) {
     mark.parentElement.title =
       `Block ${data.height}, ${count}: ${data.members.map((m) => `${m.name} ${m.atMs ? "signed" : "not yet"}`).join(", ")}`;
   });
-  set(all("sentence"), `The ledger stands at block ${number.format(data.height)}. `
+  set(all("sentence"), `The ledger is at block ${number.format(data.height)}. `
     + (isFinal ? `It is final: ${count.replace("signed", data.members.length === 1 ? "member" : "members")} signed it.`
       : `It is not final yet: ${count}.`));
   for (const member of data.members) {
@@ -68,7 +68,7 @@ function follow() {
   stream.addEventListener("open", () => document.body.classList.remove("cut-off"));
   stream.addEventListener("error", async () => {
     document.body.classList.add("cut-off");
-    set(all("signers"), "· connecting again");
+    set(all("signers"), "· reconnecting");
     if (own.readyState !== EventSource.CLOSED) return;
     // A refusal is final: sessions end when nobody uses them, and when the node starts anew. Where it
     // is none, more pages are open than the node tells at once, and some of them close.
@@ -102,8 +102,8 @@ async function leave() {
     return;
   }
   document.getElementById("main").replaceChildren(notice(answer
-    ? "This session has not ended. Load the page anew, and log out there."
-    : "The node does not answer, so this session has not ended. Try again, or close the browser."));
+    ? "This session has not ended. Reload the page and log out again."
+    : "The node is not responding, so this session has not ended. Try again, or close the browser."));
 }
 
 /** When this page came to the front: another site can have that happen between two clicks. */

@@ -52,7 +52,7 @@ async function signer(signature, message) {
     const [id, key] = passkey.split(":").map(unhex);
     if (await signed(2, key, signature, message)) return id;
   }
-  throw new Error("This passkey is not one of yours on the ledger. Choose another one.");
+  throw new Error("This passkey is not registered to you. Choose another one.");
 }
 
 const asAuthor = 1;
@@ -73,7 +73,7 @@ async function byBrowser(message) {
 /** An author's stamp by a passkey. */
 async function byPasskey(message) {
   if (!own.passkeys) {
-    throw new Error("You have no key for this browser, or it is not good yet: see “Your keys”.");
+    throw new Error("You have no key for this browser, or it is not valid yet: see “Your keys”.");
   }
   const { data, client, signature } = await answered(await sha256(message));
   const key = await signer(signature, concat(data, await sha256(client)));
@@ -114,7 +114,7 @@ export async function stamp(contract, version, command) {
     throw new Error(words.filter(Boolean).map(sentence).join(" "));
   }
   const reason = result.message(1).string(3);
-  if (reason) throw new Error(`The ledger refused it: ${reason}.`);
+  if (reason) throw new Error(`The ledger refused the change: ${reason}.`);
   return hex(id);
 }
 
@@ -133,7 +133,7 @@ export async function attempt(button, work) {
   const state = document.getElementById("state");
   button.disabled = true;
   state.className = "";
-  state.textContent = "Your device may ask you now…";
+  state.textContent = "Confirm on your device if prompted…";
   try {
     state.replaceChildren(await work());
   } catch (error) {

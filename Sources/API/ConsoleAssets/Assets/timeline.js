@@ -164,7 +164,7 @@ export class Timeline {
     const height = Math.max(laneHeight.marks, rows * 7 + 14);
     const lane = this.lane("marks", titles[name] ?? name, items.length === 1 ? "1 record" : `${items.length} records`, height);
     lane.canvas.setAttribute("role", "img");
-    lane.canvas.setAttribute("aria-label", `${titles[name]}: ${items.length} records; all of them stand in the list below`);
+    lane.canvas.setAttribute("aria-label", `${titles[name]}: ${items.length} records; all are in the list below`);
     lane.last.append(Object.assign(document.createElement("small"), { textContent: date(newest) }));
     Object.assign(lane, { items, name, rows });
   }

@@ -10,23 +10,23 @@ import { linesOf, rootOver } from "./elements.js";
 const magics = [utf8("cairn-proof-1\n"), utf8("cairn-proof-2\n")];
 const schemes = { 1: "Ed25519", 2: "P-256", 3: "ML-DSA-65", 4: "WebAuthn" };
 const purposes = {
-  1: "own stamp", 2: "stamped by the node on the author's behalf", 3: "handed over", 4: "accepted",
+  1: "author's signature", 2: "signed by the node on the author's behalf", 3: "handed over", 4: "accepted",
   5: "approved",
 };
 
 /** What the checks are called, in their order. */
 export const names = [
-  "Proof file", "Network", "Content", "Shown here", "Stamps", "Node", "Inclusion", "Block",
+  "Proof file", "Network", "Content", "Shown here", "Signatures", "Node", "Inclusion", "Block",
   "Membership", "Cosignatures",
 ];
 
 export const unchecked = [
-  "That what the record says is true: only who stamped it, and when.",
+  "That the record's content is true: only who signed it, and when.",
   "That there is no later version.",
-  "Which file the record means by an address: the server finds it.",
+  "Which file a URL in the record refers to: the server resolves it.",
   "The id, the version, the time and resolved references, which the server fills in.",
-  "That each member and person entered by the rules: cairn verify replays those.",
-  "That your first visit met the right network: compare its digest with somebody you trust.",
+  "That each member and person was admitted by the rules: cairn verify checks that.",
+  "That your first visit reached the right network: confirm its digest with someone you trust.",
 ];
 
 class Failure extends Error {}
@@ -59,9 +59,9 @@ export async function verify(file, { network, record, shown, version }, told, c 
   await step("Proof file", async () => {
     const end = file.length - 32;
     const magic = magics.find((one) => end > one.length && equal(file.subarray(0, one.length), one));
-    require(magic, "this is no proof");
+    require(magic, "this is not a proof file");
     require(equal(await sha256(file.subarray(0, end)), file.subarray(end)),
-      "its bytes are not those that its digest was made of");
+      "the file does not match its digest");
     read(c, new Message(file.subarray(magic.length, end)));
     return `${file.length} bytes, digest ${short(file.subarray(end))}`;
   });
@@ -70,7 +70,7 @@ export async function verify(file, { network, record, shown, version }, told, c 
   await step("Content", () => checkContent(c, record));
   await step("Shown here", () =>
     shown instanceof Uint8Array ? checkBytes(c, shown) : checkShown(c, shown, version));
-  await step("Stamps", () => checkStamps(c));
+  await step("Signatures", () => checkStamps(c));
   await step("Node", () => checkNode(c));
   await step("Inclusion", () => checkInclusion(c));
   await step("Block", () => checkBlock(c));
@@ -93,7 +93,7 @@ export async function verifyFile(file, { network, record, bytes }) {
   };
   await verify(file, { network, record, shown: bytes, version: null }, told, c);
   if (bad.length) throw new Error(bad.join("; "));
-  const words = `${bytes.length} bytes, as this page shows them, are what was stamped as record ${record.slice(0, 8)}`;
+  const words = `${bytes.length} bytes, as this page shows them, match what was signed as record ${record.slice(0, 8)}`;
   return open ? { open: `${words}; ${open}` } : words;
 }
 
@@ -210,15 +210,15 @@ const keyId = (key) => domainDigest("public-key", [key.scheme], key.bytes);
 async function checkNetwork(c, network) {
   c.network = await domainDigest("genesis", c.genesis);
   require(hex(c.network) === network,
-    `the proof is of network ${short(c.network)}, not of the one this browser knows`);
-  require(equal(c.subject.intent.bytes(1), c.network), "the record was stamped for another network");
+    `the proof is for network ${short(c.network)}, not the one this browser knows`);
+  require(equal(c.subject.intent.bytes(1), c.network), "the record was signed for another network");
   require(c.note.origin === `cairn/${network}/${c.subject.intent.string(2)}`,
-    "the checkpoint is of another log");
+    "the checkpoint belongs to another log");
   return `${c.body.string(2)}, genesis ${short(c.network)}`;
 }
 
 async function checkContent(c, record) {
-  require(c.opening, "the proof came without the content");
+  require(c.opening, "the proof does not include the content");
   require(c.write < c.writes.length, "the transaction has no such write");
   const write = c.writes[c.write];
   require(hex(write.bytes(1)) === record && equal(c.record, write.bytes(1)),
@@ -226,8 +226,8 @@ async function checkContent(c, record) {
   const made = await commitment(c.opening, write.message(3).number(1));
   const committed = write.message(3).bytes(2);
   require(equal(made, committed),
-    `the content gives the commitment ${short(made)}, stamped was ${short(committed)}`);
-  return `${c.opening.bytes(2).length} bytes give the stamped commitment ${short(committed)}`;
+    `the content gives the commitment ${short(made)}, but ${short(committed)} was signed`);
+  return `${c.opening.bytes(2).length} bytes match the signed commitment ${short(committed)}`;
 }
 
 /** What an opened content comes to: over its bytes (scheme 1), or over its elements as well. */
@@ -243,11 +243,11 @@ async function commitment(opening, scheme) {
 }
 
 function checkShown(c, shown, version) {
-  require(c.writes[c.write]?.number(2) + 1 === version, "the proof is of another version");
+  require(c.writes[c.write]?.number(2) + 1 === version, "the proof is for another version");
   const content = JSON.parse(new TextDecoder().decode(c.opening.bytes(2)));
   const place = difference(content, shown, "");
-  require(place === null, `what this page shows is not what was stamped: ${place} differs`);
-  return `version ${version} as this page shows it is what was stamped`;
+  require(place === null, `what this page shows is not what was signed: ${place} differs`);
+  return `version ${version} as this page shows it is what was signed`;
 }
 
 /** A file is stored as it is, or as base64 inside of a Binary resource. */
@@ -260,14 +260,14 @@ function checkBytes(c, shown) {
     if (binary.resourceType === "Binary") inside = atob(binary.data.replace(/\s/g, ""));
   } catch { /* It is no resource, then. */ }
   require(inside !== null && equal(Uint8Array.from(inside, (one) => one.charCodeAt(0)), shown),
-    "what this page shows is not what was stamped");
-  return "the bytes are those inside of the stamped resource";
+    "what this page shows is not what was signed");
+  return "the bytes match the data in the signed resource";
 }
 
 /** Where two resources differ, apart from what the server fills in; null where they do not. */
 function difference(a, b, place) {
   if (typeof a !== "object" || a === null || typeof b !== "object" || b === null) {
-    return a === b ? null : place || "all of it";
+    return a === b ? null : place || "the whole record";
   }
   for (const key of new Set([...Object.keys(a), ...Object.keys(b)])) {
     if (place === "" && (key === "id" || key === "meta")) continue;
@@ -282,25 +282,25 @@ function difference(a, b, place) {
 
 async function checkStamps(c) {
   const id = await domainDigest("intent", c.subject.intentBytes);
-  require(c.subject.stamps.length > 0, "the transaction bears no stamp");
+  require(c.subject.stamps.length > 0, "the transaction has no signature");
   const said = [];
   let open = false;
   for (const stamp of c.subject.stamps) {
     const scheme = stamp.number(1);
     const key = await findKey(c, stamp.bytes(3));
-    require(key && key.scheme === scheme, `nobody here holds the key ${short(stamp.bytes(3))}`);
+    require(key && key.scheme === scheme, `the proof names no owner of the key ${short(stamp.bytes(3))}`);
     require(!c.revoked.has(key.id) && !c.ended.has(hex(key.bytes)),
-      `the key ${key.id.slice(0, 16)}… was revoked before`);
+      `the key ${key.id.slice(0, 16)}… had already been revoked`);
     // Who else approves or accepts is the ledger's question.
     const owner = { 1: c.subject.intent.bytes(3), 2: c.subject.wire.bytes(2) }[stamp.number(2)];
-    require(!owner || key.owner === hex(owner), "the stamp's key is somebody else's");
+    require(!owner || key.owner === hex(owner), "the signing key belongs to someone else");
     const holds = await signed(scheme, key.bytes, stamp.bytes(4), await stampMessage(stamp, id));
-    require(holds !== false, `the ${schemes[scheme]} signature does not hold`);
+    require(holds !== false, `the ${schemes[scheme]} signature is invalid`);
     open ||= holds === null;
-    said.push(`${purposes[stamp.number(2)] ?? "further stamp"}, ${schemes[scheme]}`
+    said.push(`${purposes[stamp.number(2)] ?? "additional signature"}, ${schemes[scheme]}`
       + ` ${key.id.slice(0, 16)}…`);
   }
-  return open ? { open: `this browser has no ${said.join("; ")}` } : said.join("; ");
+  return open ? { open: `this browser cannot check: ${said.join("; ")}` } : said.join("; ");
 }
 
 /** The bytes that a stamp signs. */
@@ -309,7 +309,7 @@ async function stampMessage(stamp, id) {
   if (stamp.has(7)) {
     const place = stamp.message(7);
     const root = await rootOf(id, place.number(1), place.number(2), place.all(3));
-    require(root, "the stamp's path does not fit");
+    require(root, "the signature's Merkle path is invalid");
     return concat(domain("stamp-batch"), purpose, big32(place.number(2)), root);
   }
   const zero = new Uint8Array(32);
@@ -322,17 +322,17 @@ async function checkNode(c) {
   const { wire } = c.subject;
   c.leafDigest = await domainDigest("transaction", c.subject.bytes);
   const root = await rootOf(c.leafDigest, wire.number(3), wire.number(4), wire.all(5));
-  require(root, "the place in the node's submission does not fit");
+  require(root, "the Merkle path in the node's submission is invalid");
   const node = hex(wire.bytes(2));
   const message = concat(
     domain("submission"), c.network, wire.bytes(2), big32(wire.number(4)), root);
   const inForce = (one) => one.owner === node && !c.ended.has(hex(one.bytes));
   for (const key of c.keys.filter(inForce)) {
     if (await signed(key.scheme, key.bytes, wire.bytes(6), message)) {
-      return `handed in by node ${node.slice(0, 8)}, whose signature holds`;
+      return `submitted by node ${node.slice(0, 8)}, whose signature is valid`;
     }
   }
-  throw new Failure(`the signature of node ${node.slice(0, 8)} does not hold`);
+  throw new Failure(`the signature of node ${node.slice(0, 8)} is invalid`);
 }
 
 async function inLog(c, digest, leaf, path) {
@@ -353,9 +353,9 @@ async function checkBlock(c) {
   const hash = await sha256(await domainDigest("header", bytes));
   const leaf = c.seal.big(2);
   require(await inLog(c, hash, leaf, c.seal.all(3)), `block ${header.big(4)} is not in this log`);
-  require(equal(header.bytes(2), c.network), "the block is of another network");
+  require(equal(header.bytes(2), c.network), "the block belongs to another network");
   require(header.big(11) === leaf && c.subject.leaf < leaf
-    && c.subject.leaf >= leaf - BigInt(header.number(8)), "the block does not hold this record");
+    && c.subject.leaf >= leaf - BigInt(header.number(8)), "the block does not contain this record");
   c.time = header.number(5);
   return `block ${header.big(4)}, ${new Date(c.time).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "medium" })}, hash ${short(hash)}`;
 }
@@ -366,11 +366,11 @@ async function checkMembership(c) {
       `a membership transaction is not in the log at leaf ${leaf}`);
   }
   const seal = new Message(c.genesis);
-  require(seal.messages(2).length > 0, "nobody stamped the genesis");
+  require(seal.messages(2).length > 0, "the genesis is not signed");
   const count = (many, what) => `${many} ${what}${many === 1 ? "" : "s"}`;
   const words = `${count(c.members.size, "member")}, ${count(c.membership.length, "change")} since the founding`;
   if (!c.proposals) return words;
-  return { open: `${words}; whether ${count(c.proposals, "proposal")} took effect, cairn verify replays` };
+  return { open: `${words}; use cairn verify to check whether ${count(c.proposals, "proposal")} took effect` };
 }
 
 async function checkCosignatures(c) {
@@ -390,15 +390,15 @@ async function checkCosignatures(c) {
       if (!c.members.has(id)) proposed += 1;
     }
     require(found !== null && !signers.includes(signature.name),
-      `a signature on the checkpoint of ${c.note.size} leaves is no member's`);
+      `a signature on the checkpoint of ${c.note.size} leaves is not from a member`);
     signers.push(signature.name);
     signers.words = [...(signers.words ?? []), found];
   }
   const members = c.members.size + proposed;
   const gone = [...c.leaving].filter((id) => c.members.has(id)).length;
   require(signers.length * 2 > members - gone,
-    `${signers.length} of ${members} members signed: that is no majority`);
+    `${signers.length} of ${members} members signed: not a majority`);
   const words = `${signers.words.join(", ")}: ${signers.length} of ${members} signed ${c.note.size} leaves`;
   if (signers.length * 2 > members) return words;
-  return { open: `${words}; whether ${gone} of the others were struck, cairn verify replays` };
+  return { open: `${words}; use cairn verify to check whether ${gone} of the others were removed` };
 }

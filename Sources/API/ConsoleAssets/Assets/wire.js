@@ -22,7 +22,7 @@ export function concat(...parts) {
 }
 
 export async function sha256(bytes) {
-  if (!crypto.subtle) throw new Error("Browsers do this on pages by https alone.");
+  if (!crypto.subtle) throw new Error("This requires a page loaded over HTTPS.");
   return new Uint8Array(await crypto.subtle.digest("SHA-256", bytes));
 }
 
@@ -42,7 +42,7 @@ export class Message {
     const varint = () => {
       let value = 0n;
       for (let shift = 0n; shift < 70n; shift += 7n) {
-        if (at >= bytes.length) throw new Error("a message ends early");
+        if (at >= bytes.length) throw new Error("a message is truncated");
         const byte = bytes[at++];
         value |= BigInt(byte & 127) << shift;
         if (byte < 128) return value;
@@ -55,10 +55,10 @@ export class Message {
       if ((tag & 7) === 0) value = varint();
       else if ((tag & 7) === 2) {
         const length = Number(varint());
-        if (length > bytes.length - at) throw new Error("a field ends early");
+        if (length > bytes.length - at) throw new Error("a field is truncated");
         value = bytes.subarray(at, at + length);
         at += length;
-      } else throw new Error("a field of a kind that Cairn does not use");
+      } else throw new Error("a field has an unsupported wire type");
       const number = tag >>> 3;
       if (!this.fields.has(number)) this.fields.set(number, []);
       this.fields.get(number).push(value);

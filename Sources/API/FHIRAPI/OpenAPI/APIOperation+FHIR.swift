@@ -5,7 +5,7 @@ extension APIOperation {
     private static let resource = APISchema.named("Resource")
 
     private static let format = Parameter(
-        name: "_format", summary: "json, in any of its names.",
+        name: "_format", summary: "json, or an equivalent media type.",
         schema: .object([
             ("type", .text("string")), ("enum", .list([.text("json"), .text("application/json")])),
         ]))
@@ -57,15 +57,15 @@ extension APIOperation {
     }
 
     static var createBinary: APIOperation {
-        upload("Keeps a file.")
+        upload("Uploads a file.")
     }
 
     static var updateBinary: APIOperation {
-        upload("Keeps a file under an id.")
+        upload("Uploads a file with the given id.")
     }
 
     static var readBinary: APIOperation {
-        download("A file, whole or a part.")
+        download("Downloads a file or a byte range of it.")
     }
 
     static var vreadBinary: APIOperation {
@@ -73,7 +73,7 @@ extension APIOperation {
     }
 
     static var create: APIOperation {
-        write("Makes a resource.", body: [fhir], statuses: [200, 201, 204])
+        write("Creates a resource.", body: [fhir], statuses: [200, 201, 204])
     }
 
     static var search: APIOperation {
@@ -84,7 +84,7 @@ extension APIOperation {
 
     package static var searchForm: APIOperation {
         APIOperation(
-            summary: "Searches by a form.", query: [format],
+            summary: "Searches with form-encoded parameters.", query: [format],
             body: [("application/x-www-form-urlencoded", APISchema.any)],
             bodyIsRequired: false, answers: [(200, [(fhir, resource)])],
             problems: [404, 406, 413, 415, 429, 503], form: .outcome)
@@ -95,7 +95,7 @@ extension APIOperation {
     }
 
     static var update: APIOperation {
-        write("Makes or replaces a resource.", body: [fhir], statuses: [200, 201, 204])
+        write("Creates or updates a resource.", body: [fhir], statuses: [200, 201, 204])
     }
 
     static var delete: APIOperation {
@@ -104,10 +104,10 @@ extension APIOperation {
 
     static var history: APIOperation {
         read(
-            "The versions of a resource, the newest first.",
+            "The versions of a resource, newest first.",
             query: [
                 Parameter(
-                    name: "_count", summary: "How many at most.",
+                    name: "_count", summary: "Maximum number of results.",
                     schema: APISchema.number(1, 1_000))
             ])
     }

@@ -14,8 +14,9 @@ extension APIOperation {
 
     static var relabel: APIOperation {
         APIOperation(
-            summary: "Says of one record how sensitive it is, or judges all of some patients "
-                + "anew: `last` is there as long as there are more (docs/guides/sensitivity.md).",
+            summary: "Sets the sensitivity labels of one record, or relabels a batch of "
+                + "patients; `last` is returned while more remain "
+                + "(docs/guides/sensitivity.md).",
             body: [
                 (
                     json,
@@ -43,7 +44,7 @@ extension APIOperation {
 
     static var labels: APIOperation {
         one(
-            "Who said when how sensitive a record is, the newest first.", json,
+            "The history of a record's sensitivity labels, newest first.", json,
             APISchema.object([("labels", APISchema.list(change))]),
             problems: [404, 410, 429, 503, 507])
     }

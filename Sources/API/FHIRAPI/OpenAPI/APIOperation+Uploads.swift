@@ -3,19 +3,19 @@ import HTTPKit
 extension APIOperation {
     static var uploadStatus: APIOperation {
         APIOperation(
-            summary: "How much of an unfinished file has come, in Upload-Offset.",
+            summary: "Returns the bytes received of an incomplete upload in Upload-Offset.",
             answers: [(204, [])], problems: [404, 410, 429, 503])
     }
 
     static var appendToUpload: APIOperation {
         APIOperation(
-            summary: "Takes the next part of a file; after the last one it is kept.",
+            summary: "Appends a part to an upload; the last part completes the file.",
             headers: [
                 Parameter(
-                    name: "Upload-Offset", summary: "Where the part begins.",
+                    name: "Upload-Offset", summary: "Byte offset of this part.",
                     schema: APISchema.count),
                 Parameter(
-                    name: "Upload-Complete", summary: "?1 with the last part, else ?0.",
+                    name: "Upload-Complete", summary: "?1 for the last part, otherwise ?0.",
                     schema: APISchema.string),
             ],
             body: [("application/partial-upload", APISchema.binary)], bodyIsRequired: false,
@@ -25,12 +25,12 @@ extension APIOperation {
 
     static var cancelUpload: APIOperation {
         APIOperation(
-            summary: "Gives an unfinished file up.", answers: [(204, [])], problems: [404, 503])
+            summary: "Cancels an incomplete upload.", answers: [(204, [])], problems: [404, 503])
     }
 
     static var uploadLimits: APIOperation {
         APIOperation(
-            summary: "How large files may be, in Upload-Limit.", answers: [(204, [])],
+            summary: "Returns the maximum file size in Upload-Limit.", answers: [(204, [])],
             form: .outcome)
     }
 }

@@ -15,7 +15,8 @@ package enum ProblemAnswer {
         case let error as NodeError: return response(error, isFHIR: isFHIR)
         case let error as MethodNotAllowed:
             var response = response(
-                NodeError(.methodNotAllowed, "this path does not take this method"), isFHIR: isFHIR)
+                NodeError(.methodNotAllowed, "this method is not allowed for this path"),
+                isFHIR: isFHIR)
             response.headers[.allow] = error.allowed.map(\.rawValue).joined(separator: ", ")
             return response
         case let error as MalformedBytes:
@@ -24,8 +25,8 @@ package enum ProblemAnswer {
             observer.unexpected(error, requestID: requestID)
             return response(
                 NodeError(
-                    .damaged, "the node could not do this (incident \(requestID))",
-                    hint: "tell the operator this incident's number"), isFHIR: isFHIR)
+                    .damaged, "internal error (incident \(requestID))",
+                    hint: "report this incident ID to the node's operator"), isFHIR: isFHIR)
         }
     }
 

@@ -90,8 +90,8 @@ package final class AnswerLease: Sendable {
         while !take(bytes) {
             guard mayWait() else {
                 throw NodeError(
-                    .busy, "too many large answers are on their way",
-                    hint: "read those that you asked for to their end, then try again")
+                    .busy, "too many large responses are in progress",
+                    hint: "finish reading your pending responses, then try again")
             }
             try await Task.sleep(for: .milliseconds(GatewayLimits.answerPauseMs))
         }

@@ -69,14 +69,14 @@ package struct Authenticator: Sendable {
         _ head: HTTPRequest, at local: SocketAddress?, nowMs: UInt64
     ) throws -> Outcome {
         guard let parts = SignedRequestParts(head) else {
-            throw Authenticator.refusal("the request names no host", hint: "send a Host header")
+            throw Authenticator.refusal("the request has no host", hint: "send a Host header")
         }
         if RequestVerifier.isSigned(parts) {
             guard address.isOwn(parts.authority, at: local) else {
                 throw Authenticator.refusal(
-                    "the request was signed for another address than this node's",
-                    hint: "use the address on which it listens, or have its operator say the "
-                        + "other one: cairn serve --public-url https://HOST")
+                    "the request was signed for an address other than this node's",
+                    hint: "use the node's listening address, or have its operator configure "
+                        + "the other one: cairn serve --public-url https://HOST")
             }
             return try signed(parts, nowMs: nowMs)
         }
@@ -90,9 +90,9 @@ package struct Authenticator: Sendable {
         guard fields.count == 1, let token = Authenticator.credentials(fields[0], "bearer")
         else {
             throw Authenticator.refusal(
-                "this needs to know who asks",
-                hint: "send `Authorization: Bearer` with what `cairn token` prints, or sign the "
-                    + "request with a wallet key (RFC 9421)")
+                "authentication is required",
+                hint: "send `Authorization: Bearer` with a token from `cairn token`, or sign "
+                    + "the request with a wallet key (RFC 9421)")
         }
         // A person's token is a JWT, an application's is not.
         return token.utf8.contains(UInt8(ascii: "."))
@@ -108,7 +108,7 @@ package struct Authenticator: Sendable {
         } catch { throw Authenticator.refusal(error) }
         guard let holder = try people.holder(ofKey: parsed.keyId) else {
             throw Authenticator.refusal(
-                "the signing key is not, or no longer, registered",
+                "the signing key is not registered, or no longer registered",
                 hint: "use a wallet whose key an administrator has registered in this network")
         }
         person = holder.person
@@ -133,13 +133,13 @@ package struct Authenticator: Sendable {
                 token, nowMs: Int64(clamping: nowMs), audience: audience)
         } catch {
             throw Authenticator.refusal(
-                error.description, hint: "ask for a new one: `cairn token`")
+                error.description, hint: "get a new token with `cairn token`")
         }
         guard let person = try people.person(verified.claims.person),
             person.canAct(atMs: nowMs, by: verified.claims.key)
         else {
             throw Authenticator.refusal(
-                "the token's person, or the key that asked for it, is no longer known here",
+                "the token's user, or the key that requested it, is no longer registered here",
                 hint: "use another key, or ask an administrator of this member")
         }
         let caller = Caller(
@@ -154,22 +154,22 @@ package struct Authenticator: Sendable {
         guard let session = sessions.session(secret, nowMs: nowMs) else {
             throw leftAlone(head)
                 ?? Authenticator.refusal(
-                    "the session has ended", hint: "open a new log-in link: `cairn link` makes one")
+                    "the session has ended", hint: "create a new log-in link with `cairn link`")
         }
         let isAllowed =
             SessionGuard.isChange(head.method)
             ? SessionGuard.allowsChange(head, session) : SessionGuard.allowsReading(head)
         guard isAllowed else {
             throw NodeError(
-                .forbidden, "a session's cookie alone does not suffice for this request",
-                hint: "reload the page and try again; other programs use a token")
+                .forbidden, "a session cookie alone is not sufficient for this request",
+                hint: "reload the page and try again; API clients must use a token")
         }
         guard let person = try people.person(session.person),
             person.canAct(atMs: nowMs, by: session.key)
         else {
             sessions.end(session)
             throw Authenticator.refusal(
-                "the session's person, or the key with which it began, is no longer known here",
+                "the session's user, or the key used to log in, is no longer registered here",
                 hint: "log in with another key, or ask an administrator of this member")
         }
         let stamp = try ownStamp(head, of: person.id, nowMs: nowMs)
@@ -187,7 +187,7 @@ package struct Authenticator: Sendable {
         }
         let minutes = sessions.idleMinutes
         return Authenticator.refusal(
-            "you were logged out because nobody used this page for "
+            "you were logged out after being inactive for "
                 + (minutes == 1 ? "a minute" : "\(minutes) minutes"),
             hint: "log in again")
     }
@@ -216,7 +216,7 @@ package struct Authenticator: Sendable {
         if error == .busy {
             return NodeError(.busy, error.description, hint: "try again in a second")
         }
-        return refusal(error.description, hint: "sign the request anew and send it once")
+        return refusal(error.description, hint: "sign the request again and send it only once")
     }
 
     static func refusal(_ message: String, hint: String) -> NodeError {

@@ -94,7 +94,7 @@ package final class ByteBudget: Sendable {
         }
         guard admitted else {
             throw NodeError(
-                .unavailable, "too many large requests are under way", hint: "try again soon")
+                .unavailable, "too many large requests are in progress", hint: "try again soon")
         }
     }
 

@@ -46,7 +46,7 @@ package struct Call: Sendable {
 
     /// The caller of a route that is not open.
     package func requireCaller() throws -> Caller {
-        guard let caller else { throw NodeError(.unauthorized, "this needs a known person") }
+        guard let caller else { throw NodeError(.unauthorized, "authentication is required") }
         return caller
     }
 

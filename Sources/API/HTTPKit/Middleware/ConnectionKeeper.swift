@@ -64,8 +64,8 @@ package final class ConnectionKeeper: ChannelDuplexHandler, RemovableChannelHand
         }
         isEnding = true
         let problem = NodeError(
-            .badRequest, "this is no HTTP request that the node understands",
-            hint: "check the method, and that the head is within 48 KiB and 100 fields")
+            .badRequest, "malformed HTTP request",
+            hint: "check the method, and that the headers are within 48 KiB and 100 fields")
         let answer = ProblemAnswer.bytes(problem, isFHIR: true)
         var head = HTTPResponse(status: .badRequest)
         head.headerFields[.contentType] = Answer.fhirJSON

@@ -78,7 +78,8 @@ package final class IncomingBody: Sendable {
     /// Refuses a body where the operation takes none.
     package func requireNone() throws {
         guard !isAnnounced else {
-            throw NodeError(.badRequest, "this request takes no body", hint: "send it without one")
+            throw NodeError(
+                .badRequest, "this request must not have a body", hint: "send it without one")
         }
     }
 
@@ -180,7 +181,7 @@ package final class IncomingBody: Sendable {
             limitBytes >= 1 << 20 ? "\(limitBytes >> 20) MiB" : "\(limitBytes >> 10) KiB"
         return NodeError(
             .tooLarge, "the body is larger than \(limit)",
-            hint: "split it, or send files as they are to /fhir/Binary")
+            hint: "split the request, or upload files as raw bytes to /fhir/Binary")
     }
 }
 

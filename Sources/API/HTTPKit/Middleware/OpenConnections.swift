@@ -73,8 +73,8 @@ package final class OpenConnections: Sendable {
         }
         guard isRoom else {
             throw NodeError(
-                .busy, "you have more requests under way than this node takes at once",
-                hint: "wait for some of their answers")
+                .busy, "you have too many concurrent requests on this node",
+                hint: "wait for some of them to complete")
         }
     }
 

@@ -66,14 +66,14 @@ extension Caller {
         guard let text = head.headerFields[.cairnPurpose] else { return .usual(for: self) }
         guard let purpose = PurposeOfUse(rawValue: text.lowercased()) else {
             throw NodeError(
-                .badRequest, "Cairn-Purpose names no purpose of use",
+                .badRequest, "Cairn-Purpose is not a valid purpose of use",
                 hint: PurposeOfUse.words(PurposeOfUse.allCases))
         }
         let own = PurposeOfUse.own(of: self)
         guard own.contains(purpose) else {
             throw NodeError(
-                .forbidden, "your roles do not read records for this purpose",
-                hint: "leave Cairn-Purpose out, or say one of: \(PurposeOfUse.words(own))")
+                .forbidden, "your roles do not allow reading records for this purpose",
+                hint: "omit Cairn-Purpose, or specify one of: \(PurposeOfUse.words(own))")
         }
         return purpose
     }
@@ -88,8 +88,8 @@ extension Call {
             else {
                 throw NodeError(
                     .badRequest,
-                    "Cairn-Workstation has 1 to \(GatewayLimits.workstationBytesMax) ASCII "
-                        + "characters")
+                    "Cairn-Workstation must have 1 to \(GatewayLimits.workstationBytesMax) "
+                        + "ASCII characters")
             }
             return text
         }

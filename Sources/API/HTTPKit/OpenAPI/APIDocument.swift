@@ -20,9 +20,9 @@ enum APIDocument {
                     (
                         "description",
                         .text(
-                            "FHIR R4, the ledger and its log, and the pages of a Cairn node. "
-                                + "Times are milliseconds since 1970 unless they say otherwise. "
-                                + "Path parameters that stand for several segments hold slashes.")
+                            "The FHIR R4, ledger, log and console endpoints of a Cairn node. "
+                                + "Times are milliseconds since 1970 unless stated otherwise. Path "
+                                + "parameters that span several segments contain slashes.")
                     ),
                     ("license", .object([("name", .text("Apache-2.0"))])),
                 ])
@@ -46,9 +46,9 @@ enum APIDocument {
                                     (
                                         "description",
                                         .text(
-                                            "What POST /api/v1/tokens gives. A request signature "
-                                                + "(RFC 9421) by a person's own key serves too, "
-                                                + "and where it is said, that alone.")
+                                            "A token from POST /api/v1/tokens. A request "
+                                                + "signature (RFC 9421) with the user's own key is "
+                                                + "also accepted, and is required where stated.")
                                     ),
                                 ])
                             )

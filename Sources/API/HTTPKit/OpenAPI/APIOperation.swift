@@ -68,30 +68,30 @@ package struct APIOperation: Sendable {
     /// What a status says to a person.
     static func words(_ status: Int) -> String {
         switch status {
-        case 200: "Done."
-        case 201: "Made."
-        case 202: "Durable, and not yet final: the answer to wait=final."
-        case 204: "Done; there is nothing to show."
-        case 206: "A part of the file."
-        case 302: "The application asked wrongly, and is told so."
-        case 303: "It lies elsewhere."
-        case 304: "Not changed."
-        case 400: "The request is malformed, or a parameter is not known."
-        case 401: "It is not known who asks."
-        case 403: "Who asks may not do this."
-        case 404: "There is nothing of this name."
-        case 406: "Only JSON is served."
-        case 409: "It conflicts with what is there."
-        case 410: "It was deleted or erased, or is older than what this node holds."
-        case 412: "It is not the version that was expected."
+        case 200: "Success."
+        case 201: "Created."
+        case 202: "Durable but not yet final (in response to wait=final)."
+        case 204: "Success, with no content."
+        case 206: "The requested range of the file."
+        case 302: "Invalid request; redirects to the application with an error."
+        case 303: "Redirect to another location."
+        case 304: "Not modified."
+        case 400: "The request is malformed or has an unknown parameter."
+        case 401: "Authentication is missing or invalid."
+        case 403: "The caller is not allowed to do this."
+        case 404: "Not found."
+        case 406: "Only JSON is supported."
+        case 409: "The request conflicts with the current state."
+        case 410: "Deleted, erased, or older than the data this node stores."
+        case 412: "The current version is not the expected one."
         case 413: "The body is too large."
-        case 415: "The body has another media type."
-        case 416: "The file has no such part."
-        case 422: "The content breaks a rule."
-        case 429: "Too much at once; try again."
-        case 503: "Not at the moment; try again."
-        case 507: "The disk is full; nothing was stored, nor read."
-        default: "Not possible."
+        case 415: "The body's media type is not supported."
+        case 416: "The requested range is outside the file."
+        case 422: "The content violates a rule."
+        case 429: "Too many requests; try again later."
+        case 503: "Temporarily unavailable; try again later."
+        case 507: "The disk is full; nothing was stored or read."
+        default: "The request failed."
         }
     }
 }
@@ -108,13 +108,13 @@ extension APIOperation {
     /// From where on a proof shows that the log was only added to.
     package static let since = Parameter(
         name: "since",
-        summary: "An earlier size of the log, from which the proof's checkpoint is to go on.",
+        summary: "An earlier log size that the proof's checkpoint must be consistent with.",
         schema: APISchema.count)
 }
 
 extension APIOperation {
     /// `wait=final` of every write.
     package static let wait = Parameter(
-        name: "wait", summary: "Wait until a quorum has cosigned what was written.",
+        name: "wait", summary: "Wait until a quorum has cosigned the write.",
         schema: .object([("type", .text("string")), ("enum", .list([.text("final")]))]))
 }

@@ -20,7 +20,7 @@ extension Handlers {
             case (nil, nil): return nil
             case (let text?, nil): return .height(try number(text, height))
             case (nil, let text?): return .size(try number(text, size))
-            default: throw NodeError(.badRequest, "\(height) and \(size) exclude each other")
+            default: throw NodeError(.badRequest, "\(height) and \(size) are mutually exclusive")
             }
         }
         guard let from = try place("from", "fromSize") else {
@@ -37,7 +37,7 @@ extension Handlers {
 
     private func number(_ text: String, _ name: String) throws -> UInt64 {
         guard let number = UInt64(text), String(number) == text, number < UInt64(Int64.max) else {
-            throw NodeError(.badRequest, "\(name) is a number from 0 on")
+            throw NodeError(.badRequest, "\(name) must be a non-negative integer")
         }
         return number
     }

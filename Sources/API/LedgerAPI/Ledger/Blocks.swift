@@ -117,14 +117,14 @@ extension Handlers {
     private func height(of text: String) throws -> UInt64 {
         if let height = UInt64(text), String(height) == text {
             guard height <= node.engine.head.tip.height else {
-                throw NodeError(.notFound, "the chain is not that high")
+                throw NodeError(.notFound, "the chain has no block at height \(height)")
             }
             return height
         }
         guard let hash = Digest(hex: text) else {
             throw NodeError(
-                .badRequest, "this names no block",
-                hint: "write its height, or its hash in 64 lowercase hex digits")
+                .badRequest, "invalid block height or hash",
+                hint: "specify a height, or a hash of 64 lowercase hex digits")
         }
         guard let height = try node.reader.height(ofBlock: hash) else {
             throw NodeError(.notFound, "the chain has no block with this hash")
@@ -141,7 +141,7 @@ package struct BlockSummary {
 
     package init(_ height: UInt64, _ reader: LedgerReader) throws {
         guard let bytes = try reader.headerBytes(height) else {
-            throw NodeError(.damaged, "the chain lacks the header of block \(height)")
+            throw NodeError(.damaged, "the header of block \(height) is missing from the chain")
         }
         headerBytes = bytes
         header = try Header(bytes: bytes)
@@ -176,7 +176,7 @@ package struct LedgerQuery {
         parameters = FHIRParameters(try call.parameters())
         try parameters.requireOnly(names)
         guard Set(parameters.rest.map(\.name)).count == parameters.rest.count else {
-            throw NodeError(.badRequest, "a parameter is there twice", hint: "send it once")
+            throw NodeError(.badRequest, "a parameter is repeated", hint: "send it once")
         }
     }
 
@@ -185,7 +185,7 @@ package struct LedgerQuery {
         try parameters.value(name).map { text in
             guard let number = UInt64(text), String(number) == text, number <= UInt64(Int64.max)
             else {
-                throw NodeError(.badRequest, "\(name) is a whole number from 0 on")
+                throw NodeError(.badRequest, "\(name) must be a non-negative integer")
             }
             return number
         }
@@ -201,7 +201,7 @@ package struct LedgerQuery {
     func count(usual: Int, atMost limit: Int) throws -> Int {
         guard let count = try number("count") else { return usual }
         guard (1...UInt64(limit)).contains(count) else {
-            throw NodeError(.badRequest, "count is a number from 1 to \(limit)")
+            throw NodeError(.badRequest, "count must be a number from 1 to \(limit)")
         }
         return Int(count)
     }

@@ -22,14 +22,14 @@ extension Handlers {
         let query = try LedgerQuery(call, ["blocks", "missed"])
         let blocks = try query.number("blocks")
         guard blocks != 0 else {
-            throw NodeError(.badRequest, "blocks is a number from 1 on")
+            throw NodeError(.badRequest, "blocks must be a positive integer")
         }
         let missed = try query.number("missed")
         let newest = try node.head().header.height
         var next = newest + 1 - min(newest + 1, missed ?? 1)
         if let last = call.header(.lastEventID) {
             guard let height = UInt64(last) else {
-                throw NodeError(.badRequest, "Last-Event-ID is the height of a block")
+                throw NodeError(.badRequest, "Last-Event-ID must be a block height")
             }
             next = max(min(height, newest) + 1, missed == nil ? 0 : next)
         }

@@ -49,7 +49,7 @@ extension Handlers {
         }
         let entries = try node.reader.leaves(from: path.index * width, atMost: path.width)
         guard entries.count == path.width else {
-            throw NodeError(.damaged, "the log's entries do not read back")
+            throw NodeError(.damaged, "the log's entries cannot be read")
         }
         return LogPath.immutable(TilePath.bundle(entries), shared: false)
     }
@@ -61,7 +61,8 @@ extension Handlers {
         let from = try query.required("from")
         let to = try query.number("to") ?? node.publication.newest().size
         guard from <= to else {
-            throw NodeError(.badRequest, "from is above to", hint: "name the smaller size first")
+            throw NodeError(
+                .badRequest, "from is greater than to", hint: "specify the smaller size as from")
         }
         let root = try root(to)
         guard let path = try node.reader.tiles(size: to).consistency(from: from) else {
@@ -112,10 +113,10 @@ extension Handlers {
         try requireNoQuery(call)
         guard let id = Digest(hex: call.argument(1)) else {
             throw NodeError(
-                .badRequest, "this is no transaction id", hint: "it has 64 lowercase hex digits")
+                .badRequest, "invalid transaction id", hint: "expected 64 lowercase hex digits")
         }
         guard let leaf = try node.reader.leaf(of: id) else {
-            throw NodeError(.notFound, "the channel holds no accepted transaction with this id")
+            throw NodeError(.notFound, "the channel has no accepted transaction with this id")
         }
         let checkpoint = try await checkpoint(covering: leaf)
         let (hash, path) = try place(of: leaf, in: checkpoint.size)
@@ -139,7 +140,7 @@ extension Handlers {
         let final = try await node.finality.wait(covering: leaf, atMostMs: ProofMaker.waitMs)
         guard let final else {
             throw NodeError(
-                .unavailable, "no checkpoint that a quorum cosigned covers it yet",
+                .unavailable, "no final checkpoint covers this entry yet",
                 hint: "try again once the other members' nodes are reachable")
         }
         return final
@@ -167,7 +168,7 @@ extension Handlers {
     private func root(_ size: UInt64) throws -> Digest {
         if size == 0 { return TreeHash.empty }
         guard let root = try node.finality.root(size: size) else {
-            throw NodeError(.notFound, "the log has not so many leaves")
+            throw NodeError(.notFound, "the log has fewer than \(size) leaves")
         }
         return root
     }
@@ -176,11 +177,11 @@ extension Handlers {
 /// What the log's routes have in common.
 enum LogPath {
     static let malformed = NodeError(
-        .badRequest, "this is no path of a tile",
+        .badRequest, "invalid tile path",
         hint:
-            "write LEVEL/INDEX, the index in groups of three digits as x001/x234/067, and .p/WIDTH "
-            + "for a part")
-    static let absent = NodeError(.notFound, "the log does not fill this tile that far yet")
+            "use LEVEL/INDEX, with the index in groups of three digits (x001/x234/067), and "
+            + ".p/WIDTH for a partial tile")
+    static let absent = NodeError(.notFound, "the log is not yet large enough for this tile")
 
     static func segments(_ rest: String) -> [String] {
         rest.split(separator: "/", omittingEmptySubsequences: false).map(String.init)

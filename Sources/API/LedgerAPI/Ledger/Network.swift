@@ -15,13 +15,13 @@ extension Handlers {
         try call.body.requireNone()
         guard let invitations = node.invitations else {
             throw NodeError(
-                .conflict, "this node follows another and invites nobody",
-                hint: "ask the member whose node orders")
+                .conflict, "this node is a follower and cannot invite members",
+                hint: "ask the member that runs the ordering node")
         }
         guard let url = await configuration.peerURL() else {
             throw NodeError(
                 .conflict, "this node does not listen for other members",
-                hint: "start it with --peer-listen HOST:PORT")
+                hint: "start the node with --peer-listen HOST:PORT")
         }
         let invitation = try invitations.make()
         var writer = JSONWriter()

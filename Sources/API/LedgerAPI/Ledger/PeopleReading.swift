@@ -33,7 +33,7 @@ extension Handlers {
         try requireNoQuery(call)
         guard let id = Identifier(hex: call.argument(0)) else {
             throw NodeError(
-                .badRequest, "this is no person id", hint: "it has 32 lowercase hex digits")
+                .badRequest, "invalid person id", hint: "expected 32 lowercase hex digits")
         }
         return try one(id)
     }
@@ -41,7 +41,7 @@ extension Handlers {
     /// - Parameter policy: what their member demands of its staff, where that is told.
     private func one(_ id: Identifier, _ policy: WireAccessPolicy? = nil) throws -> Response {
         guard let person = try node.people.person(id) else {
-            throw NodeError(.notFound, "the ledger knows no such person")
+            throw NodeError(.notFound, "person not found on the ledger")
         }
         var writer = JSONWriter(capacityBytes: 1_024)
         write(person, try memberNames(), policy, to: &writer)

@@ -15,7 +15,7 @@ extension Handlers {
     func proofOfRecord(_ call: Call) async throws -> Response {
         guard let record = Identifier(hex: call.argument(0)) else {
             throw NodeError(
-                .badRequest, "this is no record id", hint: "it has 32 lowercase hex digits")
+                .badRequest, "invalid record id", hint: "expected 32 lowercase hex digits")
         }
         return try await proof(of: record, call)
     }
@@ -34,16 +34,16 @@ extension Handlers {
         let since = try number("since", parameters)
         guard let kind = StateEntryText.kind(named: call.argument(1)) else {
             throw NodeError(
-                .badRequest, "the state has no such kind of entry",
+                .badRequest, "unknown kind of state entry",
                 hint: StateEntryText.kinds.map(\.rawValue).joined(separator: ", "))
         }
         // What stands once has no id; a path has no empty part.
         let text = kind == .parameters && call.argument(2) == "network" ? "" : call.argument(2)
         guard let id = Hex.decode(text), let key = kind.key(id) else {
             throw NodeError(
-                .badRequest, "this is no id of that kind",
+                .badRequest, "invalid id for this kind of entry",
                 hint: kind == .parameters
-                    ? "write parameters/network" : "it has \(2 * kind.idBytes) lowercase hex digits"
+                    ? "use parameters/network" : "expected \(2 * kind.idBytes) lowercase hex digits"
             )
         }
         return Answer.bytes(
@@ -54,7 +54,7 @@ extension Handlers {
     private func number(_ name: String, _ parameters: FHIRParameters) throws -> UInt64? {
         try parameters.value(name).map { text in
             guard let number = UInt64(text), String(number) == text else {
-                throw NodeError(.badRequest, "\(name) is a number from 0 on")
+                throw NodeError(.badRequest, "\(name) must be a non-negative integer")
             }
             return number
         }
@@ -65,7 +65,7 @@ extension Handlers {
         try parameters.requireOnly(["version", "opening", "state", "since"])
         let version = try parameters.value("version").map { text in
             guard let number = UInt32(text), number > 0, String(number) == text else {
-                throw NodeError(.badRequest, "version is a number from 1 on")
+                throw NodeError(.badRequest, "version must be a positive integer")
             }
             return number
         }
@@ -73,8 +73,8 @@ extension Handlers {
         let caller = try call.requireCaller()
         if opening, !caller.roles.contains(where: Permissions.authors.contains) {
             throw NodeError(
-                .forbidden, "your roles do not allow the record's content",
-                hint: "ask without opening")
+                .forbidden, "your roles do not allow reading the record's content",
+                hint: "omit the opening parameter")
         }
         try await reader(call).requireProvable(record, isOpened: opening, version: version)
         let bytes = try await node.proofs.proof(

@@ -30,13 +30,13 @@ extension Handlers {
         try requireNoQuery(call)
         guard let id = Digest(hex: call.argument(1)) else {
             throw NodeError(
-                .badRequest, "this is no proposal's id",
-                hint: "it is the id of the proposed intent: 64 lowercase hex digits")
+                .badRequest, "invalid proposal id",
+                hint: "expected the id of the proposed intent: 64 lowercase hex digits")
         }
         guard let proposal = try node.engine.state.proposal(id) else {
             throw NodeError(
-                .notFound, "the ledger keeps no such proposal",
-                hint: "proposals leave it some time after their deadline")
+                .notFound, "proposal not found on the ledger",
+                hint: "proposals are removed some time after their deadline")
         }
         var writer = JSONWriter(capacityBytes: 2_048)
         try write(proposal, id, to: &writer)

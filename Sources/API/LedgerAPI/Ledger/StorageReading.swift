@@ -153,8 +153,8 @@ extension Handlers {
         case (nil, let subject?): return .subject(subject)
         default:
             throw NodeError(
-                .badRequest, "name either a record or a subject",
-                hint: "record=Observation/ID, or subject=ID for all that is said of a patient")
+                .badRequest, "specify either record or subject",
+                hint: "record=Observation/ID, or subject=ID for all records of a patient")
         }
     }
 }

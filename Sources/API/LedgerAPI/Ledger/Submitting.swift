@@ -27,8 +27,8 @@ extension Handlers {
                 limitBytes: GatewayLimits.submitBodyBytesMax)
             guard wire.items.count <= GatewayLimits.submitItemsMax else {
                 throw NodeError(
-                    .tooLarge, "a request has at most \(GatewayLimits.submitItemsMax) items",
-                    hint: "split it")
+                    .tooLarge, "a request must not exceed \(GatewayLimits.submitItemsMax) items",
+                    hint: "split it into several requests")
             }
             let items = try wire.items.map { try SubmissionReader.item($0) }
             let answers = await carryOut(items, caller, try reader(call))
@@ -48,7 +48,7 @@ extension Handlers {
         return refusals.map { refusal in
             if let refusal { return .failure(refusal) }
             return results.popFirst()
-                ?? .failure(NodeError(.damaged, "the item was not answered"))
+                ?? .failure(NodeError(.damaged, "the item has no result"))
         }
     }
 
@@ -118,7 +118,7 @@ enum SubmissionReader {
     /// person alone; a token may not.
     static func refusal(_ item: SubmittedItem, _ caller: Caller) -> NodeError? {
         guard let intent = try? item.intent.get().intent else {
-            return NodeError(.badRequest, "the intent cannot be read")
+            return NodeError(.badRequest, "the intent cannot be parsed")
         }
         let isStamped = item.stamps.contains { $0.purpose == .author }
         if isStamped, intent.author == caller.person, isAboutKeys(intent) { return nil }
@@ -126,12 +126,14 @@ enum SubmissionReader {
         // in person would count them for as long as they have a key.
         guard !caller.roles.isEmpty || intent.contract == LedgerContract.approvals else {
             return NodeError(
-                .forbidden, "you hold no role at this member", hint: "ask an administrator")
+                .forbidden, "you have no role at this member", hint: "ask an administrator")
         }
         if isGlass(intent) {
             return NodeError(
-                .forbidden, "an emergency begins with this node, which notes it first",
-                hint: "cairn emergency opens the records; so does POST /api/v1/emergencies")
+                .forbidden,
+                "break-glass access cannot be submitted directly: the node must "
+                    + "record it first",
+                hint: "use cairn emergency or POST /api/v1/emergencies")
         }
         if LedgerContract.byAuthors.contains(intent.contract) {
             let isTheirs =
@@ -140,26 +142,29 @@ enum SubmissionReader {
             return isStamped && isTheirs
                 ? nil
                 : NodeError(
-                    .forbidden, "commands of this contract take the author's own stamp",
-                    hint: "stamp the intent with its author's key")
+                    .forbidden, "commands of this contract require the author's own signature",
+                    hint: "sign the intent with its author's key")
         }
         let governs = LedgerContract.governing.contains(intent.contract)
         let roles: Set<Role> = governs ? [.administrator] : Permissions.authors
         guard caller.roles.contains(where: roles.contains) else {
             return NodeError(
                 .forbidden, "your roles do not allow commands of this contract",
-                hint: governs ? "it takes an administrator" : "it takes a role that writes records")
+                hint: governs
+                    ? "the administrator role is required"
+                    : "a role that can write records is required")
         }
         if isStamped { return nil }
         guard caller.tier == .ownKey else {
             return NodeError(
-                .forbidden, "a token does not suffice for an intent without its author's stamp",
-                hint: "stamp the intent, or sign the request with a wallet key")
+                .forbidden,
+                "a token is not sufficient for an intent that its author has not signed",
+                hint: "sign the intent, or sign the request with a wallet key")
         }
         guard intent.author == caller.person else {
             return NodeError(
-                .forbidden, "the intent is another person's and has no stamp of theirs",
-                hint: "have its author stamp it")
+                .forbidden, "the intent's author is another person, who has not signed it",
+                hint: "have its author sign it")
         }
         return nil
     }

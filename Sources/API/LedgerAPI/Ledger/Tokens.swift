@@ -11,7 +11,7 @@ extension Handlers {
         let caller = try call.requireCaller()
         try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) { body in
             guard body.isEmpty || (try? JSONDocument(parsing: body).root.kind) == .object else {
-                throw NodeError(.badRequest, "the body is no JSON object", hint: "send {}")
+                throw NodeError(.badRequest, "the body is not a JSON object", hint: "send {}")
             }
         }
         let token: String

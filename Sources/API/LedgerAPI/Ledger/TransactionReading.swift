@@ -14,10 +14,10 @@ extension Handlers {
         try requireNoQuery(call)
         guard let id = Digest(hex: call.argument(1)) else {
             throw NodeError(
-                .badRequest, "this is no transaction id", hint: "it has 64 lowercase hex digits")
+                .badRequest, "invalid transaction id", hint: "expected 64 lowercase hex digits")
         }
         guard let found = try node.reader.accepted(id) else {
-            throw NodeError(.notFound, "the channel holds no accepted transaction with this id")
+            throw NodeError(.notFound, "the channel has no accepted transaction with this id")
         }
         let accept = call.header(.accept).map(MediaRange.list) ?? []
         if accept.contains(where: { $0.type == Answer.protobuf }) {

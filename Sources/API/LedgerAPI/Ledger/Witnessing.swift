@@ -20,7 +20,7 @@ extension Handlers {
             } catch {
                 throw NodeError(
                     .badRequest, error.description,
-                    hint: "send what C2SP tlog-witness calls an add-checkpoint request")
+                    hint: "send a C2SP tlog-witness add-checkpoint request")
             }
             do {
                 let line = try node.witness.add(request)
@@ -36,12 +36,14 @@ extension Handlers {
         switch refusal {
         case .unknownLog: throw NodeError(.notFound, "this witness does not know the log")
         case .notSigned:
-            throw NodeError(.forbidden, "no signature is by the key that this witness knows")
+            throw NodeError(
+                .forbidden, "the checkpoint is not signed with the key this witness has for the log"
+            )
         case .oldSizeAbove:
-            throw NodeError(.badRequest, "the old size is above the checkpoint's")
+            throw NodeError(.badRequest, "the old size is greater than the checkpoint's size")
         case .inconsistent:
             throw NodeError(
-                .unprocessable, "the proof does not show that the log goes on from there")
+                .unprocessable, "the consistency proof from the old size is invalid")
         case .otherSize(let size), .otherRoot(let size):
             return Answer.bytes(
                 Array("\(size)\n".utf8), mediaType: "text/x.tlog.size", status: .conflict)
@@ -88,7 +90,7 @@ extension Handlers {
         try requireChannel(call)
         try requireNoQuery(call)
         guard let size = UInt64(call.argument(1)), String(size) == call.argument(1) else {
-            throw NodeError(.badRequest, "the size is a whole number")
+            throw NodeError(.badRequest, "the size must be a non-negative integer")
         }
         guard let kept = try node.timestamps.kept(size) else {
             throw NodeError(

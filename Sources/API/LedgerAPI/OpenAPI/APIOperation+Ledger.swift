@@ -10,18 +10,18 @@ extension APIOperation {
         [
             start,
             Parameter(
-                name: "count", summary: "How many at most.",
+                name: "count", summary: "Maximum number of results.",
                 schema: APISchema.number(1, limit)),
         ]
     }
 
     private static let beforeHeight = Parameter(
-        name: "before", summary: "Leave out this height and all above it.",
+        name: "before", summary: "Only return blocks below this height.",
         schema: APISchema.count)
 
     static var addCheckpoint: APIOperation {
         APIOperation(
-            summary: "Has this node cosign another log's checkpoint (C2SP tlog-witness).",
+            summary: "Cosigns another log's checkpoint (C2SP tlog-witness).",
             body: [("text/plain", APISchema.string)],
             answers: [
                 (200, [("text/plain", APISchema.string)]),
@@ -31,21 +31,21 @@ extension APIOperation {
     }
 
     static var head: APIOperation {
-        one("Where the channel stands.", json, named("Head"), problems: [404])
+        one("The current head of the channel.", json, named("Head"), problems: [404])
     }
 
     static var events: APIOperation {
         APIOperation(
-            summary: "Blocks and checkpoints as they come: server-sent events. "
-                + "Last-Event-ID resumes after a height, with every block since.",
+            summary: "Streams new blocks and checkpoints as server-sent events. Last-Event-ID "
+                + "resumes after a height and replays every block since.",
             query: [
                 Parameter(
-                    name: "blocks", summary: "End after so many blocks.",
+                    name: "blocks", summary: "End the stream after this many blocks.",
                     schema: APISchema.number(1, Int(Int32.max))),
                 Parameter(
                     name: "missed",
-                    summary: "Begin with so many of the newest blocks at most; of those since "
-                        + "Last-Event-ID, where that is said.",
+                    summary: "Start with at most this many recent blocks, limited to those "
+                        + "after Last-Event-ID if it is given.",
                     schema: APISchema.count),
             ],
             headers: [
@@ -59,7 +59,7 @@ extension APIOperation {
 
     static var submit: APIOperation {
         APIOperation(
-            summary: "Hands in intents that their authors built and stamped "
+            summary: "Submits intents built and signed by their authors "
                 + "(proto/cairn/v1/api.proto).",
             query: [wait], body: [(protobuf, APISchema.binary)],
             answers: [
@@ -77,13 +77,13 @@ extension APIOperation {
 
     static var transactionProof: APIOperation {
         one(
-            "A transaction's place in the log of a final checkpoint.", json,
+            "A transaction's inclusion proof against a final checkpoint.", json,
             named("TransactionProof"), problems: [404, 503])
     }
 
     static var blocks: APIOperation {
         one(
-            "Blocks, the newest first.", json, named("Blocks"),
+            "Blocks, newest first.", json, named("Blocks"),
             query: page(GatewayLimits.pageItemsMax, beforeHeight), problems: [404])
     }
 
@@ -111,24 +111,24 @@ extension APIOperation {
 
     static var stampedCheckpoint: APIOperation {
         one(
-            "The signed note of a checkpoint that was stamped.", "text/plain",
+            "The signed note of a timestamped checkpoint.", "text/plain",
             APISchema.string, problems: [404])
     }
 
     static var timestamp: APIOperation {
         one(
-            "The RFC 3161 response over the SHA-256 of that note.",
+            "The RFC 3161 response for the SHA-256 of the checkpoint's note.",
             "application/timestamp-reply", APISchema.binary, problems: [404])
     }
 
     static var logTimestamps: APIOperation {
         one(
-            "Sizes of checkpoints that have a timestamp, the newest first.", json,
+            "Sizes of timestamped checkpoints, newest first.", json,
             named("Timestamps"),
             query: page(
                 GatewayLimits.pageItemsMax,
                 Parameter(
-                    name: "before", summary: "Leave out this size and all above it.",
+                    name: "before", summary: "Only return sizes below this one.",
                     schema: APISchema.count)), problems: [404])
     }
 
@@ -145,27 +145,27 @@ extension APIOperation {
 
     static var logConsistency: APIOperation {
         one(
-            "That the log of `to` leaves begins with that of `from` leaves.", json,
+            "A consistency proof between the log sizes `from` and `to`.", json,
             named("Consistency"),
             query: [
                 Parameter(
                     name: "from", summary: "The smaller size.", schema: APISchema.count,
                     isRequired: true),
                 Parameter(
-                    name: "to", summary: "The larger; the published checkpoint's by default.",
+                    name: "to", summary: "The larger size; the published checkpoint's by default.",
                     schema: APISchema.count),
             ], problems: [404])
     }
 
     static var logInclusion: APIOperation {
         one(
-            "Where a leaf lies in the log of `size` leaves.", json, named("Inclusion"),
+            "An inclusion proof for a leaf in the log of `size` leaves.", json, named("Inclusion"),
             query: [
                 Parameter(
-                    name: "leaf", summary: "Counted from 0.", schema: APISchema.count,
+                    name: "leaf", summary: "Zero-based leaf index.", schema: APISchema.count,
                     isRequired: true),
                 Parameter(
-                    name: "size", summary: "The published checkpoint's by default.",
+                    name: "size", summary: "Log size; the published checkpoint's by default.",
                     schema: APISchema.count),
             ], problems: [404])
     }

@@ -6,13 +6,13 @@ extension APIOperation {
             summary, "application/octet-stream", APISchema.binary,
             query: [
                 Parameter(
-                    name: "version", summary: "The newest by default.",
+                    name: "version", summary: "Record version; the newest by default.",
                     schema: APISchema.number(1, Int(UInt32.max))),
                 Parameter(
-                    name: "opening", summary: "Whether the content goes along.",
+                    name: "opening", summary: "Whether to include the content.",
                     schema: APISchema.flag),
                 Parameter(
-                    name: "state", summary: "Whether what the state says goes along.",
+                    name: "state", summary: "Whether to include the record's ledger state.",
                     schema: APISchema.flag),
                 since,
             ],
@@ -20,12 +20,12 @@ extension APIOperation {
     }
 
     static var livez: APIOperation {
-        one("The process answers.", "text/plain", APISchema.string)
+        one("Liveness check.", "text/plain", APISchema.string)
     }
 
     static var readyz: APIOperation {
         APIOperation(
-            summary: "Whether the node takes work.",
+            summary: "Readiness check.",
             answers: [
                 (200, [("text/plain", APISchema.string)]),
                 (503, [("text/plain", APISchema.string)]),
@@ -33,7 +33,7 @@ extension APIOperation {
     }
 
     static var metrics: APIOperation {
-        one("Figures for Prometheus.", "text/plain", APISchema.string)
+        one("Prometheus metrics.", "text/plain", APISchema.string)
     }
 
     static var discovery: APIOperation {
@@ -46,17 +46,17 @@ extension APIOperation {
 
     static var issueToken: APIOperation {
         APIOperation(
-            summary: "A bearer token, for a request under one's own key.",
+            summary: "Issues a bearer token; requires a request signed with the caller's key.",
             body: [(json, APISchema.object([]))], bodyIsRequired: false,
             answers: [(200, [(json, APISchema.named("Token"))])], problems: [413, 429, 503])
     }
 
     static var people: APIOperation {
-        one("Everybody on the ledger.", json, APISchema.named("People"))
+        one("All people registered on the ledger.", json, APISchema.named("People"))
     }
 
     static var oneself: APIOperation {
-        one("Who asks.", json, APISchema.named("Person"), problems: [404])
+        one("The authenticated person.", json, APISchema.named("Person"), problems: [404])
     }
 
     static var person: APIOperation {
@@ -65,17 +65,18 @@ extension APIOperation {
 
     static var invite: APIOperation {
         one(
-            "Invites a member, under one's own key.", json, APISchema.named("Invitation"),
+            "Invites a member; requires a request signed with the caller's key.", json,
+            APISchema.named("Invitation"),
             status: 201, problems: [409, 429])
     }
 
     static var joinRequests: APIOperation {
-        one("Who waits to be admitted.", json, APISchema.named("JoinRequests"))
+        one("Pending join requests.", json, APISchema.named("JoinRequests"))
     }
 
     static var genesis: APIOperation {
         one(
-            "The file that founded the network.", "application/octet-stream",
+            "The network's genesis file.", "application/octet-stream",
             APISchema.binary)
     }
 

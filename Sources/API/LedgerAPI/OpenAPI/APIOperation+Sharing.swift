@@ -14,7 +14,7 @@ extension APIOperation {
     }
 
     static var proposals: APIOperation {
-        one("What waits for stamps.", json, APISchema.named("Proposals"), problems: [404])
+        one("Proposals awaiting signatures.", json, APISchema.named("Proposals"), problems: [404])
     }
 
     static var proposal: APIOperation {
@@ -23,27 +23,27 @@ extension APIOperation {
 
     static var snapshot: APIOperation {
         one(
-            "The ledger's state with what shows that it holds (docs/reference/file-formats.md).",
+            "A verifiable snapshot of the ledger state (docs/reference/file-formats.md).",
             octets,
             APISchema.binary, problems: [404, 409, 410, 429, 503])
     }
 
     static var audit: APIOperation {
         one(
-            "What the log holds between two states, with what shows it.", octets,
+            "The log entries between two states, with their proofs.", octets,
             APISchema.binary,
             query: [
                 place("from", "Height of the first state."),
-                place("fromSize", "Or its number of leaves."),
-                place("to", "Height of the second; the newest by default."),
-                place("toSize", "Or its number of leaves."),
+                place("fromSize", "Alternatively, the log size at that state."),
+                place("to", "Height of the second state; the newest by default."),
+                place("toSize", "Alternatively, the log size at that state."),
             ],
             problems: [404, 409, 410, 503])
     }
 
     static var stateProof: APIOperation {
         one(
-            "A proof of what the state says of an entry (docs/reference/proof-format.md).", octets,
+            "A proof of a state entry (docs/reference/proof-format.md).", octets,
             APISchema.binary,
             query: [place("height", "A height; the newest state by default."), since],
             problems: [404, 410, 503])

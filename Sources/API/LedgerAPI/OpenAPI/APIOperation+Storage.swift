@@ -3,19 +3,19 @@ import HTTPKit
 extension APIOperation {
     static var storage: APIOperation {
         one(
-            "The providers of this node, and the look over all fragments.", json,
+            "This node's storage backends and scrub status.", json,
             APISchema.named("Storage"))
     }
 
     static var scrub: APIOperation {
         one(
-            "Has every fragment looked at now; GET /api/v1/storage tells how far it is.", json,
+            "Starts a scrub of all fragments; GET /api/v1/storage reports progress.", json,
             APISchema.object([("beganMs", APISchema.integer)]), status: 202)
     }
 
     static var storagePlaces: APIOperation {
         one(
-            "Where a record, or all that is said of a patient, lies sealed.", json,
+            "Where the encrypted fragments of a record or patient are stored.", json,
             APISchema.named("Places"),
             query: [
                 Parameter(
