@@ -118,7 +118,7 @@ enum KeysPage {
                 "p",
                 "This browser can store a key that no page or program can export. However, it "
                     + "does not check who you are: anyone who uses this browser, and its add-ons, "
-                    + "can sign in your name, even after you log out. Clearing the browser's data "
+                    + "can sign as you, even after you log out. Clearing the browser's data "
                     + "deletes the key. Do not use this in a shared browser.")
             html.element("p") { html in
                 html.element(
