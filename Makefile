@@ -15,8 +15,9 @@ help:
 	@echo "make format   format all Swift files"
 	@echo "make clean    remove what was built; ./data stays"
 
-run: build
-	@.build/release/cairn demo
+run:
+	@Scripts/build.sh --debug
+	@.build-debug/debug/cairn demo
 
 check:
 	@Scripts/check.sh

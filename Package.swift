@@ -9,11 +9,18 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("InternalImportsByDefault"),
-    // `make test` builds in release, and tests look inside.
+    // `make soak` builds in release, and tests look inside.
     .unsafeFlags(["-enable-testing"]),
     // Swift 6.3.1 checks its own optimiser and stops at sound classes with a Mutex in them.
     .unsafeFlags(["-Xfrontend", "-disable-sil-ownership-verifier"]),
 ]
+
+/// For code that works byte by byte, which is too slow for the demo and the tests otherwise.
+let alwaysOptimised =
+    strict + [
+        .unsafeFlags(
+            ["-O", "-whole-module-optimization", "-num-threads", "2"], .when(configuration: .debug))
+    ]
 
 let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")
 let cryptoExtras: Target.Dependency = .product(name: "CryptoExtras", package: "swift-crypto")
@@ -52,11 +59,11 @@ enum Layer: String {
 /// A target in a layer. It may also import what its dependencies depend on.
 func target(
     _ layer: Layer, _ name: String, _ dependencies: [Target.Dependency],
-    resources: [Resource]? = nil
+    resources: [Resource]? = nil, settings: [SwiftSetting] = strict
 ) -> Target {
     .target(
         name: name, dependencies: dependencies, path: "Sources/\(layer.rawValue)/\(name)",
-        resources: resources, swiftSettings: strict)
+        resources: resources, swiftSettings: settings)
 }
 
 /// The tests of a target, in the same layer's folder under Tests. They compile far sooner without
@@ -143,15 +150,17 @@ let system: [Target] = [
 ]
 
 let core: [Target] = [
-    target(.core, "FHIR", []),
+    target(.core, "FHIR", [], settings: alwaysOptimised),
     target(.core, "KeyValue", ["CRocksDB"]),
-    target(.core, "LedgerCore", [crypto, protobuf]),
+    target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
     target(.core, "Ordering", []),
     target(.core, "SampleData", []),
     target(.core, "ChainStore", ["KeyValue", "LedgerCore"]),
     target(.core, "Contracts", ["LedgerCore"]),
     target(.core, "Identity", ["CPKCS11", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
-    target(.core, "Vault", ["CISAL", "KeyValue", "LedgerCore", nioCore, nioPosix]),
+    target(
+        .core, "Vault", ["CISAL", "KeyValue", "LedgerCore", nioCore, nioPosix],
+        settings: alwaysOptimised),
     target(.core, "S3Backend", ["Vault", httpClient, nioHTTP1]),
     target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", grdb]),
     target(.core, "VaultSharing", ["CGFShare", "Vault"]),
@@ -240,8 +249,7 @@ let testing: [Target] = [
     .testTarget(
         name: "FuzzingTests", dependencies: ["TestSupport", "FuzzEntries"],
         swiftSettings: unoptimised),
-    // Optimised: it looks at each byte of the sources.
-    .testTarget(name: "TidyTests", swiftSettings: strict),
+    .testTarget(name: "TidyTests", swiftSettings: alwaysOptimised),
 ]
 
 let package = Package(

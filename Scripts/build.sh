@@ -1,8 +1,10 @@
 #!/usr/bin/env bash
-# Builds the program: .build/release/cairn.
+# Builds the optimised program, .build/release/cairn; with --debug, .build-debug/debug/cairn.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . Scripts/build-flags
 Scripts/check-swift.sh
 Scripts/install-packages.sh
-swift build "${build_flags[@]}" --product cairn
+flags=("${release_flags[@]}")
+[ "${1:-}" != --debug ] || flags=("${debug_flags[@]}")
+swift build "${flags[@]}" --product cairn
