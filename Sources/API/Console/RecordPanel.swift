@@ -67,7 +67,7 @@ extension Handlers {
         let patient = try await patientRow(call)
         let type = call.argument(1)
         guard FHIRDefinitions.shared.isResourceType(type) else {
-            throw NodeError(.notFound, "unknown FHIR R4 resource type")
+            throw NodeError(.notFound, FHIRDefinitions.shared.unknownTypeMessage(type))
         }
         return try reader(call).row(
             ofPatient: patient.record, type: type, id: try call.resourceID(2))

@@ -56,7 +56,7 @@ extension Handlers {
     }
 
     private static func wanted(_ body: [UInt8]) throws -> Wanted {
-        let root = try? JSONDocument(parsing: body).root
+        let root = try? JSONDocument(input: body).root
         if let record = root?["record"]?.string, let classes = root?["classes"] {
             guard case .relative(let type, let id, nil) = ReferenceTarget(record) else {
                 throw NodeError(

@@ -44,7 +44,7 @@ extension Call {
     package func resourceType() throws -> String {
         let type = argument(0)
         guard FHIRDefinitions.shared.isResourceType(type) else {
-            throw NodeError(.notFound, "unknown FHIR R4 resource type")
+            throw NodeError(.notFound, FHIRDefinitions.shared.unknownTypeMessage(type))
         }
         return type
     }

@@ -284,7 +284,7 @@ import Testing
         ) { server, _ in
             for query in ["", "?q=4711"] {
                 let page = try await server.send("GET", "/patients\(query)")
-                #expect(page.status == 503 && page.text.contains("nothing is read"))
+                #expect(page.status == 503 && page.text.contains("only break-glass reads"))
                 #expect(page.text.contains(#"<details id="emergency" open="">"#), "\(page.text)")
             }
         }

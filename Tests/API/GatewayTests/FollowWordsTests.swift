@@ -11,7 +11,7 @@ import Testing
         blocks.append((height: 7, ageMs: 90_000))
         blocks.append((height: 9, ageMs: 61_500))
         let words = FollowWords.misdated(blocks) ?? ""
-        #expect(words.contains("since the start: 2; the newest, block 9, by 61 s"))
+        #expect(words.contains("since startup: 2; the newest, block 9, by 61 s"))
     }
 
     /// Whoever is told that a patient is not here registers them anew.
@@ -20,7 +20,7 @@ import Testing
             var html = HTML()
             FindPage.count(&html, words, 0, isAll: isAll)
             let text = String(decoding: html.bytes, as: UTF8.self)
-            #expect(text.contains("too many to look through") != isAll, "\(text)")
+            #expect(text.contains("too many patients to search") != isAll, "\(text)")
         }
     }
 }

@@ -194,7 +194,7 @@ import Testing
         for (target, json, tag, status, words) in [
             (id, next, "garbage", 400, "entity tags"), (id, next, "W/\"1", 400, "entity tags"),
             (id, next, "1", 400, "entity tags"), (id, next, "W/\"1\",", 400, "entity tags"),
-            (id, next, "W/\"7\", \"8\"", 412, "another version"),
+            (id, next, "W/\"7\", \"8\"", 412, "does not match the current version"),
             ("nobody-here", none, "W/\"1\"", 412, "there is no Patient"),
             ("nobody-here", none, "*", 412, "there is no Patient"),
             (id, next, "W/\"7\", \"1\"", 200, "Patient"),

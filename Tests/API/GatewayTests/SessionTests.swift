@@ -261,7 +261,7 @@ import Testing
         for path in ["/network", "/"] {
             let page = try await browser.send("GET", path, html)
             #expect(page.status == 401)
-            #expect(page.text.contains("nobody used this page for 30 minutes"), "\(page.text)")
+            #expect(page.text.contains("after being inactive for 30 minutes"), "\(page.text)")
         }
     }
 

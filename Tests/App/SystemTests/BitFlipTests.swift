@@ -100,7 +100,7 @@ struct BitFlipTests {
         }
         #expect(result.exit == 1)
         #expect(result.stdout.hasPrefix("damage: genesis: \(node.data)/genesis.cairn: "))
-        #expect(result.stdout.contains("something does not hold"))
+        #expect(result.stdout.contains("some checks failed"))
     }
 
     /// Verifying changes nothing: no byte, no name, no time.

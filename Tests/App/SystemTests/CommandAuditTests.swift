@@ -65,7 +65,7 @@ struct CommandAuditTests {
         #expect(events.count == 1 && events[0]["kind"] as? String == "member-admitted", "\(events)")
         #expect(events[0]["name"] as? String == "Clinic")
         let text = try await network.hospital.run(["audit", "diff", "0", "head"])
-        #expect(text.exit == 0 && text.stdout.hasSuffix("one log\n"), "\(text)")
+        #expect(text.exit == 0 && text.stdout.hasSuffix("the log is consistent\n"), "\(text)")
         #expect(text.stdout.contains("signatures: not checked"), "\(text)")
         #expect(text.stdout.contains("7 accepted with 7 writes"), "\(text)")
         // From the other member's node the same, and offline as well.
@@ -122,7 +122,7 @@ struct CommandAuditTests {
         for places in [["0", "99999"], [early, "head", "--channel", "other"]] {
             let absent = try await server.run(["audit", "diff"] + places + ["--json"])
             #expect(absent.exit == 3 && absent.stderr.contains("\"not-found\""), "\(absent)")
-            #expect(!absent.stderr.contains("convicts"), "\(absent)")
+            #expect(!absent.stderr.contains("as evidence"), "\(absent)")
         }
         _ = try await server.stop()
     }

@@ -63,7 +63,7 @@ struct CommandDiscloseTests {
         #expect(
             read.stdout.hasSuffix(
                 """
-                the disclosure holds, and shows:
+                the disclosure is valid and shows:
                 {
                   "resourceType": "MedicationRequest",
                   "dosageInstruction": [
@@ -85,7 +85,7 @@ struct CommandDiscloseTests {
         #expect(try await surgery.verify(["--proof", "x"]).exit == 2)
         try forge(surgery.folder.url("rx"))
         let forged = try await surgery.verify()
-        #expect(forged.exit == 1 && forged.stderr.contains("not what was stamped"), "\(forged)")
+        #expect(forged.exit == 1 && forged.stderr.contains("does not match the signed commitment"), "\(forged)")
     }
 
     /// Ten times the dose, under a digest that fits.
@@ -110,7 +110,7 @@ struct CommandDiscloseTests {
         let parts = location.split(separator: "/").map(String.init)
         let id = try #require(parts.firstIndex(of: "Binary").map { parts[$0 + 1] })
         let whole = try await surgery.disclose("Binary/\(id)", "data")
-        #expect(whole.exit == 2 && whole.stderr.contains("stamped as a whole"), "\(whole)")
+        #expect(whole.exit == 2 && whole.stderr.contains("signed as a whole"), "\(whole)")
         #expect(try await surgery.disclose("MedicationRequest/nobody", "status").exit == 3)
         #expect(!FileManager.default.fileExists(atPath: surgery.folder.url("rx").path))
     }

@@ -96,9 +96,9 @@ struct CommandErasureTests {
         let audit = ["audit", "erasure", path, "--trust", bench.data + "/genesis.cairn"]
         let offline = try await CairnBinary.run(audit)
         #expect(offline.exit == 1, "\(offline)")
-        #expect(offline.stdout.contains("undetermined  provider 2 of member"), "\(offline)")
+        #expect(offline.stdout.contains("undetermined  backend 2 of member"), "\(offline)")
         let asked = try await CairnBinary.run(audit + ["--server", bench.server.url])
-        #expect(asked.exit == 1 && asked.stdout.contains("it cannot know"), "\(asked)")
+        #expect(asked.exit == 1 && asked.stdout.contains("but could not check"), "\(asked)")
         #expect(try await bench.server.stop().exit == 0)
     }
 

@@ -52,7 +52,7 @@ struct CommandProofTests {
     @Test func proofHoldsWithoutServerOrData() async throws {
         let proven = try await Proven.make()
         let result = try await proven.verify()
-        #expect(result.exit == 0 && result.stdout.hasSuffix("the proof holds\n"), "\(result)")
+        #expect(result.exit == 0 && result.stdout.hasSuffix("the proof is valid\n"), "\(result)")
         #expect(result.stdout.contains(proven.record))
         #expect(!result.stdout.contains("Okafor"))
         let bytes = try Data(contentsOf: URL(filePath: proven.proof))
@@ -95,7 +95,7 @@ struct CommandProofTests {
                 try altered.write(to: URL(filePath: proven.proof))
                 let result = try await proven.verify()
                 #expect(result.exit == 1, "seed \(random.seed), byte \(place): \(result)")
-                #expect(result.stderr.hasPrefix("error: the proof does not hold"), "\(result)")
+                #expect(result.stderr.hasPrefix("error: the proof is not valid"), "\(result)")
             }
             for count in [0, 1, 40, original.count / 2, original.count - 1] {
                 try original.prefix(count).write(to: URL(filePath: proven.proof))
@@ -140,7 +140,7 @@ struct CommandProofTests {
             result.stdout.contains("ok  state: record \(proven.record): version 1"), "\(result)")
         #expect(result.stdout.contains("ok  certificate: node "), "\(result)")
         let late = try await proven.verify(["--not-before", "2999-01-01T00:00:00Z"])
-        #expect(late.exit == 1 && late.stderr.contains("older"), "\(late)")
+        #expect(late.exit == 1 && late.stderr.contains("too old"), "\(late)")
         #expect(try await proven.verify(["--not-before", "yesterday"]).exit == 2)
         let json = try await proven.verify(["--json"])
         #expect(json.stdout.contains("\"present\""), "\(json)")

@@ -24,7 +24,7 @@ struct CommandServeTests {
         let folder = try TempFolder("serve")
         try folder.write(Data("x".utf8), to: "file")
         expect(try await serve(folder.url("file").path), 2, "is a file, not a folder", "hint: ")
-        expect(try await serve("/proc/x"), 2, "error: cannot make the folder /proc/x", "hint: ")
+        expect(try await serve("/proc/x"), 2, "error: cannot create directory /proc/x", "hint: ")
     }
 
     /// Nothing is founded among somebody's files.

@@ -13,9 +13,9 @@ struct CommandSnapshotTests {
         let file = network.folder.path + "/main.snapshot"
         let genesis = network.hospitalData + "/genesis.cairn"
         let made = try await network.hospital.run(["snapshot", "export", "--out", file])
-        #expect(made.exit == 0 && made.stdout.hasSuffix("the snapshot holds\n"), "\(made)")
+        #expect(made.exit == 0 && made.stdout.hasSuffix("the snapshot is valid\n"), "\(made)")
         let again = try await network.hospital.run(["snapshot", "export", "--out", file])
-        #expect(again.exit == 2 && again.stderr.contains("exists already"), "\(again)")
+        #expect(again.exit == 2 && again.stderr.contains("already exists"), "\(again)")
         let checked = try await CairnBinary.run([
             "snapshot", "verify", file, "--trust", genesis, "--json",
         ])
@@ -65,7 +65,7 @@ struct CommandSnapshotTests {
         #expect(try await restarted.stop().exit == 0)
         let verified = try await CairnBinary.run(["verify", "--data", data])
         #expect(verified.exit == 0, "\(verified)")
-        #expect(verified.stdout.contains("began with a snapshot"), "\(verified)")
+        #expect(verified.stdout.contains("started from a snapshot"), "\(verified)")
         for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
     }
 

@@ -182,7 +182,7 @@ struct CommandTests {
         let other = try bench.file("ada.public", lines.joined(separator: "\n"))
         let enrolled = try await bench.server.run(
             ["person", "enrol", "--wallet-public", other, "--role", "nurse"])
-        expect(enrolled, 2, saying: "of another network")
+        expect(enrolled, 2, saying: "belongs to another network")
     }
 
     @Test func walletsAreMadeShownAndListed() async throws {

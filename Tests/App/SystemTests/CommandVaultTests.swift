@@ -28,11 +28,11 @@ struct CommandVaultTests {
         for (file, kind) in [(lost, "missing"), (altered, "rotten")] {
             let parts = file.split(separator: "/").suffix(3)
             let line =
-                "\(kind): provider \(parts.first ?? ""), fragment "
-                + "\(parts.dropFirst().joined()): made again"
+                "\(kind): backend \(parts.first ?? ""), fragment "
+                + "\(parts.dropFirst().joined()): repaired"
             #expect(scrub.stdout.contains(line), "\(line)\n\(scrub)")
         }
-        #expect(scrub.stdout.contains("24 fragments: 1 missing, 1 rotten, 0 misplaced, 2 of these"))
+        #expect(scrub.stdout.contains("24 fragments: 1 missing, 1 corrupt, 0 misplaced, 2 repaired"))
         let after = try [lost, altered].map { try Data(contentsOf: URL(filePath: $0)) }
         #expect(after == before)
         let figures = try await server.client().get("/metrics").text

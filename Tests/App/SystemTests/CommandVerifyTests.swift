@@ -59,7 +59,7 @@ struct CommandVerifyTests {
         let found = try await verify(node.data)
         #expect(found.exit == 1)
         let line = try #require(found.lines.first { $0.hasPrefix("damage: genesis: ") })
-        #expect(line.hasPrefix("damage: genesis: \(genesis): it does not check: "), "\(line)")
+        #expect(line.hasPrefix("damage: genesis: \(genesis): the file is not valid: "), "\(line)")
         #expect(line.components(separatedBy: genesis).count == 2, "\(line)")
         // No head was reached.
         #expect(!found.lines.contains { $0.hasPrefix("head") }, "\(found)")

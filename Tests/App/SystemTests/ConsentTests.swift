@@ -152,7 +152,7 @@ struct ConsentTests {
         }
         // In this network staff cannot do without the patient's word.
         let shared = try await hospital.run(["share", "43", "--with", "Clinic"])
-        #expect(shared.exit == 3 && shared.stderr.contains("consent alone"), "\(shared)")
+        #expect(shared.exit == 3 && shared.stderr.contains("requires the patient"), "\(shared)")
         let closed = try await find("closed", at: "closed")
         let first = try await find("first", at: "open")
         // A record that is named beside the visit opens nothing sensitive of that.
@@ -205,7 +205,7 @@ struct ConsentTests {
         #expect(given.exit == 0, "\(given)")
         let grant = ["person", "grant", "training=stroke", nurse]
         let alone = try await clinic.run(grant)
-        #expect(alone.exit == 3 && alone.stderr.contains("vouch: Hospital"), "\(alone)")
+        #expect(alone.exit == 3 && alone.stderr.contains("can attest training: Hospital"), "\(alone)")
         #expect(try await nursing.get("/fhir/Patient/\(record)").status == 404)
         let granted = try await hospital.run(grant)
         #expect(granted.exit == 0, "\(granted)")

@@ -29,16 +29,16 @@ struct ConsoleHonestyTests {
                 : real(form, key, algorithm, ...rest)
             """
         let partly = try await Self.verdict(console, browser, without: old)
-        #expect(partly.hasPrefix("What this browser can check holds; not "), "\(partly)")
+        #expect(partly.hasPrefix("Partly verified. This browser could not check: "), "\(partly)")
         let plain = "Object.defineProperty(crypto, 'subtle', { value: undefined })"
         let never = try await Self.verdict(console, browser, without: plain)
-        #expect(never == "Not checked. Browsers check records on pages by https alone.")
+        #expect(never == "Not checked. Verification requires a page loaded over HTTPS.")
         // Who wants to log in there reads why they cannot.
         try await browser.forget()
         try await browser.open(console.url)
         try await browser.wait("document.querySelector('#passkey')")
         try await browser.run("\(plain); document.querySelector('#passkey').click()")
-        try await browser.wait("/by https/.test(document.querySelector('#state').textContent)")
+        try await browser.wait("/over HTTPS/.test(document.querySelector('#state').textContent)")
         try await browser.quit()
     }
 
@@ -114,7 +114,7 @@ struct ConsoleHonestyTests {
             const guard = document.querySelector('meta[name=guard]').content;
             const headers = { 'x-cairn-guard': guard };
             await fetch('/console/session', { method: 'DELETE', headers });
-            const said = 'you were logged out because nobody used this page for 30 minutes';
+            const said = 'you were logged out after being inactive for 30 minutes';
             window.fetch = async () => new Response(said, { status: 401 });
             see(true);
             """)

@@ -33,7 +33,7 @@ struct ConsoleProofTests {
     static let alterations: [(what: String, change: String, name: String)] = [
         ("content", "proof.message(9).bytes(2)[40] ^= 1;", "Content"),
         ("secret", "proof.message(9).bytes(1)[0] ^= 1;", "Content"),
-        ("stamp", "transaction.messages(2)[0].bytes(4)[9] ^= 1;", "Stamps"),
+        ("stamp", "transaction.messages(2)[0].bytes(4)[9] ^= 1;", "Signatures"),
         ("submission", "proof.message(5).bytes(6)[3] ^= 1;", "Node"),
         ("path", "proof.message(5).all(8)[0][0] ^= 1;", "Inclusion"),
         (
@@ -62,7 +62,7 @@ struct ConsoleProofTests {
             try await console.show(reference, browser)
             try await browser.run(Self.tamper(change))
             let verdict = try await console.verdict(browser)
-            #expect(verdict.hasPrefix("Does not hold: "), "\(what): \(verdict)")
+            #expect(verdict.hasPrefix("Verification failed: "), "\(what): \(verdict)")
             let red = try await browser.text(
                 "[...document.querySelectorAll('.steps .bad .name')].map((n) => n.textContent).join()"
             )
@@ -155,11 +155,11 @@ struct ConsoleProofTests {
             const network = wire.hex(await wire.domainDigest('genesis', genesis));
             let said = '';
             await verify(file, { network }, (name, state, words) => {
-              if (name === 'Stamps') said = `${state}: ${words}`;
+              if (name === 'Signatures') said = `${state}: ${words}`;
             });
             return said;
             """)
-        #expect((said as? String)?.hasPrefix("ok: own stamp") == true, "\(said)")
+        #expect((said as? String)?.hasPrefix("ok: author's signature") == true, "\(said)")
         try await browser.quit()
     }
 
@@ -171,7 +171,7 @@ struct ConsoleProofTests {
         try await console.show(reference, browser)
         #expect(try await console.verdict(browser) == "Verified in this browser")
         let said = "document.querySelector('[data-step=\"File Rhythm.edf\"] .words').textContent"
-        #expect(try await browser.text(said).contains("are what was stamped"))
+        #expect(try await browser.text(said).contains("match what was signed"))
         try await browser.picture("verified-file")
         let shown = """
             const real = window.fetch;
@@ -189,7 +189,7 @@ struct ConsoleProofTests {
               String(place).replace('/files/0/proof', '/files/9/proof'), ...rest);
             """
         let cases = [
-            (shown, "what this page shows is not what was stamped"),
+            (shown, "what this page shows is not what was signed"),
             (missing, "This record has no such file"),
             (
                 Self.tamper("if (place.includes('/files/')) proof.message(9).bytes(2)[9] ^= 1;"),
@@ -199,7 +199,7 @@ struct ConsoleProofTests {
         for (change, words) in cases {
             try await console.show(reference, browser)
             try await browser.run(change)
-            #expect(try await console.verdict(browser) == "Does not hold: File Rhythm.edf")
+            #expect(try await console.verdict(browser) == "Verification failed: File Rhythm.edf")
             #expect(try await browser.text(said).contains(words), "\(words)")
         }
         try await browser.quit()
@@ -255,7 +255,7 @@ struct ConsoleProofTests {
             document.querySelector('#list a[data-record="Observation/\(console.weight)"]').click();
             """)
         try await browser.wait("document.querySelector('[data-act=verify]')")
-        #expect(try await console.verdict(browser) == "Does not hold: Shown here")
+        #expect(try await console.verdict(browser) == "Verification failed: Shown here")
         let words = try await browser.text(
             "document.querySelector('.steps .bad .words').textContent")
         #expect(words.contains("valueQuantity.value"))

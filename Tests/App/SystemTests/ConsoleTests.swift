@@ -190,7 +190,7 @@ struct ConsoleTests {
         let head = "document.querySelector('.head').innerText"
         try await browser.wait("/1 of 1 signed/.test(\(head))")
         #expect(try await server.stop().exit == 0)
-        try await browser.wait("/connecting again/.test(\(head))")
+        try await browser.wait("/reconnecting/.test(\(head))")
         server = try await RunningServer.start(data, listen: server.address)
         try await browser.wait("/log in again/.test(\(head))")
         try await browser.run("document.querySelector('.head').click()")
@@ -251,7 +251,7 @@ struct ConsoleTests {
             try await browser.number("document.querySelectorAll('#list .mark.bad').length") == 0)
         try await browser.run(
             "document.querySelector('#list li:nth-child(2) a').click()")
-        try await browser.wait("/does not answer/.test(document.querySelector('#panel').innerText)")
+        try await browser.wait("/is not responding/.test(document.querySelector('#panel').innerText)")
         try await browser.run("document.querySelector('[data-do=leave]').click()")
         try await browser.wait("/has not ended/.test(document.querySelector('#main').innerText)")
         #expect(try await !browser.text("document.body.innerText").contains("Okafor"))
@@ -267,7 +267,7 @@ struct ConsoleTests {
         try await browser.wait("location.pathname === '/patients' && location.hash === ''")
         try await browser.open(link.replacingOccurrences(of: "/#", with: "/network#"))
         try await browser.wait(
-            "/used already/.test(document.querySelector('[role=alert]')?.innerText)")
+            "/already used/.test(document.querySelector('[role=alert]')?.innerText)")
         #expect(try await browser.text("location.hash") == "")
         try await browser.open(console.url + "/nothing-here")
         try await browser.wait("document.querySelector('.notice h1')")
@@ -374,7 +374,7 @@ struct ConsoleTests {
         #expect(try await first.text("document.cookie") == "")
         let second = try await Browser.start(width: 800)
         try await second.open(link)
-        try await second.wait("document.body.innerText.includes('used already')")
+        try await second.wait("document.body.innerText.includes('already used')")
         #expect(try await second.text("location.href") == console.url + "/")
         try await first.wait("document.querySelector('[data-do=leave]')")
         try await first.run("document.querySelector('[data-do=leave]').click()")

@@ -51,7 +51,7 @@ struct EmergencyTests {
         ]
         let clinic = try await network.second().client()
         let ready = try await clinic.get("/readyz")
-        #expect(ready.status == 200 && ready.text.contains("journal of emer"), "\(ready)")
+        #expect(ready.status == 200 && ready.text.contains("break-glass journal"), "\(ready)")
         #expect(try await clinic.get("/fhir/Patient/\(records[0])").status == 404)
 
         // The node gives up waiting after less than three seconds.

@@ -117,7 +117,7 @@ struct NetworkErasureTests {
         #expect(unknown.exit == 1, "\(unknown)")
         #expect(
             unknown.stdout.components(separatedBy: "undetermined  node ").count == 3, "\(unknown)")
-        #expect(unknown.stdout.contains("provider 3 does not say"), "\(unknown)")
+        #expect(unknown.stdout.contains("backend 3 did not report"), "\(unknown)")
         try FileManager.default.removeItem(atPath: provider)
         try FileManager.default.moveItem(atPath: provider + ".away", toPath: provider)
     }

@@ -134,7 +134,7 @@ struct NetworkEscrowTests {
         #expect(first.exit == 0, "\(first)")
         try await Network.eventually("the hospital's part is there") {
             let text = recovering.stderr
-            return (text.contains("\(hospital) has let its part go"), text)
+            return (text.contains("\(hospital) has released its share"), text)
         }
         #expect(recovering.isRunning && !FileManager.default.fileExists(atPath: data))
         let second = try await pharmacy.server.run(command)
@@ -164,7 +164,7 @@ struct NetworkEscrowTests {
         try await Network.eventually("one part is not enough") {
             let refused = try await open("4712", at: laboratory.server)
             let why = refused["problem"] as? String
-            return (why?.contains("1 of the 2 parts") == true, "\(refused)")
+            return (why?.contains("1 of the 2 key shares") == true, "\(refused)")
         }
     }
 
@@ -175,7 +175,7 @@ struct NetworkEscrowTests {
         let both = try await CairnBinary.run([
             "escrow", "offline-key", "create", "--out", path, "--public", path,
         ])
-        #expect(both.exit == 2 && both.stderr.contains("would be lost"), "\(both)")
+        #expect(both.exit == 2 && both.stderr.contains("would be overwritten"), "\(both)")
         let text = try String(contentsOfFile: path, encoding: .utf8)
         #expect(text.hasPrefix("-----BEGIN CAIRN OFFLINE KEY-----"))
     }

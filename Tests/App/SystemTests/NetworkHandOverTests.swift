@@ -95,7 +95,7 @@ struct NetworkHandOverTests {
         let given = try await giving.result(timeoutSeconds: 30)
         #expect(given.exit == 0 && given.stdout.hasPrefix("handed over, 2 hops"), "\(given)")
         let again = try await clinic.run(["hand-over", "accept", file])
-        #expect(again.exit == 2 && again.stderr.contains("nothing that waits"), "\(again)")
+        #expect(again.exit == 2 && again.stderr.contains("no pending hand-over"), "\(again)")
 
         // The same patient, in the next version, whose proof has both hops.
         let patient = try await hospital.client().get("/fhir/Patient/\(id)")
@@ -128,7 +128,7 @@ struct NetworkHandOverTests {
         #expect(hops.count == 3 && hops.first?.from == hops.last?.to, "\(whole)")
         #expect(zip(hops, hops.dropFirst()).allSatisfy { $0.to == $1.from }, "\(whole)")
         let redirected = try await verify("hand-over-redirected")
-        #expect(redirected.exit == 1 && redirected.stderr.contains("stamp 3, "), "\(redirected)")
+        #expect(redirected.exit == 1 && redirected.stderr.contains("signature 3, "), "\(redirected)")
     }
 
     /// People of a hand-over, as `cairn verify --json` has them.

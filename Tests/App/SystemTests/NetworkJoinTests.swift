@@ -29,7 +29,7 @@ struct NetworkJoinTests {
         let cases = [
             (0, "genesis-mismatch", "genesis mismatch"),
             (1, "peer-key-not-on-ledger", "not the one that invited"),
-            (2, "invitation-wrong", "none of this node's"),
+            (2, "invitation-wrong", "not issued by this node"),
         ]
         for (part, name, words) in cases {
             let data = network.folder.path + "/wrong-\(part)"
@@ -54,7 +54,7 @@ struct NetworkJoinTests {
             try network.join(
                 link, data: network.folder.path + "/late", name: "Late", arguments: ["--json"]))
         #expect(late.exit == 3 && late.stderr.contains("\"invitation-used\""), "\(late)")
-        #expect(late.stderr.contains("another member has knocked"), "\(late)")
+        #expect(late.stderr.contains("another member has already requested to join"), "\(late)")
         // A follower invites nobody.
         let invite = try await clinic.run(["network", "invite"])
         #expect(invite.exit == 3, "\(invite)")
@@ -105,7 +105,7 @@ struct NetworkJoinTests {
             try await Network.eventually("\(name) names it") {
                 (
                     server.stderr.contains(
-                        "peer-key-not-on-ledger: the peer's key is of no node on the ledger"),
+                        "peer-key-not-on-ledger: the peer's key belongs to no node on the ledger"),
                     String(server.stderr.suffix(2_000))
                 )
             }

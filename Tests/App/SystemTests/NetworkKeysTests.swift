@@ -20,7 +20,7 @@ struct NetworkKeysTests {
                         "secrets", "rotate", kind, "--data", server.data,
                     ])
                     #expect(result.exit == 0, "\(kind): \(result)")
-                    #expect(result.stdout.contains("another \(kind) key is in force"), "\(result)")
+                    #expect(result.stdout.contains("the new \(kind) key is active"), "\(result)")
                 }
             }
             try await group.waitForAll()

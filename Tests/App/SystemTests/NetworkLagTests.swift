@@ -77,7 +77,7 @@ struct NetworkLagTests {
         #expect(try await mine.duplicates(client) == [])
         let ready = try await HTTPClient(url: clinic.url).get("/readyz")
         #expect(ready.status == 200, "\(ready)")
-        #expect(ready.text.contains("following; no block behind"), "\(ready)")
+        #expect(ready.text.contains("following; up to date"), "\(ready)")
         #expect(try await gauge("cairn_follower_blocks_behind", clinic) == 0)
         #expect(try await gauge("cairn_follower_connected", clinic) == 1)
         try await Network.eventually("the hospital sees that it has caught up") {
@@ -113,13 +113,13 @@ struct NetworkLagTests {
             let ready = try await HTTPClient(url: clinic.url).get("/readyz")
             #expect(ready.status == 200, "\(ready)")
             return (
-                ready.text.contains("not following: reads only; no block behind when last heard"),
+                ready.text.contains("not following: reads only; up to date at last contact"),
                 ready.text
             )
         }
         #expect(try await gauge("cairn_follower_connected", clinic) == 0)
         let page = try await clinic.client().get("/network")
-        #expect(page.text.contains("does not reach the ordering node"), "\(page)")
+        #expect(page.text.contains("cannot reach the ordering node"), "\(page)")
         #expect(try await clinic.client().count("Patient") == 1)
     }
 

@@ -53,7 +53,7 @@ struct NetworkResidencyTests {
             + [pharmacy.url]
         let kept = try await CairnBinary.run(set)
         #expect(kept.exit != 0, "\(kept)")
-        #expect(kept.stderr.contains("\(pharmacy.url) gets no keys: its member is \(excluded)"))
+        #expect(kept.stderr.contains("\(pharmacy.url) cannot hold keys: its member is \(excluded)"))
         let index = "token index: member \(try Self.member(laboratory.server)) (DE)"
         let before = try await clinic.run(["vault", "where", "p1"])
         #expect(before.stdout.contains(index), "\(before)")

@@ -144,15 +144,15 @@ struct NetworkTests {
     private func leave(_ network: Network) async throws {
         let (hospital, clinic) = (network.hospital, try network.second())
         let founder = try await clinic.run(["network", "strike", "Hospital", "--yes"])
-        #expect(founder.exit == 3 && founder.stderr.contains("orders for all"), "\(founder)")
+        #expect(founder.exit == 3 && founder.stderr.contains("runs the ordering node"), "\(founder)")
         let left = try await clinic.run(["network", "strike", "Clinic", "--yes"])
-        #expect(left.exit == 0 && left.stdout.contains("struck"), "\(left)")
+        #expect(left.exit == 0 && left.stdout.contains("removed"), "\(left)")
         let body = Data(#"{"resourceType":"Patient"}"#.utf8)
         let written = try await hospital.client().send("POST", "/fhir/Patient?wait=final", body)
         #expect(written.status == 201 && written.headers["cairn-final"] == "true", "\(written)")
         try await Network.eventually("the clinic is told") {
             (
-                clinic.stderr.contains("peer-member-struck: the peer's member takes no part"),
+                clinic.stderr.contains("peer-member-struck: the peer's member was removed"),
                 String(clinic.stderr.suffix(2_000))
             )
         }

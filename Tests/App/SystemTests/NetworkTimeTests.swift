@@ -33,7 +33,7 @@ struct NetworkTimeTests {
         try await Network.eventually("the clinic names such a block") {
             try await write()
             let health = try await HTTPClient(url: try network.second().url).get("/readyz").text
-            return (health.contains("dated too long ago"), health)
+            return (health.contains("arrived backdated"), health)
         }
         let head = try await hospital.get("/api/v1/ledger/main/head").object
         #expect(head["finalSize"] as? Int ?? .max < head["logSize"] as? Int ?? 0, "\(head)")

@@ -116,7 +116,7 @@ struct NetworkVersionTests {
             try await Network.eventually("it says so") {
                 let ready = try await there.get("/readyz")
                 return (
-                    ready.status == 503 && "\(ready)".contains("Cairn 7.7.0 has it"), "\(ready)"
+                    ready.status == 503 && "\(ready)".contains("Cairn 7.7.0 supports it"), "\(ready)"
                 )
             }
         }
@@ -151,7 +151,7 @@ struct NetworkVersionTests {
         let text = "and(role:administrator@clinic, role:practitioner@clinic) within 5 minutes"
         let proposal = try Network.proposal(try await pause(text))
         let listed = try await hospital.run(["network", "proposals"])
-        #expect(listed.stdout.contains("needs \(text) besides"), "\(listed)")
+        #expect(listed.stdout.contains("also needs \(text)"), "\(listed)")
         try await network.approve(proposal)
         #expect(try await Self.contracts(hospital).contains("records 1 to 2, paused"))
 

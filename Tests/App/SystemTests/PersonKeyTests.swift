@@ -210,7 +210,7 @@ struct PersonKeyTests {
                 .contains("Everybody with the role nurse"))
         #expect(
             try await browser.text("document.querySelector('#known + p').innerText")
-                .contains("stays with them"))
+                .contains("copied into another record remains"))
         let listed = try await bench.server.run(["consent", "list", "41", "--wallet", wallet])
         #expect(listed.stdout.contains("deny"), "\(listed)")
         try await browser.wait("document.querySelector('#consent[data-ready]')")
@@ -268,7 +268,7 @@ struct PersonKeyTests {
             "\(shown)")
         let early = try await hospital.run(["person", "show", "me", "--wallet", new])
         #expect(early.exit != 0 && early.stderr.contains("registered"), "\(early)")
-        #expect(try await client.get("/network").text.contains("Others have given you a new key."))
+        #expect(try await client.get("/network").text.contains("Others have registered a new key"))
         let revoked = try await hospital.run(["person", "revoke-key", nurse, id, "--wallet", old])
         #expect(revoked.exit == 0, "\(revoked)")
 

@@ -68,16 +68,16 @@ struct ProviderSetTests {
     /// What is wrong with the file is said before anything is founded.
     @Test(arguments: [
         (#"{"providers": []}"#, "6 fragments need as many providers"),
-        (#"{"providers": [], "margin": 2}"#, "there is no setting margin"),
+        (#"{"providers": [], "margin": 2}"#, "unknown setting margin"),
         (#"{"providers": [{"name": "a", "directory": "x", "bucket": "y"}]}"#, "not both"),
-        (#"{"providers": [{"name": "a b", "directory": "x"}]}"#, "a name has 1 to 64 letters"),
-        (#"{"providers": [{"name": "a"}]}"#, "a has neither a directory nor bucket"),
-        (#"{"providers": [{"name": "a", "peer": "https://x"}]}"#, "and the id of its member"),
+        (#"{"providers": [{"name": "a b", "directory": "x"}]}"#, "must have 1 to 64 letters"),
+        (#"{"providers": [{"name": "a"}]}"#, "a needs a directory, a peer, or a bucket"),
+        (#"{"providers": [{"name": "a", "peer": "https://x"}]}"#, "its member's id in member"),
         (#"{"providers": [{"directory": "a"}]}"#, "name is missing"),
-        (#"{"providers": [], "residency": ["Germany"]}"#, "a jurisdiction is an ISO 3166-1 code"),
+        (#"{"providers": [], "residency": ["Germany"]}"#, "must be an ISO 3166-1 code"),
         (#"{"providers": [{"name": "a", "directory": "x", "tier": "warm"}]}"#, "hot or cold"),
         (#"{"providers": [{"name": "a", "directory": "x", "tier": "cold"}]}"#, "coldAfterDays"),
-        ("providers", "it is not JSON"),
+        ("providers", "the file is not valid JSON"),
     ])
     func aWrongFileIsToldInWords(_ text: String, _ problem: String) async throws {
         let folder = try folder(text)

@@ -96,7 +96,7 @@ struct RealDataLoadTests {
             // Single values where R4 has lists.
             "must be an array",
             // `##PatientID##` and its like, to be filled in before use.
-            "this is no FHIR id", "##", "Not a valid uri",
+            "invalid FHIR id", "##", "Not a valid uri",
             "AuditEvent.recorded: Not a valid instant",
             // "Practioner", a slip of the pen.
             "SmartCommon.json: Bundle.entry[5].resource/Account.subject",
@@ -106,7 +106,7 @@ struct RealDataLoadTests {
             // A line that is no JSON.
             "Import-InvalidPatient.ndjson:4: invalid JSON at line 4",
             // PATCH, conditional update and conditional delete, which this version does not do.
-            "asks for what this version does not do", "does not support this method on this url",
+            "requests an unsupported interaction", "does not support this method on this url",
             // Invalid by their names.
             "ObservationWithInvalidStatus", "PatientWithUnknownElements",
             "Bundle-TransactionWithInvalidBundleEntry", "Bundle-TransactionForRollBack",

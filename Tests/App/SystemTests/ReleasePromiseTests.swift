@@ -57,7 +57,7 @@ struct ReleasePromiseTests {
         ] {
             let result = try await CairnBinary.run(
                 command + ["--trust", fixture.path("members.keys")])
-            #expect(result.exit == 0 && result.stdout.contains(" holds"), "\(result)")
+            #expect(result.exit == 0 && result.stdout.contains(" is valid"), "\(result)")
         }
         withExtendedLifetime(fixture) {}
     }

@@ -40,7 +40,7 @@ struct SampleTests {
         for path in [folder.path, folder.url("note.txt").path] {
             let result = try await sample(path)
             #expect(result.exit == 2, "\(result)")
-            #expect(result.stderr.contains("hint: name a folder that is new or empty"))
+            #expect(result.stderr.contains("hint: specify a new or empty folder"))
         }
         #expect(try tree(folder.path) == ["note.txt": Data("mine".utf8)])
         let empty = folder.url("empty")

@@ -32,7 +32,7 @@ struct SealingTests {
         try await run(network.hospital, "load", "--patient", id, path("report.sealed"))
         let found = try await network.hospital.run(["search", "Observation?patient=\(id)"])
         #expect(
-            found.exit == 0 && found.stdout.isEmpty && found.stderr.contains("no search finds"),
+            found.exit == 0 && found.stdout.isEmpty && found.stderr.contains("not searchable"),
             "\(found)")
         let document = try #require(
             try await hospital.get("/fhir/DocumentReference?patient=\(id)").resources.first)
@@ -50,7 +50,7 @@ struct SealingTests {
         let author = try await network.hospital.run(
             ["open", path("copy.sealed"), "--out", path("author.txt")])
         #expect(
-            author.exit == 2 && author.stderr.contains("not sealed to this wallet"), "\(author)")
+            author.exit == 2 && author.stderr.contains("not encrypted for this wallet"), "\(author)")
         #expect(!FileManager.default.fileExists(atPath: path("author.txt")))
 
         // And out of a proof, which says who stamped it.
@@ -102,7 +102,7 @@ struct SealingTests {
                 ["seal", file, "--to", path("own.card"), "--out", path(out)] + more)
         }
         let unknown = try await seal("a")
-        #expect(unknown.exit == 1 && unknown.stderr.contains("not this person's"), "\(unknown)")
+        #expect(unknown.exit == 1 && unknown.stderr.contains("not registered to this person"), "\(unknown)")
         #expect(try await seal("b", "--offline").exit == 0)
         #expect(try await bench.server.run(["person", "add-key", me, key]).exit == 0)
         let known = try await seal("c")

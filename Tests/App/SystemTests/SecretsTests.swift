@@ -43,7 +43,7 @@ struct SecretsTests {
                 "/usr/bin/setsid", ["--wait", try CairnBinary.path()] + arguments)
             expect(
                 try await child.result(timeoutSeconds: 60), 2,
-                "a new passphrase", "no terminal to ask on", hint)
+                "a new passphrase", "no terminal to prompt on", hint)
         }
     }
 
@@ -74,22 +74,22 @@ struct SecretsTests {
             for kind in ["token", "claim", "storage"] {
                 expect(
                     try await CairnBinary.run(["secrets", "rotate", kind] + data), 0,
-                    "another \(kind) key is in force")
+                    "the new \(kind) key is active")
             }
             let protect = ["secrets", "protect", "--passphrase"] + data
-            expect(try await CairnBinary.run(protect + ["--new-from", first]), 0, "sealed")
+            expect(try await CairnBinary.run(protect + ["--new-from", first]), 0, "encrypted")
             expect(
                 try await CairnBinary.run(
                     protect + ["--new-from", second, "--secrets-from", first]), 0)
             expect(try await CairnBinary.run(["secrets", "rotate", "storage"] + data), 0)
-            expect(try await stamp, 0, "another stamp key is in force")
+            expect(try await stamp, 0, "the new stamp key is active")
         }
         for writer in writers {
             #expect(try await writer.acknowledged.problems(client) == [])
             #expect(try await writer.duplicates(client) == [])
         }
         let status = try await CairnBinary.run(["secrets", "status", "--data", server.data])
-        expect(status, 0, "a passphrase (scrypt, N = 2^17", "storage: replaced 20")
+        expect(status, 0, "a passphrase (scrypt, N = 2^17", "storage: rotated 20")
         #expect(try await server.stop().exit == 0)
 
         let keys = try String(contentsOfFile: server.data + "/keys/node.keys", encoding: .utf8)
@@ -106,7 +106,7 @@ struct SecretsTests {
         #expect(try await again.stop().exit == 0)
         let verified = try await CairnBinary.run(
             ["verify", "--data", server.data], environment: ["CAIRN_SECRETS_FROM": second])
-        expect(verified, 0, "everything holds")
+        expect(verified, 0, "all checks passed")
     }
 
     /// Whenever it ends, the keys are under the old passphrase or the new one.
@@ -161,11 +161,11 @@ struct SecretsTests {
         try await Network.eventually("the change has ended") {
             let status = try await CairnBinary.run(["secrets", "status", "--data", data])
             let isOver = !FileManager.default.fileExists(atPath: wish)
-            return (isOver && status.stdout.contains("storage: replaced 20"), "\(status)")
+            return (isOver && status.stdout.contains("storage: rotated 20"), "\(status)")
         }
         #expect(try await writer.acknowledged.problems(try await server.client()) == [])
         #expect(try await server.stop().exit == 0)
-        expect(try await CairnBinary.run(["verify", "--data", data]), 0, "everything holds")
+        expect(try await CairnBinary.run(["verify", "--data", data]), 0, "all checks passed")
     }
 
     /// SoftHSM2 in the place of hardware.
@@ -180,7 +180,7 @@ struct SecretsTests {
             try await token.run([
                 "secrets", "protect", "--data", data, "--pkcs11", SoftToken.module, "--label",
                 "cairn", "--new-from", pin,
-            ]), 0, "the next start needs what opens them")
+            ]), 0, "the next start needs the passphrase or PIN")
         expect(
             try await token.run(["secrets", "status", "--data", data]), 0, "PKCS #11 token cairn")
 

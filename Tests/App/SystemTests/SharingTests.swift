@@ -72,7 +72,7 @@ struct SharingTests {
             "hand-over", "Patient/\(patient)", "--to", String(repeating: "a", count: 64),
             "--out", network.folder.path + "/never",
         ])
-        #expect(handed.exit == 3 && handed.stderr.contains("another member keeps"), "\(handed)")
+        #expect(handed.exit == 3 && handed.stderr.contains("another member's record"), "\(handed)")
         try await Self.proves(network, id, ", in force, after block ")
         try await Self.proves(network, String(id.reversed()), ": none existed, after block ")
 
@@ -115,7 +115,7 @@ struct SharingTests {
         #expect(refused.text.contains("ask the custodian"), "\(refused)")
         #expect(try await clinic.get("/fhir/Patient/\(own)").status == 200)
         let found = try await clinic.get("/fhir/Patient")
-        #expect(found.text.contains(own) && found.text.contains("are left out"), "\(found)")
+        #expect(found.text.contains(own) && found.text.contains("are omitted"), "\(found)")
         #expect(!found.text.contains(patient), "\(found)")
         // It cannot, which is not the same as that it will not.
         let late = try await network.second().run(["share", own, "--with", "Hospital"])

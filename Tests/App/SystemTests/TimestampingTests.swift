@@ -126,7 +126,7 @@ struct TimestampingTests {
         let refused = try await stamped.write()
         #expect(refused.headers["retry-after"] != nil && refused.issue?.code == "transient")
         let health = try await stamped.open("/readyz")
-        #expect(health.status == 503 && health.text.contains("no writes are taken"), "\(health)")
+        #expect(health.status == 503 && health.text.contains("writes are refused"), "\(health)")
         let client = try await stamped.node.client()
         #expect(try await client.get("/fhir/Patient?name=Stamped").status == 200)
         let figures = try await client.get("/metrics").text
@@ -169,7 +169,7 @@ struct TimestampingTests {
         }
         let log = try String(contentsOfFile: hospital.data + "/log/cairn.log", encoding: .utf8)
         let refusals = log.split(separator: "\n").filter {
-            $0.contains("refused a peer") && $0.contains("no timestamp has come")
+            $0.contains("refused a peer") && $0.contains("no timestamp was received")
         }
         #expect(refusals.count >= 3, "\(log.suffix(2_000))")
         #expect(try await clinic.run(["head"]).stdout == head.stdout)
@@ -187,7 +187,7 @@ struct TimestampingTests {
         try await Network.eventually("it is late") {
             let health = try await stamped.open("/readyz")
             return (
-                health.status == 200 && health.text.contains("no timestamp from outside"),
+                health.status == 200 && health.text.contains("no external timestamp"),
                 health.text
             )
         }

@@ -47,7 +47,7 @@ struct UpgradeTests {
         let found = try Verification(
             try await CairnBinary.run(["verify", "--data", data, "--json"]))
         // State that an earlier version wrote is built again at the next start; verify says so.
-        let findings = found.findings.filter { !$0.reason.contains("an earlier version wrote it") }
+        let findings = found.findings.filter { !$0.reason.contains("an earlier Cairn version wrote") }
         #expect(found.exit == 0 && findings.isEmpty, "\(found)")
     }
 
@@ -133,7 +133,7 @@ struct UpgradeTests {
         // What that version refused is refused until versions begin.
         let before = try await node.contracts()
         #expect(before.contains { $0.hasPrefix("people 1,") })
-        #expect(before.contains { $0.hasPrefix("approvals not begun") })
+        #expect(before.contains { $0.hasPrefix("approvals not active") })
         let pause = try await node.server.run(["network", "pause", "records"])
         #expect(pause.exit == 3 && pause.stderr.contains("unknown-contract"), "\(pause)")
 
@@ -175,7 +175,7 @@ struct UpgradeTests {
                 "verify", "--proof", proofs.appending(path: name).path, "--trust",
                 folder.path + "/data/genesis.cairn",
             ])
-            #expect(result.exit == 0 && result.stdout.hasSuffix("the proof holds\n"), "\(result)")
+            #expect(result.exit == 0 && result.stdout.hasSuffix("the proof is valid\n"), "\(result)")
         }
     }
 }

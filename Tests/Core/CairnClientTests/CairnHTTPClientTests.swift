@@ -57,7 +57,7 @@ import Testing
                         .put, "/fhir/Binary/1",
                         body: .file(path: path, sizeBytes: 3, digest: Digest.sha256([1]))))
             }
-            #expect(error?.message == "\(path): changed while it was sent")
+            #expect(error?.message == "\(path): changed during the upload")
         }
     }
 }

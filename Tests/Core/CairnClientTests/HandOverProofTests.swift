@@ -54,7 +54,7 @@ import Testing
             Issue.record("it holds")
         } catch let refusal as ProofRefusal {
             #expect(refusal.reason == .stampInvalid)
-            #expect(refusal.message.contains("stamp \(place + 1) does not hold"))
+            #expect(refusal.message.contains("signature \(place + 1) is invalid"))
         }
     }
 }

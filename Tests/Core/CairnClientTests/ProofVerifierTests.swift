@@ -160,7 +160,7 @@ import struct LedgerCore.Digest
     @Test(arguments: [
         ("share-in-force", ", in force, after block 1, "),
         ("share-ended", ", ended, after block 2, "),
-        ("share-over", ", over, after block 5, "),
+        ("share-over", ", expired, after block 5, "),
         ("no-such-share", ": none existed, after block 1, "),
     ])
     func aShareIsToldAsItStood(_ name: String, _ words: String) throws {
@@ -180,7 +180,7 @@ import struct LedgerCore.Digest
 
     /// Whoever trusts the genesis alone is told what that does not show.
     @Test func theGenesisAloneIsSaidToBeTooLittle() throws {
-        let words = "none asked for: the founders alone could show another log"
+        let words = "none required: the founders could present a different log"
         let alone = try report("own-log-under-the-genesis-alone", try WitnessVectors.all())
         #expect(alone.steps.contains { $0.name == "witnesses" && $0.value == words })
         let scenario = try ProofScenario()

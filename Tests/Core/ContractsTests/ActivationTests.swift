@@ -157,7 +157,7 @@ import Testing
         #expect(problem?.version == 7)
         #expect(
             problem?.message
-                == "version 7 of the contract people is not in this program; Cairn 7.1.0 has it")
+                == "this build lacks version 7 of the contract people; Cairn 7.1.0 supports it")
         #expect(stage.ledger.entries == before.0)
         #expect(stage.ledger.tip.hash == before.1)
         let overlay = StateOverlay(

@@ -35,7 +35,7 @@ struct MixedFolderTests {
             try FileManager.default.moveItem(atPath: "\(folder.path)/\(number)", toPath: part)
         }
         let refused = await #expect(throws: NodeError.self) { try await TestNode(path) }
-        #expect(refused?.message.contains("older ones lie in their place") == true)
+        #expect(refused?.message.contains("replaced with older copies") == true)
     }
 
     @Test func missingKeyringsAreNotMadeAnew() async throws {

@@ -58,7 +58,7 @@ struct SharingMeetsTests {
         try files.keep(escrow)
         try await hospital.end(share)
         try await TwoNodes.eventually("the purge waits") {
-            clinic.node.eraser.problem?.contains("older ones") == true
+            clinic.node.eraser.problem?.contains("older keys") == true
         }
         #expect(try clinic.node.engine.state.share(share)?.receipt.isEmpty == true)
         #expect(try vault.remains(of: held) == [])

@@ -134,7 +134,7 @@ import struct LedgerCore.Digest
             return true
         }
         let refusal = try #require(try await submit(lying))
-        #expect(refusal.contains("not what its commitment names"), "\(refusal)")
+        #expect(refusal.contains("does not match its commitment"), "\(refusal)")
         try await node.stop()
     }
 }

@@ -161,7 +161,7 @@ struct KnownKeysTests {
         let after = try Data(contentsOf: URL(filePath: node.directory.nodeKeys))
         try before.write(to: URL(filePath: node.directory.nodeKeys))
         node = try await TestNode(folder.path, clock: { clocks.first() })
-        #expect(node.node.engine.held?.message.contains("another stamp key") == true)
+        #expect(node.node.engine.held?.message.contains("lacks the signing key") == true)
         await #expect(throws: NodeError.self) { try await write(node.node, node.request()) }
         try await node.stop()
         try after.write(to: URL(filePath: node.directory.nodeKeys))

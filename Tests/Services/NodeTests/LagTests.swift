@@ -36,7 +36,7 @@ struct LagTests {
     /// live.
     private func afterJump(_ nodes: TwoNodes) async throws {
         try await TwoNodes.eventually("the silence is noticed") {
-            nodes.node.follower?.status.problem?.contains("nothing was heard") == true
+            nodes.node.follower?.status.problem?.contains("nothing was received") == true
         }
         try await nodes.connect()
     }

@@ -92,7 +92,7 @@ struct OrphanTests {
         let long = await refusal(try item(node, from: -1_000, to: day), node)
         #expect(long?.contains("window-too-long") == true)
         let far = await refusal(try item(node, from: day, to: day + 1_000), node)
-        #expect(far?.contains("window does not cover this moment") == true)
+        #expect(far?.contains("outside the signature's validity window") == true)
         #expect(try fragments(node) == 0)
         #expect(await refusal(try item(node, from: -1_000, to: 500_000), node) == nil)
         try await node.stop()

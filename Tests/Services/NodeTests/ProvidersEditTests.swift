@@ -91,7 +91,7 @@ import Testing
             try await stage.edit.add([("name", "7"), ("directory", "taken/7")])
             Issue.record("a provider below a file")
         } catch let error as NodeError {
-            #expect(error.code == .unavailable && error.message.contains("7 does not keep"))
+            #expect(error.code == .unavailable && error.message.contains("7 failed to store"))
         }
         #expect(!FileManager.default.fileExists(atPath: stage.folder.path + "/providers.json"))
     }
@@ -114,6 +114,6 @@ import Testing
             try await stage.edit.add([("name", "7"), ("directory", "providers/7")])
         }
         #expect(error?.code == .conflict)
-        #expect(error?.message.contains("6 lies where 5 does") == true)
+        #expect(error?.message.contains("6 has the same location as 5") == true)
     }
 }

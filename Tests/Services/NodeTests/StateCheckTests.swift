@@ -76,7 +76,7 @@ struct StateCheckTests {
         // Of pages the newest version: an old one may be gone.
         let (key, value) = try #require(kind == .node || all.count == 1 ? all.first : all[1])
         func says(_ key: [UInt8]) -> [String] {
-            ["state: \(kind) entry \(Hex.encode(key)): it is not what the chain leads to"]
+            ["state: \(kind) entry \(Hex.encode(key)): the entry differs from the replayed chain"]
         }
         var altered = value
         altered[altered.count - 1] ^= 1

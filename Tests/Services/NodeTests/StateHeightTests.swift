@@ -160,7 +160,7 @@ struct StateHeightTests {
             try node.reader.state.store.flush()
             answer = try await reason(ward.maker, ward.key(0), at: old)
         } while !answer.hasPrefix("gone") && ContinuousClock.now < end
-        #expect(answer == "gone: the state after block \(old) is not kept any more")
+        #expect(answer == "gone: the state after block \(old) is no longer stored")
         let head = node.engine.head.tip.height
         for height in (head - 8)...head {
             #expect(try await found(ward, ward.key(0), at: height))
@@ -177,7 +177,7 @@ struct StateHeightTests {
             guard height >= ward.heights[2] else {
                 #expect(
                     try await reason(maker, ward.key(0), at: height)
-                        == "gone: the state after block \(height) is not kept any more")
+                        == "gone: the state after block \(height) is no longer stored")
                 continue
             }
             for number in 0..<5 {
@@ -191,7 +191,7 @@ struct StateHeightTests {
         #expect(try roots.store.stateVersion(atMost: ward.heights[3]) ?? 0 < ward.heights[3])
         #expect(
             try await reason(roots.maker, ward.key(0), at: ward.heights[3])
-                == "gone: the state after block \(ward.heights[3]) is not kept any more")
+                == "gone: the state after block \(ward.heights[3]) is no longer stored")
         // A page that is gone while its root is still there is named alike.
         let root = PageName.versioned(PageName.root, ward.heights[4])
         let pages = try ward.copied()
@@ -203,7 +203,7 @@ struct StateHeightTests {
         try pages.store.store(nodes: names.map { ($0, []) })
         #expect(
             try await reason(pages.maker, ward.key(0), at: ward.heights[4])
-                == "gone: the state after block \(ward.heights[4]) is not kept any more")
+                == "gone: the state after block \(ward.heights[4]) is no longer stored")
         try await ward.node.stop()
     }
 }

@@ -45,10 +45,10 @@ struct SubmitTogetherTests {
         let answers = await author.submit([
             altered, good, unreadable, command, unstamped, good, last,
         ])
-        #expect(answers[0]?.contains("not what its commitment names") == true)
+        #expect(answers[0]?.contains("does not match its commitment") == true)
         #expect(answers[2] == "bad-request: malformed intent: notProtobuf")
         #expect(answers[3] == nil)
-        #expect(answers[4]?.hasPrefix("forbidden: a stamp does not hold") == true)
+        #expect(answers[4]?.hasPrefix("forbidden: a signature is not valid") == true)
         #expect(answers[6] == nil)
         // The same intent twice: one of them is accepted, once.
         #expect([answers[1], answers[5]].count { $0 == nil } == 1)

@@ -46,7 +46,7 @@ struct VersionTests {
     }
 
     private static let reason =
-        "version 41 of the contract people is not in this program; Cairn 9.1.0 has it"
+        "this build lacks version 41 of the contract people; Cairn 9.1.0 supports it"
 
     /// Writes until the node has halted; gives the ids of what was acknowledged.
     private static func writeUntilHalted(_ node: TestNode) async throws -> [String] {

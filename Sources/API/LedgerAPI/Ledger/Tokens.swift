@@ -10,7 +10,7 @@ extension Handlers {
         try requireNoQuery(call)
         let caller = try call.requireCaller()
         try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) { body in
-            guard body.isEmpty || (try? JSONDocument(parsing: body).root.kind) == .object else {
+            guard body.isEmpty || (try? JSONDocument(input: body).root.kind) == .object else {
                 throw NodeError(.badRequest, "the body is not a JSON object", hint: "send {}")
             }
         }

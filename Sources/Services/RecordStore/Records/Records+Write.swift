@@ -57,14 +57,14 @@ extension Records {
 
     func parse(_ body: [UInt8]) throws -> JSONView {
         do {
-            let document = try JSONDocument(parsing: body)
+            let document = try JSONDocument(input: body)
             guard document.root.kind == .object else {
                 throw NodeError(.badRequest, "the body is not a JSON object")
             }
             return document.root
         } catch let error as JSONError {
             throw NodeError(
-                .badRequest, "the body is not JSON: \(error)",
+                .badRequest, error.description,
                 hint: "send one FHIR resource as application/fhir+json",
                 issues: [Issue(.structure, "\(error)")])
         }

@@ -18,7 +18,7 @@ extension Handlers {
         let (draft, subject) = try await call.body.collect(
             limitBytes: GatewayLimits.consentBodyBytesMax
         ) { body in
-            guard let document = try? JSONDocument(parsing: body) else {
+            guard let document = try? JSONDocument(input: body) else {
                 throw NodeError(
                     .badRequest, "the body is not valid JSON", hint: "send a FHIR Consent")
             }

@@ -18,7 +18,7 @@ extension Handlers {
         let (record, card) = try await call.body.collect(
             limitBytes: GatewayLimits.releaseBodyBytesMax
         ) { body in
-            guard let root = try? JSONDocument(parsing: body).root,
+            guard let root = try? JSONDocument(input: body).root,
                 let record = root["record"]?.string, let card = root["card"]?.string
             else {
                 throw NodeError(
