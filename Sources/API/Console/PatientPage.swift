@@ -109,7 +109,7 @@ enum PatientPage {
             html.text(" · ")
             html.element("a", [("href", "/patients/\(patient)/consents")], "Who may see")
             html.text(" · ")
-            html.element("a", [("href", "/releases")], "Asked for")
+            html.element("a", [("href", "/releases")], "Release requests")
             html.text(" · ")
             html.element("a", [("href", "/keys")], "Your keys")
         }

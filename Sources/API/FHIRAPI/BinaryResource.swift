@@ -56,7 +56,7 @@ package enum BinaryResource {
 
     /// The data and media type of a Binary that was sent as JSON.
     package static func content(_ json: [UInt8]) throws -> (bytes: [UInt8], mediaType: String) {
-        guard let root = try? JSONDocument(input: json).root else {
+        guard let root = try? JSONDocument(parsing: json).root else {
             throw NodeError(.damaged, "the stored Binary is not valid JSON")
         }
         let type = root["contentType"]?.string ?? ""

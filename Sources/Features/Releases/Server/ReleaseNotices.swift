@@ -53,7 +53,7 @@ extension Notice.Kind {
     /// One's answer is awaited: a release's id.
     package static let releaseAwaits = Notice.Kind(
         "release-awaits", isAwaited: true,
-        headline: "A file release or release policy awaits your decision under “Asked for”"
+        headline: "A file release or release policy awaits your decision under “Release requests”"
     ) { about in
         "a file release or release policy awaits your decision: cairn approve \(about)"
     }

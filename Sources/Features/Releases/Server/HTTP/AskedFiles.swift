@@ -20,7 +20,7 @@ extension Handlers {
             requests.append(try await request(asked, for: person.id))
         }
         let sorted = requests.filter(\.asked.awaitsYou) + requests.filter { !$0.asked.awaitsYou }
-        let page = await page(call, title: "Asked for", kind: "releases")
+        let page = await page(call, title: "Release requests", kind: "releases")
         return Answer.page(
             page.html { html in
                 html.element("h1", "File release requests")
