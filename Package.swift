@@ -154,7 +154,7 @@ let core: [Target] = [
     target(.core, "KeyValue", ["CRocksDB"]),
     target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
     target(.core, "Ordering", []),
-    target(.core, "SampleData", []),
+    target(.core, "SampleData", [], settings: alwaysOptimised),
     target(.core, "ChainStore", ["KeyValue", "LedgerCore"]),
     target(.core, "Contracts", ["LedgerCore"]),
     target(.core, "Identity", ["CPKCS11", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
@@ -259,6 +259,7 @@ let package = Package(
         .library(name: "CairnClient", targets: ["CairnClient"]),
         .library(name: "FHIR", targets: ["FHIR"]),
     ],
+    // No traits: SwiftPM passes several in random order, and so recompiles after each new plan.
     dependencies: [
         .package(url: "https://github.com/apple/swift-crypto", from: "4.5.0"),
         .package(url: "https://github.com/apple/swift-certificates", from: "1.21.0"),
@@ -266,12 +267,13 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
         .package(url: "https://github.com/apple/swift-nio-extras", from: "1.35.0"),
         .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.0"),
-        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0"),
+        .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.0"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.0"),
         .package(url: "https://github.com/apple/swift-metrics", from: "2.13.0"),
         .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
-        .package(url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.0"),
+        .package(
+            url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.0", traits: []),
         .package(url: "https://github.com/swift-server/async-http-client", from: "1.37.0"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),

@@ -1,11 +1,11 @@
 // swift-tools-version: 6.2
 import PackageDescription
 
-// The rooms are the house's own sources, reached by a link that run.sh makes: what they share is
+// The main package's sources are reached by a link that run.sh makes: what they share is
 // `package`, so what is fuzzed must be built in one package with them, and with libFuzzer's
 // instrumentation (run.sh gives the flags). The package above builds none of the fuzzers; it builds
 // `Entries` once more, without instrumentation, to replay the corpus in `make test`.
-let rooms = ".build-sources/"
+let sources = ".build-sources/"
 
 let strict: [SwiftSetting] = [
     .treatAllWarnings(as: .error),
@@ -24,10 +24,10 @@ let asn1: Target.Dependency = .product(name: "SwiftASN1", package: "swift-asn1")
 let jwt: Target.Dependency = .product(name: "JWTKit", package: "jwt-kit")
 let httpTypes: Target.Dependency = .product(name: "HTTPTypes", package: "swift-http-types")
 
-/// A target of the house, with the settings that it has there.
-func room(_ name: String, _ dependencies: [Target.Dependency], path: String? = nil) -> Target {
+/// A target of the main package, with the same settings.
+func shared(_ name: String, _ dependencies: [Target.Dependency], path: String? = nil) -> Target {
     .target(
-        name: name, dependencies: dependencies, path: rooms + (path ?? "Core/\(name)"),
+        name: name, dependencies: dependencies, path: sources + (path ?? "Core/\(name)"),
         swiftSettings: strict)
 }
 
@@ -49,19 +49,19 @@ let package = Package(
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
     ],
     targets: [
-        room("LedgerCore", [crypto, protobuf]),
-        room("Contracts", ["LedgerCore", protobuf]),
-        room(
+        shared("LedgerCore", [crypto, protobuf]),
+        shared("Contracts", ["LedgerCore", protobuf]),
+        shared(
             "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
             path: "Features/Releases/Contract"),
-        room("StandardContracts", ["LedgerCore", "Contracts", "ReleasesContract", protobuf]),
-        room("FHIR", []),
-        .target(name: "CPKCS11", path: rooms + "System/CPKCS11"),
-        room(
+        shared("StandardContracts", ["LedgerCore", "Contracts", "ReleasesContract", protobuf]),
+        shared("FHIR", []),
+        .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
+        shared(
             "Identity",
             ["LedgerCore", "CPKCS11", crypto, cryptoExtras, x509, asn1, jwt, httpTypes]),
-        // The verifier of proofs alone: the rest of that room speaks HTTP.
-        room(
+        // The verifier of proofs alone: the rest of that target speaks HTTP.
+        shared(
             "CairnClient",
             ["LedgerCore", "Contracts", "StandardContracts", "Identity", "FHIR", crypto],
             path: "Core/CairnClient/Proof"),

@@ -1,6 +1,6 @@
 /// How long things may be. The limits only ever go down.
 enum SizeRules {
-    /// A file is one idea. The imports at its top do not count.
+    /// A file is one idea.
     static let fileLinesMax = 400
     /// A function fits a screen.
     static let functionLinesMax = 70
@@ -8,8 +8,7 @@ enum SizeRules {
 
     static func longFiles(_ files: [SourceFile], limit: Int = fileLinesMax) -> [Finding] {
         files.compactMap { file in
-            let all = file.text.last == "\n" ? file.lines.count - 1 : file.lines.count
-            let count = all - file.lines.prefix { $0.contains("import ") }.count
+            let count = file.text.last == "\n" ? file.lines.count - 1 : file.lines.count
             guard count > limit else { return nil }
             return Finding(
                 path: file.path, line: count, what: "\(count) lines; the limit is \(limit)")

@@ -92,7 +92,7 @@ struct LoadCommand: AsyncParsableCommand {
                     + "\(summary.existing) already there, \(summary.failed) failed; "
                     + "\(tenths(summary.seconds)) s, "
                     + "\(Int(summary.perSecond.rounded())) resources/s; "
- + "\(Counted.text(summary.documents, "file")) stored as documents")
+                    + "\(Counted.text(summary.documents, "file")) stored as documents")
         }
         if let stopped = summary.stopped {
             var failure = CommandFailure(stopped)

@@ -8,6 +8,7 @@ import Testing
     @Test func aCertificateIsNamedWhereItMayBeTheFault() {
         let text = ConnectionFault.text(NIOSSLError.handshakeFailed(.sslError([])))
         #expect(text.contains("certificate"))
-        #expect(ConnectionFault.text(NIOSSLError.uncleanShutdown) == "the server closed the connection")
+        #expect(
+            ConnectionFault.text(NIOSSLError.uncleanShutdown) == "the server closed the connection")
     }
 }

@@ -85,7 +85,9 @@ struct CommandDiscloseTests {
         #expect(try await surgery.verify(["--proof", "x"]).exit == 2)
         try forge(surgery.folder.url("rx"))
         let forged = try await surgery.verify()
-        #expect(forged.exit == 1 && forged.stderr.contains("does not match the signed commitment"), "\(forged)")
+        #expect(
+            forged.exit == 1 && forged.stderr.contains("does not match the signed commitment"),
+            "\(forged)")
     }
 
     /// Ten times the dose, under a digest that fits.

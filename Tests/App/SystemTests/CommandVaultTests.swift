@@ -32,7 +32,8 @@ struct CommandVaultTests {
                 + "\(parts.dropFirst().joined()): repaired"
             #expect(scrub.stdout.contains(line), "\(line)\n\(scrub)")
         }
-        #expect(scrub.stdout.contains("24 fragments: 1 missing, 1 corrupt, 0 misplaced, 2 repaired"))
+        #expect(
+            scrub.stdout.contains("24 fragments: 1 missing, 1 corrupt, 0 misplaced, 2 repaired"))
         let after = try [lost, altered].map { try Data(contentsOf: URL(filePath: $0)) }
         #expect(after == before)
         let figures = try await server.client().get("/metrics").text

@@ -205,7 +205,8 @@ struct ConsentTests {
         #expect(given.exit == 0, "\(given)")
         let grant = ["person", "grant", "training=stroke", nurse]
         let alone = try await clinic.run(grant)
-        #expect(alone.exit == 3 && alone.stderr.contains("can attest training: Hospital"), "\(alone)")
+        #expect(
+            alone.exit == 3 && alone.stderr.contains("can attest training: Hospital"), "\(alone)")
         #expect(try await nursing.get("/fhir/Patient/\(record)").status == 404)
         let granted = try await hospital.run(grant)
         #expect(granted.exit == 0, "\(granted)")

@@ -251,7 +251,8 @@ struct ConsoleTests {
             try await browser.number("document.querySelectorAll('#list .mark.bad').length") == 0)
         try await browser.run(
             "document.querySelector('#list li:nth-child(2) a').click()")
-        try await browser.wait("/is not responding/.test(document.querySelector('#panel').innerText)")
+        try await browser.wait(
+            "/is not responding/.test(document.querySelector('#panel').innerText)")
         try await browser.run("document.querySelector('[data-do=leave]').click()")
         try await browser.wait("/has not ended/.test(document.querySelector('#main').innerText)")
         #expect(try await !browser.text("document.body.innerText").contains("Okafor"))

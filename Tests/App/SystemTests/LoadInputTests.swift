@@ -8,7 +8,9 @@ struct LoadInputTests {
     }
 
     private static func site(_ id: String, partOf parent: String? = nil) -> String {
-        let partOf = parent.map { #","partOf":{"reference":"Organization?identifier=urn:s|\#($0)"}"# }
+        let partOf = parent.map {
+            #","partOf":{"reference":"Organization?identifier=urn:s|\#($0)"}"#
+        }
         return #"{"resourceType":"Organization","id":"\#(id)","name":"Site","#
             + #""identifier":[{"system":"urn:s","value":"\#(id)"}]\#(partOf ?? "")}"#
     }
@@ -23,7 +25,9 @@ struct LoadInputTests {
         let bench = try await Bench.start("load")
         let post = Sample.entry("POST", "Encounter", Self.visit(at: "ward"))
         let other = Sample.entry("POST", "Patient", Sample.patient(family: "Okafor"))
-        let sites = [Self.site("ward", partOf: "wing"), Self.site("wing", partOf: "top"), Self.site("top")]
+        let sites = [
+            Self.site("ward", partOf: "wing"), Self.site("wing", partOf: "top"), Self.site("top"),
+        ]
         let files = try [
             bench.file("a.ndjson", Self.visit(at: "ward")),
             bench.file("b.ndjson", sites.joined(separator: "\n")),
@@ -63,7 +67,10 @@ struct LoadInputTests {
             ("comma.json", "{\r\n \"id\": \"é\",}", "line 2, column 12: trailing comma before `}`"),
             ("date.json", date, "\(form) (line 3, column 15)"),
             ("dates.json", "[\n\(date)]", "[0]: \(form) (line 4, column 15)"),
-            ("lines.ndjson", "\r\r{'a':1}", "line 3, column 2: strings need straight double quotes"),
+            (
+                "lines.ndjson", "\r\r{'a':1}",
+                "line 3, column 2: strings need straight double quotes"
+            ),
             ("type.json", #"[{"resourceType":"Bundle"}]"#, "is a Bundle inside an array"),
             ("wide.json", "{\0}\0", "the text is UTF-16"),
             ("wide.ndjson", "{\0}\0\n\0", "is UTF-16"),

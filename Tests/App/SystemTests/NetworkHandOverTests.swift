@@ -128,7 +128,8 @@ struct NetworkHandOverTests {
         #expect(hops.count == 3 && hops.first?.from == hops.last?.to, "\(whole)")
         #expect(zip(hops, hops.dropFirst()).allSatisfy { $0.to == $1.from }, "\(whole)")
         let redirected = try await verify("hand-over-redirected")
-        #expect(redirected.exit == 1 && redirected.stderr.contains("signature 3, "), "\(redirected)")
+        #expect(
+            redirected.exit == 1 && redirected.stderr.contains("signature 3, "), "\(redirected)")
     }
 
     /// People of a hand-over, as `cairn verify --json` has them.

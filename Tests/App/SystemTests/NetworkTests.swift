@@ -144,7 +144,8 @@ struct NetworkTests {
     private func leave(_ network: Network) async throws {
         let (hospital, clinic) = (network.hospital, try network.second())
         let founder = try await clinic.run(["network", "strike", "Hospital", "--yes"])
-        #expect(founder.exit == 3 && founder.stderr.contains("runs the ordering node"), "\(founder)")
+        #expect(
+            founder.exit == 3 && founder.stderr.contains("runs the ordering node"), "\(founder)")
         let left = try await clinic.run(["network", "strike", "Clinic", "--yes"])
         #expect(left.exit == 0 && left.stdout.contains("removed"), "\(left)")
         let body = Data(#"{"resourceType":"Patient"}"#.utf8)

@@ -116,7 +116,8 @@ struct NetworkVersionTests {
             try await Network.eventually("it says so") {
                 let ready = try await there.get("/readyz")
                 return (
-                    ready.status == 503 && "\(ready)".contains("Cairn 7.7.0 supports it"), "\(ready)"
+                    ready.status == 503 && "\(ready)".contains("Cairn 7.7.0 supports it"),
+                    "\(ready)"
                 )
             }
         }

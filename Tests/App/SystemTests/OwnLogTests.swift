@@ -38,7 +38,8 @@ struct OwnLogTests {
         }
         for proof in [honest, own] {
             let told = try await verify(proof, network.clinicData + "/genesis.cairn")
-            #expect(told.exit == 0 && told.stdout.contains("could present a different log"), "\(told)")
+            #expect(
+                told.exit == 0 && told.stdout.contains("could present a different log"), "\(told)")
         }
         let held = try await verify(honest, trust)
         #expect(held.exit == 0, "\(held)")

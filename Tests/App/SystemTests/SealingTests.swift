@@ -50,7 +50,8 @@ struct SealingTests {
         let author = try await network.hospital.run(
             ["open", path("copy.sealed"), "--out", path("author.txt")])
         #expect(
-            author.exit == 2 && author.stderr.contains("not encrypted for this wallet"), "\(author)")
+            author.exit == 2 && author.stderr.contains("not encrypted for this wallet"), "\(author)"
+        )
         #expect(!FileManager.default.fileExists(atPath: path("author.txt")))
 
         // And out of a proof, which says who stamped it.
@@ -102,7 +103,9 @@ struct SealingTests {
                 ["seal", file, "--to", path("own.card"), "--out", path(out)] + more)
         }
         let unknown = try await seal("a")
-        #expect(unknown.exit == 1 && unknown.stderr.contains("not registered to this person"), "\(unknown)")
+        #expect(
+            unknown.exit == 1 && unknown.stderr.contains("not registered to this person"),
+            "\(unknown)")
         #expect(try await seal("b", "--offline").exit == 0)
         #expect(try await bench.server.run(["person", "add-key", me, key]).exit == 0)
         let known = try await seal("c")

@@ -47,7 +47,9 @@ struct UpgradeTests {
         let found = try Verification(
             try await CairnBinary.run(["verify", "--data", data, "--json"]))
         // State that an earlier version wrote is built again at the next start; verify says so.
-        let findings = found.findings.filter { !$0.reason.contains("an earlier Cairn version wrote") }
+        let findings = found.findings.filter {
+            !$0.reason.contains("an earlier Cairn version wrote")
+        }
         #expect(found.exit == 0 && findings.isEmpty, "\(found)")
     }
 
@@ -175,7 +177,8 @@ struct UpgradeTests {
                 "verify", "--proof", proofs.appending(path: name).path, "--trust",
                 folder.path + "/data/genesis.cairn",
             ])
-            #expect(result.exit == 0 && result.stdout.hasSuffix("the proof is valid\n"), "\(result)")
+            #expect(
+                result.exit == 0 && result.stdout.hasSuffix("the proof is valid\n"), "\(result)")
         }
     }
 }

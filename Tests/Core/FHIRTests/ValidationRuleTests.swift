@@ -127,10 +127,16 @@ import Testing
     }
 
     @Test(arguments: [
-        (#"{"resourceType":"Observation"}"#, "Patient", "is an Observation, but the request expects"),
+        (
+            #"{"resourceType":"Observation"}"#, "Patient",
+            "is an Observation, but the request expects"
+        ),
         (#"{"resourceType":"Patient","nickname":1}"#, "Patient", "no such element: nickname"),
         (#"{"resourceType":"Patient","_nick":{}}"#, "Patient", "no such element: nick"),
-        (#"{"resourceType":"Patient","Ada Byron":1}"#, "Patient", "no such element (at line 1, column 27)"),
+        (
+            #"{"resourceType":"Patient","Ada Byron":1}"#, "Patient",
+            "no such element (at line 1, column 27)"
+        ),
         (#"{"resourceType":"Patient","":1}"#, "Patient", "no such element (at line 1, column 27)"),
         (
             #"{"resourceType":"Patient","managingOrganization":{"reference":"Encounter/1"}}"#,

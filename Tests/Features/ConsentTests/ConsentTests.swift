@@ -60,7 +60,7 @@ struct ConsentTests {
         }
     }
 
-    private static func at(_ visit: String) -> String {
+    static func at(_ visit: String) -> String {
         #","encounter":{"reference":"Encounter/\#(visit)"}"#
     }
 
@@ -289,7 +289,7 @@ struct ConsentTests {
     }
 
     /// The ledger takes orders from a doctor, and they stand above what the patient forbids.
-    private static func nobodyOrdersForThemselves(_ hospital: SharingParty) async throws {
+    static func nobodyOrdersForThemselves(_ hospital: SharingParty) async throws {
         let doctor = try await Speaking(.practitioner, at: hospital)
         let prepared = try await hospital.node.access.consents.prepare(
             ConsentDraft(), of: "41", by: doctor.person)
@@ -302,59 +302,8 @@ struct ConsentTests {
         }
     }
 
-    /// A guardian is one by law and for a time, and what they say ends with that.
-    @Test func aGuardianSpeaksForAsLongAsTheRecordSays() async throws {
-        let folder = try TestFolder()
-        let test = try await TestNode(folder.path)
-        let hospital = try SharingParty(test.node, test.caller)
-        try await hospital.put("Patient", "41")
-        let consents = hospital.node.access.consents
-        func relate(
-            _ guardian: Speaking, _ id: String, _ code: String, _ period: String,
-            to patient: String = "41"
-        ) async throws {
-            try await hospital.put(
-                "RelatedPerson", id,
-                guardian.identifier
-                    + #","patient":{"reference":"Patient/\#(patient)"},"relationship":"#
-                    + #"[{"coding":[{"code":"\#(code)"}]}],"period":{\#(period)}"#)
-        }
-        let end = #""end":"2099-12-31""#
-        for (id, code, period, isOne) in [
-            ("neighbour", "NBOR", end, false), ("for-ever", "GUARD", #""start":"2020""#, false),
-            ("past", "GUARD", #""end":"2020-12-31""#, false), ("mother", "MTH", end, true),
-            ("father", "FTH", end, true),
-        ] {
-            let guardian = try await Speaking(.guardian, at: hospital)
-            try await relate(guardian, id, code, period)
-            let prepared = try? await consents.prepare(
-                ConsentDraft(), of: "41", by: guardian.person)
-            #expect((prepared != nil) == isOne, "\(id)")
-            guard let prepared else { continue }
-            #expect(prepared.command.capacity == "guardian")
-            let endMs = try #require(FHIRTime.range("2099-12-31")).highMs
-            #expect(prepared.command.untilMs == UInt64(endMs))
-            let given = try await guardian.give(.open(prepared.command))
-            let changes = hospital.records.committer.indexer.changes
-            try await TwoNodes.eventually("guardians were looked at") { changes.guarded.isEmpty }
-            // It ends, or turns out to be another child's.
-            if id == "mother" {
-                try await relate(guardian, id, code, #""end":"2020-12-31""#)
-            } else {
-                try await relate(guardian, id, code, end, to: "42")
-            }
-            try await TwoNodes.eventually("it ends with the guardianship") {
-                try hospital.node.engine.state.basis(given)?.endedBecause == "guardianship-over"
-            }
-        }
-        try await Self.aRecordForbidsNothingAndSaysSo(hospital)
-        try await Self.nobodyOrdersForThemselves(hospital)
-        try await Self.whoIsElsewhereIsNotForbiddenInVain(hospital)
-        try await test.stop()
-    }
-
     /// Who is at no member is at none of which the patient speaks, either.
-    private static func whoIsElsewhereIsNotForbiddenInVain(_ hospital: SharingParty) async throws {
+    static func whoIsElsewhereIsNotForbiddenInVain(_ hospital: SharingParty) async throws {
         let clerk = try await Speaking(.registrationClerk, at: hospital)
         let consents = hospital.node.access.consents
         var random = SystemRandomNumberGenerator()
@@ -371,7 +320,7 @@ struct ConsentTests {
         }
     }
 
-    private static func aRecordForbidsNothingAndSaysSo(_ hospital: SharingParty) async throws {
+    static func aRecordForbidsNothingAndSaysSo(_ hospital: SharingParty) async throws {
         for (status, scope, isTaken) in [
             ("active", "patient-privacy", false), ("inactive", "patient-privacy", true),
             ("active", "adr", true),

@@ -19,7 +19,7 @@ import struct LedgerCore.Digest
 @Suite("Shared files", .timeLimit(.minutes(5)))
 struct SharedFilesTests {
     /// Creates a file, or replaces the one with that id.
-    private static func write(
+    static func write(
         _ content: [UInt8], as id: Identifier? = nil, at party: SharingParty
     ) async throws -> Identifier {
         let upload = try await party.records.beginFile(
@@ -29,7 +29,7 @@ struct SharedFilesTests {
     }
 
     /// A patient's document that names a file.
-    private static func document(
+    static func document(
         _ file: Identifier, _ version: String = "", below base: String = "",
         of patient: Identifier, at party: SharingParty
     ) async throws -> Identifier {
@@ -346,59 +346,6 @@ struct SharedFilesTests {
             progress.shares[0].locator = batch.locator
         }
         #expect(counts == [2, 1])
-        nodes.link.isSilent = false
-        #expect(try await nodes.stopAndVerify() == [])
-    }
-
-    /// Hands over what one share brings, until a part of a file is there.
-    private static func begin(
-        _ share: Digest, from hospital: SharingParty, to clinic: SharingParty
-    ) async throws {
-        let taker = clinic.node.sharing.taker
-        let peer = try required(
-            hospital.node.peers.nodes().first { $0.member == clinic.member })
-        while taker.arriving[share] == nil {
-            var progress = try taker.progress(for: hospital.member)
-            progress.shares.removeAll { $0.share != share.bytes.field }
-            let batch = try await hospital.node.sharing.giver.answer(
-                Wire.encode(progress), to: peer)
-            _ = try await taker.take(batch, from: hospital.member)
-            try await Task.sleep(for: .milliseconds(5))
-        }
-    }
-
-    /// The keys of what has come by then are nowhere but in memory. They go before the member says
-    /// that it has nothing.
-    @Test func aFileThatIsErasedOnItsWayLeavesNoKey() async throws {
-        let nodes = try await TwoNodes()
-        let (hospital, clinic) = try await nodes.parties()
-        var grant = WirePeopleCommand()
-        grant.grantRole.person = hospital.wallet.person.bytes.field
-        grant.grantRole.role = Role.privacyOfficer.rawValue
-        _ = try await hospital.stamp("people", Wire.encode(grant))
-        let patient = try await hospital.create("Patient")
-        // Three packs.
-        let file = try await Self.write([UInt8](repeating: 7, count: 17 << 20), at: hospital)
-        let document = try await Self.document(file, of: patient, at: hospital)
-
-        // Nothing comes but by hand.
-        nodes.link.isSilent = true
-        let all = try await hospital.share("\(patient)", with: clinic.member)
-        let some = try await hospital.share(
-            "\(patient)", ["DocumentReference/\(document)"], with: clinic.member)
-        let taker = clinic.node.sharing.taker
-        for share in [all, some] { try await Self.begin(share, from: hospital, to: clinic) }
-        // One at a time, or a partner could take all memory.
-        #expect(taker.arriving[all] == nil)
-
-        let act = ErasureAct.request(
-            records: [document, file], ground: "unlawful", reason: "checked")
-        let id = try await hospital.stamp("erasure", act.bytes)
-        let state = hospital.node.engine.state
-        try await TwoNodes.eventually("both members have reported") {
-            try state.erasure(id)?.standing == .done
-        }
-        #expect(taker.arriving.isEmpty)
         nodes.link.isSilent = false
         #expect(try await nodes.stopAndVerify() == [])
     }

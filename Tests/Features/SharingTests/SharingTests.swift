@@ -20,9 +20,9 @@ import struct LedgerCore.Digest
 /// Records of one member, read at another.
 @Suite("Sharing", .timeLimit(.minutes(5)))
 struct SharingTests {
-    private static let name = #","name":[{"family":"Quetzal"}]"#
+    static let name = #","name":[{"family":"Quetzal"}]"#
 
-    private static func about(_ patient: String) -> String {
+    static func about(_ patient: String) -> String {
         #","status":"final","code":{"text":"x"},"subject":{"reference":"Patient/\#(patient)"}"#
     }
 
@@ -276,71 +276,8 @@ struct SharingTests {
         #expect(try await nodes.stopAndVerify() == [])
     }
 
-    /// Its end stops reads at once; then the copies go, with a receipt, and what is shared
-    /// otherwise comes again.
-    @Test func aShareThatIsEndedLeavesNoCopies() async throws {
-        let nodes = try await TwoNodes()
-        let (hospital, clinic) = try await nodes.parties()
-        let patient = try await hospital.create("Patient", Self.name)
-        let finding = try await hospital.create("Observation", Self.about("\(patient)"))
-        let all = try await hospital.share("\(patient)", with: clinic.member)
-        _ = try await clinic.wait(for: "Observation", finding)
-        let some = try await hospital.share(
-            "\(patient)", ["Observation/\(finding)"], with: clinic.member)
-        try await hospital.end(all)
-        let state = clinic.node.engine.state
-        try await TwoNodes.eventually("the copies are purged") {
-            try state.share(all)?.receipt.isEmpty == false
-        }
-        #expect(try await clinic.served("Patient", "\(patient)") == nil)
-        #expect(try await clinic.count("Patient") == 0)
-        _ = try await clinic.wait(for: "Observation", finding)
-        try await hospital.end(some)
-        try await TwoNodes.eventually("these are purged, too") {
-            try state.share(some)?.receipt.isEmpty == false
-        }
-        #expect(try await clinic.served("Observation", "\(finding)") == nil)
-        // Its own care goes on under new keys.
-        #expect(try await hospital.served("Observation", "\(finding)") != nil)
-        #expect(try await nodes.stopAndVerify() == [])
-    }
-
-    /// Nobody needs to end what ends by itself.
-    @Test func aShareEndsWhenItsTimeIsUp() async throws {
-        let nodes = try await TwoNodes()
-        let (hospital, clinic) = try await nodes.parties()
-        let patient = try await hospital.create("Patient", Self.name)
-        let untilMs = nodes.clocks.first() + 3_600_000
-        let share = try await hospital.share(
-            "\(patient)", with: clinic.member, untilMs: untilMs)
-        _ = try await clinic.wait(for: "Patient", patient)
-        nodes.clocks.set(firstMs: 3_600_001, secondMs: 3_600_001)
-        #expect(try await clinic.served("Patient", "\(patient)") == nil)
-        try await TwoNodes.eventually("the copies are purged") {
-            try clinic.node.engine.state.share(share)?.receipt.isEmpty == false
-        }
-        #expect(try await nodes.stopAndVerify() == [])
-    }
-
-    /// Nobody needs to end what a member had that leaves.
-    @Test func whatALeavingMemberHadIsOver() async throws {
-        let nodes = try await TwoNodes()
-        let (hospital, clinic) = try await nodes.parties()
-        let patient = try await hospital.create("Patient", Self.name)
-        let share = try await hospital.share("\(patient)", with: clinic.member)
-        _ = try await clinic.wait(for: "Patient", patient)
-        _ = try await clinic.stamp("members", Act.strike(clinic.member), version: 3)
-        for node in [hospital.node, clinic.node] {
-            try await TwoNodes.eventually("the share is over") {
-                try node.engine.state.share(share)?.isOver(atMs: TestNode.clock()) == true
-            }
-        }
-        try await goesOn(hospital, besides: "\(patient)")
-        try await nodes.stop()
-    }
-
     /// An erasure does not wait for who has left, and a snapshot holds.
-    private func goesOn(_ hospital: SharingParty, besides patient: String) async throws {
+    func goesOn(_ hospital: SharingParty, besides patient: String) async throws {
         var grant = WirePeopleCommand()
         grant.grantRole.person = hospital.wallet.person.bytes.field
         grant.grantRole.role = Role.privacyOfficer.rawValue

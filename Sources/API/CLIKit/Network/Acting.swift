@@ -11,7 +11,7 @@ import LedgerCore
 /// proposal; where the ledger does not run approvals yet, its stamps are collected in a file.
 package struct Acting: ParsableArguments {
     @Option(
-        help: "With several members: collect their signatures in this file, within ten minutes.")
+        help: "With several members: collect their signatures in this file, within nine minutes.")
     package var out: String?
 
     @Option(help: "Days until a proposal expires, 1 to 30.")
@@ -102,7 +102,7 @@ package struct Acting: ParsableArguments {
             .refused, "needs-stamps",
             "administrators of a majority of the \(status.members) members must sign this",
             hint: "use --out FILE; others run `cairn network stamp FILE`, then you run "
-                + "`cairn network submit FILE`, all within ten minutes")
+                + "`cairn network submit FILE`, all within nine minutes")
     }
 }
 

@@ -77,11 +77,14 @@ extension Loader {
             case 409 where entry.request?.method == .put:
                 // As above: alone it can say what it follows.
                 try await send(
-                    resource: Array(entry.resource?.rawBytes ?? []), place: here, file: digest, source: entry.resource, into: &result)
+                    resource: Array(entry.resource?.rawBytes ?? []), place: here, file: digest,
+                    source: entry.resource, into: &result)
             default:
                 let body = answer["response"]?["outcome"].map { Array($0.rawBytes) } ?? []
                 let error = ErrorBody.read(status: status, body)
-                result.fail(here, code: error.code, "\(error.message) (\(status))", status: status, source: entry.resource)
+                result.fail(
+                    here, code: error.code, "\(error.message) (\(status))", status: status,
+                    source: entry.resource)
                 if status >= 500 { result.hasServerFailure = true }
             }
         }

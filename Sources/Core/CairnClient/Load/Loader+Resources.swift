@@ -86,7 +86,9 @@ extension Loader {
         }
         throw ClientError.refused(
             status: 409,
-            .init(code: "conflict", message: "other writers keep changing this resource", hint: "try again"))
+            .init(
+                code: "conflict", message: "other writers keep changing this resource",
+                hint: "try again"))
     }
 
     /// Whether the newest version at `target` is this resource. What is gone, or is a file too

@@ -101,7 +101,8 @@ package struct Loader: Sendable {
         case .entry(let place, let digest, let content, let source):
             var result = LoadResult()
             result.sizeBytes = content.count
-            try await send(resource: content, place: place, file: digest, source: source, into: &result)
+            try await send(
+                resource: content, place: place, file: digest, source: source, into: &result)
             return result
         case .unreadable(let place, let error, let size):
             var result = LoadResult()

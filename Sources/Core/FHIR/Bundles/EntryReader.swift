@@ -53,7 +53,8 @@ struct EntryReader {
                 throw Issue(.required, at: path, "\(request.method.rawValue) requires a resource")
             }
             guard resource["resourceType"]?.string == request.interaction.type else {
-                throw Issue(.invalid, at: path, "The type in the url differs from the resource type")
+                throw Issue(
+                    .invalid, at: path, "The type in the url differs from the resource type")
             }
             if case .update(_, let id) = request.interaction, resource["id"]?.string != id {
                 throw Issue(

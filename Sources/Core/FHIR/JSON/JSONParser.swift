@@ -64,12 +64,12 @@ struct JSONParser {
         }
         while true {
             guard try peek() == UInt8(ascii: "\"") else {
-throw JSONError(.unexpectedByte, at: position, expected: "a key in double quotes")
+                throw JSONError(.unexpectedByte, at: position, expected: "a key in double quotes")
             }
             try parseString()
             skipWhitespace()
             guard try peek() == UInt8(ascii: ":") else {
-throw JSONError(.unexpectedByte, at: position, expected: "`:` after the key")
+                throw JSONError(.unexpectedByte, at: position, expected: "`:` after the key")
             }
             position += 1
             skipWhitespace()
@@ -114,8 +114,9 @@ throw JSONError(.unexpectedByte, at: position, expected: "`:` after the key")
         let byte = try peek()
         if byte == close { return true }
         guard byte == UInt8(ascii: ",") else {
-throw JSONError(.unexpectedByte, at: position, expected: "`,` or `\(Unicode.Scalar(close))`")
-}
+            throw JSONError(
+                .unexpectedByte, at: position, expected: "`,` or `\(Unicode.Scalar(close))`")
+        }
         position += 1
         skipWhitespace()
         return false

@@ -68,7 +68,8 @@ package struct LinkedQuery: Sendable {
                     throw SearchError(.unknownParameter, name, "not supported for \(type)")
                 }
                 guard chained.count < Self.chainedMax else {
-                    throw SearchError(.tooMany, name, "more than \(Self.chainedMax) chained parameters")
+                    throw SearchError(
+                        .tooMany, name, "more than \(Self.chainedMax) chained parameters")
                 }
                 let criterion = try SearchCriterion(
                     type: link.target, name: String(name[name.index(after: dot)...]), value: value,

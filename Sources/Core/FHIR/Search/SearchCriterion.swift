@@ -86,7 +86,8 @@ package struct SearchCriterion: Sendable, Equatable {
         if code == "_id" { return .id }
         if code == "_lastUpdated" { return .date }
         guard let parameter = SearchTables.shared.parameter(code, of: type) else {
-            let known = ["_id", "_lastUpdated"] + SearchTables.shared.parameters(of: type).map(\.code)
+            let known =
+                ["_id", "_lastUpdated"] + SearchTables.shared.parameters(of: type).map(\.code)
             throw SearchError(
                 .unknownParameter, name,
                 "not supported for \(type), which supports \(known.joined(separator: ", "))")

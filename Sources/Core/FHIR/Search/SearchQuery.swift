@@ -56,7 +56,10 @@ package struct SearchQuery: Sendable, Equatable {
         case "_count":
             guard let number = Int(value), (0...Self.countMax).contains(number),
                 value.utf8.allSatisfy(ASCII.isDigit)
-            else { throw SearchError(.malformedValue, name, "expected a number from 0 to \(Self.countMax)") }
+            else {
+                throw SearchError(
+                    .malformedValue, name, "expected a number from 0 to \(Self.countMax)")
+            }
             count = number
         case "_summary":
             guard value == "count" || value == "false" else {

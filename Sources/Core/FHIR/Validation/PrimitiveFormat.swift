@@ -13,7 +13,8 @@ enum PrimitiveFormat {
         if kind == .string || kind == .markdown || kind == .code, text.count > stringBytesMax {
             return (.tooLong, "A string must not exceed \(stringBytesMax) bytes")
         }
-        return isValid(text, kind) ? nil : (.value, "Not a valid \(kind.rawValue): expected \(form(kind))")
+        return isValid(text, kind)
+            ? nil : (.value, "Not a valid \(kind.rawValue): expected \(form(kind))")
     }
 
     private static func form(_ kind: PrimitiveKind) -> String {

@@ -174,7 +174,8 @@ struct ValidationPass {
         guard (node(value).kind == .array) == definition.isList else {
             let name = definitions.symbols.text(definition.symbol)
             return report(
-                .invalid, definition.isList ? "\(name) must be an array" : "\(name) must not be an array")
+                .invalid,
+                definition.isList ? "\(name) must be an array" : "\(name) must not be an array")
         }
         guard definition.isList else {
             return validateValue(value, definition, isCompanion: isCompanion(key))

@@ -398,11 +398,3 @@ package final class Consents: Sendable {
         return rule
     }
 }
-
-extension WireBasisState {
-    /// Whether somebody else ended what a patient or guardian had stamped.
-    package var isEndedByOthers: Bool {
-        [Capacity.patient, .guardian].map(\.rawValue).contains(opened.capacity)
-            && !endedBy.isEmpty && endedBy != opener
-    }
-}
