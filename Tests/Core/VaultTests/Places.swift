@@ -45,13 +45,14 @@ extension PeerProvider {
 extension S3Provider {
     /// One in a folder of the test service's bucket, which is named as `folder` and `name` are.
     static func test(
-        _ name: String, in folder: TestFolder, port: Int? = nil, partBytes: Int = Limits.partBytes
+        _ name: String, in folder: TestFolder, port: Int? = nil, partBytes: Int = Limits.partBytes,
+        bucket: String = S3Service.bucket
     ) throws -> S3Provider {
         let port = try port ?? S3Service.shared.get().port
         return S3Provider(
             name: name,
             bucket: try S3Bucket(
-                endpoint: "http://localhost:\(port)", bucket: S3Service.bucket,
+                endpoint: "http://localhost:\(port)", bucket: bucket,
                 region: S3Service.region, prefix: folder.prefix(name)),
             credentials: .file(try folder.write(S3Service.credentials, to: "credentials")),
             partBytes: partBytes)
