@@ -23,14 +23,22 @@ struct S3Client: Sendable {
         let status: Int
         let headers: HTTPHeaders
         let body: [UInt8]
-
         /// The code in the body of an error, such as `NoSuchKey`.
-        var code: String? {
-            guard status >= 400, let root = XMLElement(document: body), root.name == "Error" else {
-                return nil
-            }
-            return root["Code"].map { String($0.prefix(64).filter { $0.isASCII && $0.isLetter }) }
+        let code: String?
+
+        init(status: Int, headers: HTTPHeaders, body: [UInt8], method: HTTPMethod) {
+            self.status = status
+            self.headers = headers
+            self.body = body
+            // CompleteMultipartUpload can fail after it has sent status 200. The body of a
+            // successful GET is an object, whatever it looks like.
+            let root = status >= 400 || method == .POST ? XMLElement(document: body) : nil
+            let text = root?.name == "Error" ? root?["Code"] : nil
+            code = text.map { String($0.prefix(64).filter { $0.isASCII && $0.isLetter }) }
         }
+
+        /// Status and error code, for messages.
+        var summary: String { "status \(status) (\(code ?? "no error code"))" }
     }
 
     let bucket: S3Bucket
@@ -66,7 +74,7 @@ struct S3Client: Sendable {
             do {
                 let answer = try await sendOnce(request)
                 guard answer.isPassing else { return answer }
-                problem = "status \(answer.status) (\(answer.code ?? "no code"))"
+                problem = answer.summary
             } catch let error as VaultError {
                 throw error
             } catch {
@@ -102,7 +110,9 @@ struct S3Client: Sendable {
             }
             guard NIODeadline.now() < deadline else { throw HTTPClientError.deadlineExceeded }
         }
-        return Answer(status: Int(response.status.code), headers: response.headers, body: body)
+        return Answer(
+            status: Int(response.status.code), headers: response.headers, body: body,
+            method: request.method)
     }
 
     /// `time`: as in `x-amz-date`.

@@ -8,6 +8,8 @@ extension S3Client.Answer {
     var isPassing: Bool {
         [408, 429, 500, 502, 503, 504].contains(status)
             || ["RequestTimeout", "SlowDown", "InternalError"].contains(code ?? "")
+            // An error inside a 200. NoSuchUpload may mean that an earlier attempt succeeded.
+            || (status == 200 && code != nil && code != "NoSuchUpload")
     }
 
     /// Why a request was not done, for whoever runs the node. Of what the service says only its
@@ -23,7 +25,7 @@ extension S3Client.Answer {
         case (_, "NoSuchBucket"): return .away(place: place, reason: "there is no such bucket")
         case (300..<400, _):
             return .away(place: place, reason: "the bucket has another region or endpoint")
-        default: return .away(place: place, reason: "status \(status) (\(code))")
+        default: return .away(place: place, reason: summary)
         }
     }
 }

@@ -64,11 +64,10 @@ extension S3Provider {
             .init(
                 method: .POST, key: client.bucket.key(name), query: [("uploadId", upload)],
                 body: Array(body.utf8)[...]))
-        // A service may find out only after it has begun to answer with 200.
         let root = XMLElement(document: answer.body)
         if answer.status == 200, root?.name == "CompleteMultipartUploadResult" { return }
         // The answer to an earlier attempt may have been lost.
         if answer.code == "NoSuchUpload", try await head(name) == sizeBytes { return }
-        throw answer.status == 200 ? unreadable : answer.problem(client.place)
+        throw answer.status == 200 && answer.code == nil ? unreadable : answer.problem(client.place)
     }
 }

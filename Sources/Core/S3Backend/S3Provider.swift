@@ -6,8 +6,7 @@ package import Vault
 /// fragment.
 ///
 /// An object that S3 has acknowledged is durable, and readable from then on. The service checks the
-/// SHA-256 that is signed with each request against the bytes that it got. Keep a bucket without
-/// versions: with them, what is deleted stays.
+/// SHA-256 that is signed with each request against the bytes that it got.
 package struct S3Provider: StorageBackend {
     package let name: String
     package let jurisdiction: String?
@@ -71,29 +70,22 @@ package struct S3Provider: StorageBackend {
         return size
     }
 
-    package func delete(_ name: String) async throws {
-        let answer = try await client.send(.init(method: .DELETE, key: client.bucket.key(name)))
-        guard answer.status < 300 || answer.code == "NoSuchKey" else {
-            throw answer.problem(client.place)
-        }
-    }
-
-    /// A cursor is the key that came last.
+    /// A cursor is the service's continuation token.
     package func list(after cursor: String?) async throws -> ProviderPage {
         var request = S3Client.Request(method: .GET)
         request.query = [
             ("list-type", "2"), ("max-keys", "\(listedKeys)"),
             ("prefix", client.bucket.keyStart),
         ]
-        if let cursor { request.query.append(("start-after", cursor)) }
+        if let cursor { request.query.append(("continuation-token", cursor)) }
         request.answerBytesMax = Limits.listingBytes
         let answer = try await client.send(request)
         guard answer.status == 200 else { throw answer.problem(client.place) }
         return try page(answer.body, after: cursor)
     }
 
-    /// Reads a listing. One that says that there is more, and gives nothing new, would be asked for
-    /// ever, and has not shown all that it has.
+    /// Parses a listing. A truncated page may have no keys, but must have a new continuation token:
+    /// otherwise the rest of the bucket cannot be listed.
     func page(_ body: [UInt8], after cursor: String?) throws(VaultError) -> ProviderPage {
         let unreadable = VaultError.away(place: client.place, reason: "its listing cannot be read")
         guard let root = XMLElement(document: body), root.name == "ListBucketResult" else {
@@ -109,8 +101,10 @@ package struct S3Provider: StorageBackend {
             }
         }
         guard root["IsTruncated"] == "true" else { return page }
-        guard let last = keys.last, last > cursor ?? "" else { throw unreadable }
-        page.next = last
+        guard let token = root["NextContinuationToken"], !token.isEmpty, token != cursor else {
+            throw unreadable
+        }
+        page.next = token
         return page
     }
 }

@@ -156,16 +156,17 @@ import Testing
             name: "p",
             bucket: try S3Bucket(endpoint: "https://s3.example", bucket: "b", region: "r"),
             credentials: .environment)
-        func next(_ keys: [String], after cursor: String?) throws -> String? {
-            let contents = keys.map { "<Contents><Key>\($0)</Key></Contents>" }.joined()
-            let listing = "<IsTruncated>true</IsTruncated>\(contents)"
+        func next(_ token: String?, after cursor: String?) throws -> String? {
+            let element = token.map { "<NextContinuationToken>\($0)</NextContinuationToken>" }
+            let listing = "<IsTruncated>true</IsTruncated>\(element ?? "")"
             return try provider.page(
                 Array("<ListBucketResult>\(listing)</ListBucketResult>".utf8), after: cursor
             ).next
         }
-        #expect(try next(["a", "b"], after: nil) == "b")
-        #expect(throws: VaultError.self) { try next([], after: nil) }
-        #expect(throws: VaultError.self) { try next(["a", "b"], after: "b") }
+        #expect(try next("a", after: "b") == "a")
+        for token in [nil, "", "b"] {
+            #expect(throws: VaultError.self) { try next(token, after: "b") }
+        }
     }
 
     @Test func pausesGrowAndScatter() {
