@@ -124,6 +124,54 @@ struct CommandVaultTests {
         #expect(verified.exit == 0, "\(verified)")
     }
 
+    /// Buckets that deny access are not empty: the command names them and writes no catalogue.
+    @Test(.enabled(if: S3Service.isThere, Comment(rawValue: S3Service.absence)))
+    func aRebuildFailsWhileBucketsDenyAccess() async throws {
+        let service = try S3Service.shared.get()
+        let folder = try TempFolder("denied")
+        let data = folder.path + "/data"
+        let start = UUID().uuidString
+        let prefixes = (1...6).map { "\(start)-\($0)" }
+        let entries = prefixes.enumerated().map { index, prefix in
+            """
+            {"name": "cloud\(index)", "bucket": "\(S3Service.bucket)", "region": "us-east-1",
+             "endpoint": "http://localhost:\(service.port)", "prefix": "\(prefix)",
+             "credentials": "../account"}
+            """
+        }
+        try FileManager.default.createDirectory(atPath: data, withIntermediateDirectories: true)
+        let file = "{\"providers\": [\(entries.joined(separator: ", "))]}"
+        try folder.write(Data(file.utf8), to: "data/providers.json")
+        try #require(
+            FileManager.default.createFile(
+                atPath: folder.path + "/account", contents: Data(S3Service.credentials.utf8),
+                attributes: [.posixPermissions: 0o600]))
+        let first = try await RunningServer.start(data)
+        let body = Data(Sample.patient(family: "Cloudy", id: "p").utf8)
+        #expect(try await first.client().send("PUT", "/fhir/Patient/p", body).status == 201)
+        #expect(try await first.stop().exit == 0)
+        for name in ["catalogue", "cache"] {
+            try FileManager.default.removeItem(atPath: "\(data)/\(name)")
+        }
+
+        let command = ["vault", "rebuild", "--data", data]
+        for prefix in prefixes { try service.set("denied", below: prefix) }
+        let denied = try await CairnBinary.run(command)
+        #expect(denied.exit == 1 && denied.stderr.contains("AccessDenied"), "\(denied)")
+        for index in prefixes.indices { #expect(denied.stderr.contains("cloud\(index): ")) }
+        #expect(!FileManager.default.fileExists(atPath: data + "/catalogue"))
+
+        // Five of six suffice, and the sixth is named.
+        for prefix in prefixes.dropFirst() { try service.set(nil, below: prefix) }
+        let rebuilt = try await CairnBinary.run(command)
+        #expect(rebuilt.exit == 0, "\(rebuilt)")
+        #expect(rebuilt.stdout.contains("not listed: storage backend cloud0: "), "\(rebuilt)")
+        try service.set(nil, below: prefixes[0])
+        let second = try await RunningServer.start(data)
+        #expect(try await second.client().get("/fhir/Patient/p").text.contains("Cloudy"))
+        #expect(try await second.stop().exit == 0)
+    }
+
     /// The files of all fragments, in order.
     private static func fragments(_ data: String) throws -> [String] {
         try FileManager.default.subpathsOfDirectory(atPath: data + "/providers")

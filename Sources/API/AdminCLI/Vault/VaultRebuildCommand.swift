@@ -8,12 +8,12 @@ import RecordStore
 struct VaultRebuildCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rebuild",
-        abstract: "Make a stopped node's lost catalogue anew, from the fragments.",
+        abstract: "Rebuild a stopped node's catalogue from the stored fragments.",
         discussion: """
-            The catalogue says which pack holds which record, and where its fragments lie. Without \
-            DIR/catalogue a node does not start; with its keys and enough fragments nothing is \
-            lost. This reads all that is stored. It ends with 1 where packs are left that cannot \
-            be opened.
+            The catalogue maps records to packs and fragments. A node cannot start without \
+            DIR/catalogue, but its keys and enough fragments restore it. This command reads every \
+            pack. It exits with 1 if a pack cannot be recovered. It also exits with 1, and writes \
+            no catalogue, if unavailable storage backends may hold missing packs.
 
 
             """
@@ -43,6 +43,9 @@ struct VaultRebuildCommand: AsyncParsableCommand {
         if output.json {
             Output.json(Self.json(outcome))
         } else {
+            for problem in outcome.unlisted {
+                Output.line("not listed: \(TerminalText.escaped(problem))")
+            }
             for problem in outcome.lost { Output.line("lost: \(TerminalText.escaped(problem))") }
             Output.line("\(Counted.text(outcome.packs, "pack")) in a new catalogue")
         }
@@ -54,10 +57,12 @@ struct VaultRebuildCommand: AsyncParsableCommand {
         writer.beginObject()
         writer.key("packs")
         writer.integer(outcome.packs)
-        writer.key("lost")
-        writer.beginArray()
-        for problem in outcome.lost { writer.string(problem) }
-        writer.endArray()
+        for (key, problems) in [("lost", outcome.lost), ("unlisted", outcome.unlisted)] {
+            writer.key(key)
+            writer.beginArray()
+            for problem in problems { writer.string(problem) }
+            writer.endArray()
+        }
         writer.endObject()
         return writer.bytes
     }

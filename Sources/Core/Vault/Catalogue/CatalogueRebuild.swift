@@ -10,6 +10,14 @@ package enum CatalogueRebuild {
         /// Packs of which fragments are left, but too few good ones, or of which the table of
         /// contents does not open.
         package let lost: [VaultError]
+        /// Backends that could not be listed, each with the reason. No pack depended on them.
+        package let unlisted: [String]
+    }
+
+    /// Unavailable backends may hold packs that the new catalogue would lack, so none was written.
+    package struct Incomplete: Error {
+        /// Each names a backend and the reason.
+        package let failures: [String]
     }
 
     /// A fragment at a provider.
@@ -36,8 +44,8 @@ package enum CatalogueRebuild {
     /// next open of the vault. Remembers all versions meanwhile, at some 70 bytes each.
     ///
     /// Packs that a crash left behind without a catalogue record come back too; nothing refers to
-    /// them. Throws `refused` where a catalogue exists. Changes nothing at the providers. What a
-    /// crash cuts off is begun anew.
+    /// them. Throws `refused` where a catalogue exists, and `Incomplete`. Changes nothing at the
+    /// providers. What a crash cuts off is begun anew.
     package static func run(
         _ configuration: VaultConfiguration, storageRootKey: SymmetricKey,
         earlierRootKeys: [SymmetricKey] = [], signer: CatalogueSigner
@@ -46,15 +54,18 @@ package enum CatalogueRebuild {
         guard try Posix.names(in: folder).isEmpty else {
             throw VaultError.refused("\(folder) is not empty")
         }
-        let index = Catalogue.index(configuration.directory)
-        for name in try Posix.names(in: index) { try Posix.remove("\(index)/\(name)") }
+        let (packs, unlisted) = try await find(configuration.providers)
+        // With fewer than k backends unlisted, every recoverable pack shows at least one fragment.
+        let codes = [configuration.erasureCode, configuration.cold?.erasureCode].compactMap { $0 }
+        let mayHidePacks = packs.isEmpty || codes.contains { unlisted.count >= $0.dataShards }
+        guard unlisted.isEmpty || !mayHidePacks else { throw Incomplete(failures: unlisted) }
         let keys = StorageKeys(root: storageRootKey, earlier: earlierRootKeys)
         let draft = "\(folder).new"
         for name in try Posix.names(in: draft) { try Posix.remove("\(draft)/\(name)") }
         let log = try CatalogueLog(directory: draft, signer: signer, applied: nil) { _, _ in }
         var lost: [VaultError] = []
         var known = KnownParts()
-        let found = try await find(configuration.providers).sorted {
+        let found = packs.sorted {
             let (left, right) = ($0.value[0].header.packSize, $1.value[0].header.packSize)
             return (right, $0.key) < (left, $1.key)
         }
@@ -66,16 +77,20 @@ package enum CatalogueRebuild {
                 _ = try log.append(record, merging: known.add(parts, of: id))
             } catch let error as VaultError {
                 switch error {
+                case .unrecoverable(_, _, _, let failures) where !(unlisted + failures).isEmpty:
+                    throw Incomplete(failures: unlisted + failures)
                 case .unrecoverable, .damaged: lost.append(error)
                 default: throw error
                 }
             }
         }
+        let index = Catalogue.index(configuration.directory)
+        for name in try Posix.names(in: index) { try Posix.remove("\(index)/\(name)") }
         // Before it is in its place: a crash in between would leave one that the keys refuse.
         try Keystore.accept(log.count, in: configuration, keys)
         try Posix.rename(draft, to: folder)
         try Posix.syncDirectory(configuration.directory)
-        return Outcome(packs: known.packs, lost: lost)
+        return Outcome(packs: known.packs, lost: lost, unlisted: unlisted)
     }
 
     /// In which pack of the new catalogue each part of a version lies.
@@ -102,25 +117,33 @@ package enum CatalogueRebuild {
         }
     }
 
-    /// All fragments at the providers, by pack. Reads their headers only.
+    /// All fragments by pack, and the backends that could not be listed to the end. Reads headers
+    /// only.
     private static func find(
         _ providers: [any StorageBackend]
-    ) async throws -> [Identifier: [Found]] {
+    ) async throws -> (packs: [Identifier: [Found]], unlisted: [String]) {
         var found: [Identifier: [Found]] = [:]
+        var unlisted: [String] = []
         for provider in providers {
             var cursor: String?
-            repeat {
-                // What lies at one that is away follows from where it was placed.
-                let page: ProviderPage
-                do { page = try await provider.list(after: cursor) } catch VaultError.away { break }
-                for (name, header) in try await provider.headers(page.names) {
-                    found[header.pack, default: []].append(
-                        Found(header: header, name: name, provider: provider))
-                }
-                cursor = page.next
-            } while cursor != nil
+            do {
+                repeat {
+                    let page = try await provider.list(after: cursor)
+                    for (name, header) in try await provider.headers(page.names) {
+                        found[header.pack, default: []].append(
+                            Found(header: header, name: name, provider: provider))
+                    }
+                    cursor = page.next
+                } while cursor != nil
+            } catch let error as VaultError {
+                unlisted.append(failure(of: provider, error))
+            }
         }
-        return found
+        return (found, unlisted)
+    }
+
+    private static func failure(of provider: any StorageBackend, _ error: any Error) -> String {
+        "storage backend \(provider.name): \(Finding(error).reason)"
     }
 
     /// A pack's record: from any k good fragments, with every fragment's name computed again.
@@ -130,17 +153,25 @@ package enum CatalogueRebuild {
         var good: [Int: ArraySlice<UInt8>] = [:]
         var code = configuration.erasureCode
         var size = 0
+        var failures: [String] = []
         for fragment in found where good.count < code.dataShards || good.isEmpty {
-            guard let bytes = try? await fragment.provider.get(fragment.name),
-                Fragment.digest(of: bytes[...]).description == fragment.name
-            else { continue }
+            var bytes: [UInt8]?
+            do { bytes = try await fragment.provider.get(fragment.name) } catch {
+                // An unavailable backend may still have the fragment; a damaged one is lost.
+                if case VaultError.away = error {
+                    failures.append(failure(of: fragment.provider, error))
+                }
+            }
+            guard let bytes, Fragment.digest(of: bytes[...]).description == fragment.name else {
+                continue
+            }
             code = fragment.header.code
             size = fragment.header.packSize
             good[fragment.header.index] = bytes.dropFirst(Fragment.headerBytes)
         }
         guard let bytes = code.decode(good, size: size) else {
             throw VaultError.unrecoverable(
-                pack: id, good: good.count, needed: code.dataShards, failures: [])
+                pack: id, good: good.count, needed: code.dataShards, failures: failures)
         }
         let pack = try Pack(opening: bytes, id: id, keys: keys)
         guard configuration.providers.count >= code.count else {

@@ -16,6 +16,8 @@ package struct LostCatalogue: Sendable {
         package let packs: Int
         /// Packs of which something is left and too little, and why.
         package let lost: [String]
+        /// Backends that could not be listed, and why. No pack depended on them.
+        package let unlisted: [String]
     }
 
     /// - Parameter peers: how other members' nodes are reached that keep fragments.
@@ -27,7 +29,8 @@ package struct LostCatalogue: Sendable {
     /// Reads all packs, which takes as long as reading all that is stored.
     ///
     /// - Throws: `NodeError`: `conflict` while a node holds the folder, and where it has a
-    ///   catalogue; `notFound` where there is no network in it.
+    ///   catalogue; `notFound` where there is no network in it; `unavailable` if backends that
+    ///   cannot be listed or read may hold missing packs.
     package func rebuild() async throws -> Outcome {
         let lock = try directory.lock()
         defer { lock.release() }
@@ -49,11 +52,22 @@ package struct LostCatalogue: Sendable {
         let state = try RocksLedgerStore(directory: directory.state, readOnly: true)
         defer { state.close() }
         let ties = ProviderTies(directory, identity, LedgerState(store: state), peers)
-        let outcome = try await CatalogueRebuild.run(
-            try ties.connect(try ProvidersFile.configuration(directory)),
-            storageRootKey: identity.keys.storageRoot,
-            earlierRootKeys: identity.keys.earlierStorageRoots,
-            signer: CatalogueSigning.signer(identity.keys))
-        return Outcome(packs: outcome.packs, lost: outcome.lost.map { "\($0)" })
+        do {
+            let outcome = try await CatalogueRebuild.run(
+                try ties.connect(try ProvidersFile.configuration(directory)),
+                storageRootKey: identity.keys.storageRoot,
+                earlierRootKeys: identity.keys.earlierStorageRoots,
+                signer: CatalogueSigning.signer(identity.keys))
+            return Outcome(
+                packs: outcome.packs, lost: outcome.lost.map { "\($0)" }, unlisted: outcome.unlisted
+            )
+        } catch let error as CatalogueRebuild.Incomplete {
+            throw NodeError(
+                .unavailable,
+                "no catalogue was written, because unavailable backends may hold missing packs: "
+                    + error.failures.joined(separator: "; "),
+                hint: "restore access and run the command again; if a backend is lost for good, "
+                    + "point its entry in providers.json at an empty directory")
+        }
     }
 }
