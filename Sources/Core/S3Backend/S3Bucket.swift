@@ -21,7 +21,7 @@ package struct S3Bucket: Hashable, Sendable {
     ) throws(VaultError) {
         let schemes = ["https": ":443", "http": ":80"]
         guard let scheme = schemes.keys.first(where: { endpoint.hasPrefix("\($0)://") }) else {
-            throw .refused("\(endpoint) begins with neither https:// nor http://")
+            throw .refused("\(endpoint) must begin with https:// or http://")
         }
         var host = String(endpoint.dropFirst(scheme.utf8.count + 3))
         if host.hasSuffix("/") { host.removeLast() }
@@ -31,7 +31,7 @@ package struct S3Bucket: Hashable, Sendable {
             !prefix.hasSuffix("/"), !prefix.contains("//"), !prefix.contains("..")
         else {
             throw .refused(
-                "the address of a bucket has letters, digits, '-', '.' and '_' alone: "
+                "a bucket address may contain only letters, digits, '-', '.' and '_': "
                     + "\(endpoint), \(bucket), \(region), \(prefix)")
         }
         self.scheme = scheme

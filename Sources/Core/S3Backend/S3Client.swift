@@ -106,7 +106,7 @@ struct S3Client: Sendable {
             body.append(contentsOf: part.readableBytesView)
             guard body.count <= request.answerBytesMax else {
                 throw VaultError.damaged(
-                    place: place, reason: "it answers with more than was asked for")
+                    place: place, reason: "the response exceeds the size limit")
             }
             guard NIODeadline.now() < deadline else { throw HTTPClientError.deadlineExceeded }
         }

@@ -44,17 +44,17 @@ package enum S3CredentialSource: Hashable, Sendable {
         }
         // They go into headers: what is no visible character would end one.
         guard values.values.allSatisfy({ $0.utf8.allSatisfy { (0x21...0x7e).contains($0) } }) else {
-            throw VaultError.refused("the credentials in \(place) have characters that none has")
+            throw VaultError.refused("the credentials in \(place) contain invalid characters")
         }
         return S3Credentials(keyID: keyID, secret: secret, sessionToken: values[Self.names[2]])
     }
 
     private static func values(_ path: String) throws(VaultError) -> [String: String] {
         guard let bytes = try Posix.read(path, sizeMax: fileBytesMax) else {
-            throw VaultError.refused("there are no credentials at \(path)")
+            throw VaultError.refused("the credentials file \(path) does not exist")
         }
         guard Posix.isPrivate(path) else {
-            throw VaultError.refused("others may read \(path); run chmod 600 on it")
+            throw VaultError.refused("\(path) is accessible to other users; run chmod 600 on it")
         }
         var values: [String: String] = [:]
         for line in String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline) {

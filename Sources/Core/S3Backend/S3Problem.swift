@@ -15,14 +15,18 @@ extension S3Client.Answer {
     /// Why a request was not done, for whoever runs the node. Of what the service says only its
     /// code is told: its text may repeat what was signed.
     func problem(_ place: String) -> VaultError {
-        let code = code ?? "no code"
+        let code = code ?? "no error code"
         switch (status, code) {
         case (507, _), (_, "QuotaExceeded"), (_, "EntityTooLarge"): return .full(place: place)
         case (_, "RequestTimeTooSkewed"):
-            return .away(place: place, reason: "its clock and this machine's differ; set the time")
+            return .away(
+                place: place, reason: "its clock differs from this machine's; check the system time"
+            )
         case (401, _), (403, _):
-            return .away(place: place, reason: "it refuses the credentials (\(code))")
-        case (_, "NoSuchBucket"): return .away(place: place, reason: "there is no such bucket")
+            return .away(
+                place: place,
+                reason: "access denied; check the credentials and permissions (\(code))")
+        case (_, "NoSuchBucket"): return .away(place: place, reason: "no such bucket")
         case (300..<400, _):
             return .away(place: place, reason: "the bucket has another region or endpoint")
         default: return .away(place: place, reason: summary)
@@ -34,15 +38,15 @@ extension S3Client.Answer {
 enum S3Problem {
     static func text(_ error: any Error) -> String {
         switch error {
-        case let error as HTTPClientError where error == .connectTimeout: "connecting took too long"
+        case let error as HTTPClientError where error == .connectTimeout: "the connection timed out"
         case let error as HTTPClientError
         where [.readTimeout, .deadlineExceeded, .getConnectionFromPoolTimeout].contains(error):
-            "it took too long"
+            "the request timed out"
         case let error as HTTPClientError where error == .remoteConnectionClosed:
             "it closed the connection"
         case let error as NIOConnectionError:
-            error.connectionErrors.first.map { text($0.error) } ?? "its name does not resolve"
-        case let error as IOError where error.errnoCode == ECONNREFUSED: "nobody listens there"
+            error.connectionErrors.first.map { text($0.error) } ?? "its host name does not resolve"
+        case let error as IOError where error.errnoCode == ECONNREFUSED: "connection refused"
         default: "the connection failed"
         }
     }

@@ -26,7 +26,7 @@ extension S3Provider {
     }
 
     private var unreadable: VaultError {
-        .away(place: client.place, reason: "its answer to an upload in parts cannot be read")
+        .away(place: client.place, reason: "invalid response to a multipart upload")
     }
 
     /// Returns the parts' tags in order.

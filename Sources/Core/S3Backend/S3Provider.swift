@@ -24,7 +24,8 @@ package struct S3Provider: StorageBackend {
         self.name = name
         self.jurisdiction = jurisdiction
         self.partBytes = partBytes
-        client = S3Client(bucket: bucket, credentials: credentials, place: "provider \(name)")
+        client = S3Client(
+            bucket: bucket, credentials: credentials, place: "storage backend \(name)")
     }
 
     /// Nothing: the bucket is there, or the first request says that it is not.
@@ -87,7 +88,8 @@ package struct S3Provider: StorageBackend {
     /// Parses a listing. A truncated page may have no keys, but must have a new continuation token:
     /// otherwise the rest of the bucket cannot be listed.
     func page(_ body: [UInt8], after cursor: String?) throws(VaultError) -> ProviderPage {
-        let unreadable = VaultError.away(place: client.place, reason: "its listing cannot be read")
+        let unreadable = VaultError.away(
+            place: client.place, reason: "invalid response to ListObjectsV2")
         guard let root = XMLElement(document: body), root.name == "ListBucketResult" else {
             throw unreadable
         }

@@ -51,7 +51,9 @@ final class PackRoom: Sendable {
             group.cancelAll()
             return admitted
         }
-        guard admitted else { throw VaultError.busy("no memory came free for another pack") }
+        guard admitted else {
+            throw VaultError.busy("timed out waiting for memory for another pack")
+        }
         return Place(self)
     }
 

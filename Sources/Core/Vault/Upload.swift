@@ -49,7 +49,9 @@ package final class Upload: Sendable {
     /// Takes the next bytes of the content.
     package func append(_ bytes: [UInt8]) async throws {
         try await step { state in
-            guard !state.isSealed else { throw VaultError.refused("the content has ended") }
+            guard !state.isSealed else {
+                throw VaultError.refused("the content is already complete")
+            }
             state.hasher.update(bytes[...])
             state.sizeBytes += bytes.count
             try await state.content.append(bytes, to: self.vault)
@@ -59,11 +61,13 @@ package final class Upload: Sendable {
     /// Seals the rest; what the content is committed to is known from here on.
     package func seal(sidecar: [UInt8] = []) async throws -> SealedVersion {
         guard sidecar.count <= Limits.sidecarBytes else {
-            throw VaultError.refused("a sidecar beyond \(Limits.sidecarBytes) bytes")
+            throw VaultError.refused("the sidecar exceeds \(Limits.sidecarBytes) bytes")
         }
         var sealed: SealedVersion?
         try await step { state in
-            guard !state.isSealed else { throw VaultError.refused("the content has ended") }
+            guard !state.isSealed else {
+                throw VaultError.refused("the content is already complete")
+            }
             try await state.content.end(sidecar: sidecar, in: self.vault)
             state.isSealed = true
             sealed = state.hasher.finish().map {
@@ -81,7 +85,7 @@ package final class Upload: Sendable {
     package func finish(naming: PendingCommit? = nil) async throws {
         let slot = try vault.keystore.seal(keys, of: locator, into: compartment, naming: naming)
         try await step(ending: slot) { state in
-            guard state.isSealed else { throw VaultError.refused("the content has not ended") }
+            guard state.isSealed else { throw VaultError.refused("the content is incomplete") }
             try await BlockingPool.run { [keystore = self.vault.keystore] in
                 try keystore.put([slot])
             }

@@ -124,7 +124,7 @@ package final class Vault: Sendable {
     /// Marks locators as being put. Throws `refused` where one is kept already or is on its way.
     func reserve(_ locators: [Identifier]) throws {
         for locator in locators where try catalogue.contains(locator) {
-            throw VaultError.refused("locator \(locator) is taken")
+            throw VaultError.refused("locator \(locator) is already in use")
         }
         let isFresh = incoming.withLock { incoming in
             let new = Set(locators)
@@ -132,7 +132,7 @@ package final class Vault: Sendable {
             incoming.formUnion(new)
             return true
         }
-        guard isFresh else { throw VaultError.refused("a locator is being put already") }
+        guard isFresh else { throw VaultError.refused("a locator is already being written") }
     }
 
     /// Looks after fragments in the background until its task is cancelled: those of packs that are
@@ -173,7 +173,7 @@ package final class Vault: Sendable {
         group.withLock { group in
             if let group { return group }
             let made = GroupCommit<[SealingVersion]> { [weak self] jobs in
-                guard let self else { throw VaultError.refused("the vault is gone") }
+                guard let self else { throw VaultError.refused("the vault is closed") }
                 try await self.commit(jobs.flatMap { $0 })
             }
             group = made

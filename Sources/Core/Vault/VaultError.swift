@@ -33,7 +33,7 @@ package enum VaultError: Error, Hashable, Sendable {
 extension VaultError: CustomStringConvertible {
     package var description: String {
         switch self {
-        case .unknown(let locator): "no version is kept under locator \(locator)"
+        case .unknown(let locator): "no version is stored under locator \(locator)"
         case .refused(let reason): "refused: \(reason)"
         case .busy(let reason): "busy: \(reason)"
         case .full(let place): "no space left at \(place)"
@@ -44,12 +44,12 @@ extension VaultError: CustomStringConvertible {
             "pack \(pack) has \(good) good fragments and needs \(needed): "
                 + failures.joined(separator: "; ")
         case .damaged(let place, let reason): "damaged: \(place): \(reason)"
-        case .away(let place, let reason): "\(place) is away: \(reason)"
+        case .away(let place, let reason): "\(place) is unavailable: \(reason)"
         case .commitmentMismatch(let locator):
-            "the content under locator \(locator) is not what its commitment names"
+            "the content under locator \(locator) does not match its commitment"
         case .wrongRootKey: "the keystore was written under another storage root key"
         case .olderCatalogue(let records, let known):
-            "the catalogue has \(records) records, and had \(known): an older one lies in its place"
+            "the catalogue has \(records) records but had \(known): this is an older copy"
         case .inputOutput(let operation, let place, let errorNumber):
             "\(operation) failed at \(place) (errno \(errorNumber))"
         }

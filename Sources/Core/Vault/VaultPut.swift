@@ -37,10 +37,10 @@ extension Vault {
     ) async throws -> [SealedVersion] {
         guard !versions.isEmpty else { return [] }
         guard versions.count <= Limits.packVersions else {
-            throw VaultError.refused("\(versions.count) versions in one put")
+            throw VaultError.refused("too many versions in one write: \(versions.count)")
         }
         guard versions.allSatisfy({ $0.sidecar.count <= Limits.sidecarBytes }) else {
-            throw VaultError.refused("a sidecar beyond \(Limits.sidecarBytes) bytes")
+            throw VaultError.refused("the sidecar exceeds \(Limits.sidecarBytes) bytes")
         }
         let locators = versions.map(\.locator)
         try reserve(locators)

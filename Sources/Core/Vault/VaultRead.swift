@@ -112,7 +112,7 @@ extension Vault {
         let locations = try catalogue.version(locator)
         guard !locations.isEmpty else {
             throw VaultError.damaged(
-                place: "locator \(locator)", reason: "it has keys, and the catalogue names no pack")
+                place: "locator \(locator)", reason: "it has keys, but no pack in the catalogue")
         }
         return Located(locator: locator, keys: slot.keys, locations: locations)
     }
@@ -216,7 +216,7 @@ extension Vault {
         let bytes = try await fetch(pack)
         do { return try body(.memory(bytes)) } catch let error as VaultError { throw error } catch {
             throw VaultError.damaged(
-                place: "pack \(pack)", reason: "it is as it was written, and does not open")
+                place: "pack \(pack)", reason: "its digest matches, but decryption failed")
         }
     }
 
@@ -239,7 +239,7 @@ extension Vault {
 extension Vault.Located {
     func check(_ range: Range<Int>) throws(VaultError) {
         guard range.lowerBound >= 0, range.upperBound <= contentSize else {
-            throw .refused("bytes \(range) of a content of \(contentSize) bytes")
+            throw .refused("range \(range) is outside the content of \(contentSize) bytes")
         }
     }
 }

@@ -52,7 +52,7 @@ extension Keystore {
     package func keep(_ terms: WireKeptTerms, under grant: Identifier) throws {
         let row = Self.termsKey(Domain.shareTerms.digest([UInt8](terms.terms)))
         guard let key = try sealingKey(grant, row) else {
-            throw VaultError.refused("grant \(grant) is not kept here, or is over")
+            throw VaultError.refused("grant \(grant) is unknown on this node or has ended")
         }
         let sealed = try SealedValue.seal(Wire.encode(terms), under: key, binding: row)
         var batch = WriteBatch()
@@ -95,14 +95,16 @@ extension Keystore {
         _ bytes: [UInt8], _ row: [UInt8]
     ) throws -> (terms: WireKeptTerms, grant: Identifier)? {
         guard let grant = Identifier(bytes.prefix(Identifier.size)) else {
-            throw VaultError.damaged(place: store.path, reason: "terms of a share are wrong")
+            throw VaultError.damaged(place: store.path, reason: "a share's terms are malformed")
         }
         guard let key = try sealingKey(grant, row) else { return nil }
         let sealed = Array(bytes.dropFirst(Identifier.size))
         guard let opened = SealedValue.open(sealed, under: key, binding: row),
             let terms = try? Wire.decode(
                 WireKeptTerms.self, from: opened, what: "terms", limitBytes: WireLimit.intentBytes)
-        else { throw VaultError.damaged(place: store.path, reason: "terms of a share are wrong") }
+        else {
+            throw VaultError.damaged(place: store.path, reason: "a share's terms are malformed")
+        }
         return (terms, grant)
     }
 

@@ -63,7 +63,7 @@ package struct Ring: Sendable {
         to recipient: SealingRecipient, place: KeyringPlace, terms: [UInt8]
     ) throws -> WireSealedKeyring {
         guard let key = keyring.ringKeys[epoch], place.handle == handle, place.epoch == epoch else {
-            throw VaultError.refused("a keyring is sealed for its own place alone")
+            throw VaultError.refused("a keyring can only be encrypted for its own key scope")
         }
         var contents = WireKeyringContents()
         contents.key = key.bytes.field

@@ -41,14 +41,14 @@ package enum SplitSecret {
         _ secret: [UInt8], into count: Int, threshold: Int
     ) throws(VaultError) -> [Part] {
         guard isPrepared, !secret.isEmpty, isSound(threshold: threshold, of: count) else {
-            throw .refused("a secret is not split into \(threshold) of \(count) parts")
+            throw .refused("a secret cannot be split into \(threshold) of \(count) parts")
         }
         var numbers = Array(1...UInt8(count))
         var secret = secret
         guard
             let context = gfshare_ctx_init_enc(
                 &numbers, UInt32(count), UInt8(threshold), UInt32(secret.count))
-        else { throw .refused("there is no memory to split a secret") }
+        else { throw .refused("not enough memory to split a secret") }
         defer { gfshare_ctx_free(context) }
         gfshare_ctx_enc_setsecret(context, &secret)
         return numbers.indices.map { index in
@@ -67,9 +67,9 @@ package enum SplitSecret {
         var numbers = parts.map(\.number)
         guard isPrepared, size > 0, parts.count <= countMax, !numbers.contains(0),
             Set(numbers).count == parts.count, parts.allSatisfy({ $0.bytes.count == size })
-        else { throw .refused("these are no parts of one secret") }
+        else { throw .refused("these parts do not belong to one secret") }
         guard let context = gfshare_ctx_init_dec(&numbers, UInt32(parts.count), UInt32(size)) else {
-            throw .refused("there is no memory to put a secret together")
+            throw .refused("not enough memory to reconstruct a secret")
         }
         defer { gfshare_ctx_free(context) }
         for (index, part) in parts.enumerated() {

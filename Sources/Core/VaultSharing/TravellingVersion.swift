@@ -29,7 +29,7 @@ extension Vault {
     package func segment(_ number: Int, of locator: Identifier) async throws -> WireSealedSegment {
         let located = try locate(locator)
         guard located.locations.indices.contains(number) else {
-            throw VaultError.refused("segment \(number) of \(located.locations.count)")
+            throw VaultError.refused("no segment \(number) among \(located.locations.count)")
         }
         let location = located.locations[number]
         let entry = location.content

@@ -25,8 +25,8 @@ extension CairnNode {
             try !FileSystem.names(in: directory.catalogue).isEmpty
         {
             throw NodeError(
-                .damaged, "\(directory.keyrings) is missing, and no record opens without it",
-                hint: "bring it back; where it is gone, restore the whole folder from your backup")
+                .damaged, "\(directory.keyrings) is missing; no record can be decrypted without it",
+                hint: "put it back, or restore the whole data directory from a backup")
         }
         var storage = storage
         storage.cacheMaxBytes = configuration.cacheBytesMax
@@ -46,8 +46,8 @@ extension CairnNode {
             guard case .olderCatalogue? = error as? VaultError else { throw error }
             throw NodeError(
                 .damaged, "\(directory.catalogue): \(error)",
-                hint: "put the newest one back; where there is none, move this one away, and cairn "
-                    + "vault rebuild makes it anew from the fragments")
+                hint: "put the latest catalogue back, or move this one away and run "
+                    + "cairn vault rebuild")
         }
     }
 

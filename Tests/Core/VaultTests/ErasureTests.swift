@@ -161,7 +161,7 @@ import Testing
             Issue.record("four fragments sufficed")
         } catch VaultError.providersUnavailable(let durable, let needed, let failures) {
             #expect(durable == 4 && needed == 5 && failures.count == 2)
-            #expect(failures.contains { $0.hasPrefix("provider 4") })
+            #expect(failures.contains { $0.hasPrefix("storage backend 4") })
         }
         await #expect(throws: VaultError.unknown(locator: two.locator)) {
             try await vault.open(two.locator)

@@ -61,8 +61,8 @@ import Testing
         let findings = try await fixture.inspector().inspectFragments()
         #expect(
             findings.map(\.place) == [
-                "provider \(provider.name), fragment \(record.name(2))",
-                "provider 1, fragment \(stray)",
+                "storage backend \(provider.name), fragment \(record.name(2))",
+                "storage backend 1, fragment \(stray)",
             ])
         #expect(findings.map(\.severity) == [.damage, .warning])
         for other in 1...6 where "\(other)" != provider.name {

@@ -36,7 +36,7 @@ struct PeerProviderTests {
             try await provider.put(fragments[2].name, fragments[2].bytes[...])
             Issue.record("12,000 bytes went into 10,000")
         } catch VaultError.full(let place) {
-            #expect(place == "provider 7, which keeps 10000 bytes for this member, not more")
+            #expect(place == "storage backend 7, which keeps 10000 bytes for this member, not more")
         }
         #expect(try await provider.head(fragments[2].name) == nil)
         // Others have a quota of their own.
@@ -124,7 +124,9 @@ struct PeerProviderTests {
         let host = try HostedFragments(
             path: "\(folder.path)/hosted", quotaBytes: 1 << 20, reserveBytes: .max)
         let provider = PeerProvider.test("7", at: host)
-        await #expect(throws: VaultError.full(place: "provider 7, whose disk has no space left")) {
+        await #expect(
+            throws: VaultError.full(place: "storage backend 7, whose disk has no space left")
+        ) {
             try await provider.put(String(repeating: "0", count: 64), [1])
         }
     }
@@ -240,7 +242,7 @@ struct PeerProviderTests {
         let next = try random.version(vault.own(), size: 100)
         await #expect(
             throws: VaultError.providersUnavailable(
-                durable: 0, needed: 5, failures: ["5 providers may take 6 fragments"])
+                durable: 0, needed: 5, failures: ["5 backends are eligible for 6 fragments"])
         ) { try await vault.put([next]) }
         try await vault.expect(version)
     }

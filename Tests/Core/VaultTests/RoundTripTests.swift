@@ -134,7 +134,7 @@ private let mebibyte = 1024 * 1024
         defer { vault.close() }
         let version = try random.version(vault.own(), size: 10)
         _ = try await vault.put([version])
-        await #expect(throws: VaultError.refused("locator \(version.locator) is taken")) {
+        await #expect(throws: VaultError.refused("locator \(version.locator) is already in use")) {
             try await vault.put([version])
         }
         let twice = try random.version(vault.own(), size: 10)

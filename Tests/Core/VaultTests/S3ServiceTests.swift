@@ -54,7 +54,8 @@ struct S3ServiceTests {
         }
         let wrong = "aws_access_key_id = test:tester\naws_secret_access_key = HUSH\n"
         let refused = try await problem("cairn", wrong)
-        #expect(refused.contains("refuses the credentials (SignatureDoesNotMatch)"), "\(refused)")
+        #expect(
+            refused.contains("credentials and permissions (SignatureDoesNotMatch)"), "\(refused)")
         #expect(!refused.contains("HUSH") && !refused.contains("tester"))
         let missing = try await problem("elsewhere", S3Service.credentials)
         #expect(missing.contains("no such bucket"), "\(missing)")

@@ -30,16 +30,16 @@ struct TamperingTests {
         altered[good.count - 1] ^= 1
         for (bytes, expected) in [
             (good, nil), (altered, "its bytes were altered"),
-            (Array(good.dropLast(9)), "it was cut short"),
-            (Array(good.prefix(20)), "it was cut short"),
+            (Array(good.dropLast(9)), "truncated"),
+            (Array(good.prefix(20)), "truncated"),
             (
                 try stage.fixture.read(stage.path(record, 2)),
-                "by its head it is fragment 2 of pack \(record.pack)"
+                "its header identifies it as fragment 2 of pack \(record.pack)"
             ),
             // An older one, under this one's name.
             (
                 try stage.fixture.read(stage.path(other, 1)),
-                "by its head it is fragment 1 of pack \(other.pack)"
+                "its header identifies it as fragment 1 of pack \(other.pack)"
             ),
         ] as [([UInt8], String?)] {
             try stage.fixture.write(path, bytes)
@@ -70,17 +70,17 @@ struct TamperingTests {
         altered[good.count - 1] ^= 1
         let stranger = Identifier(using: &random)
         for (row, expected) in [
-            (good, nil), (altered, "it was altered, or is another version's"),
-            (other, "it was altered, or is another version's"),
-            (try changed { $0.sealed.removeLast(5) }, "it was cut short"),
-            (Array(good.dropLast(5)), "it does not decode"),
+            (good, nil), (altered, "altered, or belongs to another version"),
+            (other, "altered, or belongs to another version"),
+            (try changed { $0.sealed.removeLast(5) }, "truncated"),
+            (Array(good.dropLast(5)), "cannot be decoded"),
             (
                 try changed { $0.epoch = 7 },
-                "it is of another epoch than its compartment's keys"
+                "its epoch differs from that of its key scope"
             ),
             (
                 try changed { $0.handle = Data(stranger.bytes) },
-                "its compartment is not kept here"
+                "its key scope is not in this keystore"
             ),
         ] as [([UInt8], String?)] {
             try keystore.store.write(durable: false) { $0.put(keys[0], row) }
@@ -114,8 +114,8 @@ struct TamperingTests {
         let isOld = "its keyring was altered, or is older than the newest keys"
         for (row, expected) in [
             (good, nil), (altered, isOld), (before, isOld),
-            (Array(good.dropLast(5)), "its keyring does not decode"),
-            (try row(patient), "another's keyring lies in its place"),
+            (Array(good.dropLast(5)), "its keyring cannot be decoded"),
+            (try row(patient), "the stored keyring belongs to another key scope"),
         ] as [([UInt8], String?)] {
             #expect(
                 try await reason { _ = try Keyring(row, of: own, wrapping: wrapping) } == expected)

@@ -35,7 +35,7 @@ package final class Catalogue: Sendable {
             found = try Self.openLocations(index)
         }
         guard let (found, position) = found else {
-            throw VaultError.damaged(place: index, reason: "it cannot be built anew")
+            throw VaultError.damaged(place: index, reason: "it cannot be rebuilt")
         }
         let opened = Locations(store: found.store, cold: ColdProviders(cold), today: today)
         locations = opened
@@ -170,7 +170,7 @@ package final class Catalogue: Sendable {
         let record = try log.record(file: place.file, offset: place.offset)
         guard record.pack == pack else {
             throw VaultError.damaged(
-                place: log.directory, reason: "another pack lies where \(pack) should")
+                place: log.directory, reason: "expected pack \(pack), found another")
         }
         return record
     }

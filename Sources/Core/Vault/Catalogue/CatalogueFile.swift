@@ -66,7 +66,7 @@ struct CatalogueFile {
         if isNewest, isUnwritten { return nil }
         guard head.count == headBytes, let previous = Digest(head[16..<48]),
             head == Self.head(number, previous)
-        else { throw .damaged(place: "\(path)@0", reason: "the file's head is wrong") }
+        else { throw .damaged(place: "\(path)@0", reason: "invalid file header") }
         return CatalogueFile(number: number, handle: handle, previous: previous)
     }
 
@@ -80,7 +80,7 @@ struct CatalogueFile {
     /// Reads what lies at `offset`.
     func read(at offset: Int) throws(VaultError) -> CatalogueFrame.Reading {
         let size = try handle.size()
-        guard offset <= size else { return .damaged("ends before this place") }
+        guard offset <= size else { return .damaged("the file ends before this offset") }
         // Most records are short: one small read, a second for the few that are longer.
         let first = min(size - offset, 4096)
         var bytes = try handle.read(at: offset, count: first)

@@ -79,7 +79,7 @@ struct CatalogueFrame {
         let start = start(atOrAfter: offset)
         let padding = bytes.prefix(start - offset)
         guard padding.allSatisfy({ $0 == 0 }) else {
-            return .damaged("bytes that must be zero are not")
+            return .damaged("non-zero padding")
         }
         let rest = bytes.dropFirst(start - offset)
         guard rest.count >= headBytes else { return .torn }
@@ -93,7 +93,7 @@ struct CatalogueFrame {
         let frame = CatalogueFrame(file: file, offset: start, record: Array(record))
         if frame.encoded == Array(rest.prefix(total)) { return .frame(frame) }
         if rest.count == total, hasUnwrittenSector(rest, start: start) { return .torn }
-        return .damaged("a record is not what its digest says")
+        return .damaged("a record does not match its digest")
     }
 
     /// A head that does not check: torn if its sector was never written and nothing valid follows.
@@ -101,7 +101,7 @@ struct CatalogueFrame {
     {
         if rest.allSatisfy({ $0 == 0 }) { return .torn }
         let sector = rest.prefix(sectorBytes - start % sectorBytes)
-        guard sector.allSatisfy({ $0 == 0 }) else { return .damaged("a record's head is wrong") }
+        guard sector.allSatisfy({ $0 == 0 }) else { return .damaged("invalid record header") }
         // An intact end tells where the last record starts.
         let size = UInt32(bigEndian: rest.suffix(headBytes).prefix(4))
         if size <= UInt32(Limits.recordBytes) {

@@ -70,7 +70,7 @@ final class CatalogueLog: Sendable {
                 file: file.number, offset: CatalogueFrame.start(atOrAfter: before),
                 record: try record.signed(signer))
             guard frame.record.count <= Limits.recordBytes else {
-                throw VaultError.refused("a catalogue record of \(frame.record.count) bytes")
+                throw VaultError.refused("catalogue record too large: \(frame.record.count) bytes")
             }
             try write(frame, to: file, after: before, &state)
             state.tail.offset = frame.end

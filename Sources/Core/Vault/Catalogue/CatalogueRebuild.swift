@@ -175,7 +175,7 @@ package enum CatalogueRebuild {
         }
         let pack = try Pack(opening: bytes, id: id, keys: keys)
         guard configuration.providers.count >= code.count else {
-            throw VaultError.refused("pack \(id) needs \(code.count) providers")
+            throw VaultError.refused("pack \(id) needs \(code.count) storage backends")
         }
         let fragments = Fragment.encode(bytes, id: id, code: code)
         let places = fragments.map { fragment in
@@ -187,7 +187,7 @@ package enum CatalogueRebuild {
             .choose(places.count { $0 == nil }, for: id, beside: places.compactMap { $0 })[...]
         let placed = try zip(fragments, places).map { fragment, place in
             guard let provider = place ?? others.popFirst() else {
-                throw VaultError.refused("pack \(id) needs \(code.count) providers")
+                throw VaultError.refused("pack \(id) needs \(code.count) storage backends")
             }
             return PackRecord.PlacedFragment(provider: provider.name, digest: fragment.digest)
         }

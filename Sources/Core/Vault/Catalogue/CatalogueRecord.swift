@@ -107,13 +107,13 @@ struct CatalogueRecord {
             let body = try? WireCatalogueBody(serializedBytes: record.body),
             body.unknownFields.data.isEmpty, let previous = Digest(body.previous),
             let pack = PackRecord(body.pack)
-        else { throw .damaged(place: place, reason: "a record does not decode") }
+        else { throw .damaged(place: place, reason: "a record cannot be decoded") }
         guard
             signer.verify(Domain.catalogue.prefix + [UInt8](record.body), [UInt8](record.signature))
-        else { throw .damaged(place: place, reason: "a record's signature is wrong") }
+        else { throw .damaged(place: place, reason: "a record's signature is invalid") }
         let merged = body.merged.compactMap { Identifier($0) }
         guard merged.count == body.merged.count, merged.isEmpty || !body.collected else {
-            throw .damaged(place: place, reason: "a record does not decode")
+            throw .damaged(place: place, reason: "a record cannot be decoded")
         }
         guard let next = body.replacements.first else {
             self.init(
@@ -122,7 +122,7 @@ struct CatalogueRecord {
             return
         }
         guard body.collected, body.replacements.count == 1, let replacement = PackRecord(next)
-        else { throw .damaged(place: place, reason: "a record does not decode") }
+        else { throw .damaged(place: place, reason: "a record cannot be decoded") }
         self.init(
             number: body.number, previous: previous, pack: replacement, isCollected: false,
             replaced: pack)

@@ -36,7 +36,7 @@ struct CatalogueWalk {
                 guard let place = places.removeValue(forKey: pack) else {
                     throw VaultError.damaged(
                         place: "catalogue record \(record.number)",
-                        reason: "it merges pack \(pack), which is not kept")
+                        reason: "it merges pack \(pack), which is not in the catalogue")
                 }
                 let old = try self.record(file: place.file, offset: place.offset)
                 try visit(
@@ -92,7 +92,7 @@ struct CatalogueWalk {
         guard
             let file = try CatalogueFile.open(directory, number, isNewest: false, writable: false),
             case .frame(let frame) = try file.read(at: offset)
-        else { throw VaultError.damaged(place: place, reason: "no record lies there") }
+        else { throw VaultError.damaged(place: place, reason: "no record at this offset") }
         return try CatalogueRecord(frame, place: place, signer: signer).pack
     }
 
@@ -129,7 +129,7 @@ struct CatalogueWalk {
                 try visit(position, record)
                 continue
             }
-            throw VaultError.damaged(place: place, reason: "ends before a record that was taken in")
+            throw VaultError.damaged(place: place, reason: "ends before an already indexed record")
         }
     }
 }

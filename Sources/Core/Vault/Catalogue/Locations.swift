@@ -66,7 +66,8 @@ struct Locations: Sendable {
     ) throws {
         guard let locations = Location.all(pack: record.pack, entries: record.entries) else {
             throw VaultError.damaged(
-                place: "catalogue record \(position.number)", reason: "its entries contradict")
+                place: "catalogue record \(position.number)", reason: "its entries are inconsistent"
+            )
         }
         // In the order of the keys: the store inserts neighbours faster.
         for location in locations.sorted(by: { $0.content.locator < $1.content.locator }) {
@@ -104,7 +105,8 @@ struct Locations: Sendable {
         }
         guard Location.isWhole(locations) else {
             throw VaultError.damaged(
-                place: "locator \(locator)", reason: "the catalogue names only a part of it")
+                place: "locator \(locator)", reason: "the catalogue lists only some of its segments"
+            )
         }
         return locations
     }

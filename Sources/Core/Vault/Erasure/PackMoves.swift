@@ -20,7 +20,8 @@ package final class PackMoves: Sendable {
                 $0.old.lowerBound <= old.lowerBound && old.upperBound <= $0.old.upperBound
             }
             guard let run else {
-                throw .damaged(place: "pack \(pack)", reason: "it has nothing of what was read")
+                throw .damaged(
+                    place: "pack \(pack)", reason: "it does not contain the requested range")
             }
             let start = run.new + old.lowerBound - run.old.lowerBound
             return start..<start + old.count

@@ -15,7 +15,7 @@ package struct ErasureCode: Hashable, Sendable {
     /// Throws `refused` unless 1 ≤ k, 0 ≤ m and k + m ≤ `Limits.shards`.
     package init(dataShards: Int, parityShards: Int) throws(VaultError) {
         guard dataShards >= 1, parityShards >= 0, dataShards + parityShards <= Limits.shards else {
-            throw .refused("erasure code \(dataShards)+\(parityShards)")
+            throw .refused("invalid erasure code \(dataShards)+\(parityShards)")
         }
         self.dataShards = dataShards
         self.parityShards = parityShards

@@ -72,10 +72,10 @@ extension PackRecord {
         let (found, expected) = (FragmentHeader(bytes), header(index))
         if found == expected, Fragment.digest(of: bytes) == fragments[index].digest { return nil }
         if let found, found != expected {
-            return "by its head it is fragment \(found.index) of pack \(found.pack)"
+            return "its header identifies it as fragment \(found.index) of pack \(found.pack)"
         }
         let isCut = bytes.count < Fragment.headerBytes + expected.shardSize
-        return isCut ? "it was cut short" : "its bytes were altered"
+        return isCut ? "truncated" : "its bytes were altered"
     }
 }
 

@@ -23,7 +23,7 @@ final class AbandonableCalls: Sendable {
         _ call: @escaping @Sendable () throws -> Value
     ) async throws -> Value {
         guard calls.withLock({ $0.abandoned }) < Limits.abandonedCalls else {
-            throw VaultError.away(place: place, reason: "earlier calls have not come back")
+            throw VaultError.away(place: place, reason: "earlier I/O calls are still blocked")
         }
         let answer = Answer<Value>()
         return try await withTaskCancellationHandler {

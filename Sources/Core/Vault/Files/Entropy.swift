@@ -12,7 +12,7 @@ enum Entropy {
         return [UInt8](unsafeUninitializedCapacity: count) { buffer, filled in
             // It fails for too many bytes, or where the kernel has no generator.
             let status = getentropy(buffer.baseAddress, count)
-            precondition(status == 0, "the system gives no random bytes")
+            precondition(status == 0, "the system's random number generator failed")
             filled = count
         }
     }

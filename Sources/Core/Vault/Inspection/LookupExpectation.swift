@@ -28,7 +28,8 @@ final class LookupExpectation {
         let pack = record.pack.pack
         guard let locations = Location.all(pack: pack, entries: record.pack.entries) else {
             findings[pack, default: []].append(
-                Finding(.damage, "catalogue record \(position.number)", "its entries contradict"))
+                Finding(
+                    .damage, "catalogue record \(position.number)", "its entries are inconsistent"))
             return
         }
         guard !record.isCollected else {
@@ -77,7 +78,7 @@ final class LookupExpectation {
         var findings = rowFindings
         if !reachesApplied {
             findings.append(
-                Finding(.damage, store.path, "it has taken in records that the catalogue lacks"))
+                Finding(.damage, store.path, "it indexes records that are not in the catalogue"))
         }
         do {
             let position: UInt64 = applied == nil ? 0 : 1
@@ -94,7 +95,7 @@ final class LookupExpectation {
         } catch { findings.append(Finding(.damage, store.path, "\(error)")) }
         if (applied.map { $0.number + 1 } ?? 0) < tail.next {
             findings.append(
-                Finding(.warning, store.path, "it is behind; the next open brings it up"))
+                Finding(.warning, store.path, "out of date; the next start updates it"))
         }
         return findings
     }

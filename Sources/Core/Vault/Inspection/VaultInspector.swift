@@ -25,7 +25,7 @@ package struct VaultInspector: Sendable {
         walk = CatalogueWalk(
             directory: Catalogue.folder(configuration.directory),
             signer: CatalogueSigner(
-                sign: { _ in throw VaultError.refused("an inspection signs nothing") },
+                sign: { _ in throw VaultError.refused("an inspection cannot sign records") },
                 verify: verify))
     }
 
@@ -42,7 +42,7 @@ package struct VaultInspector: Sendable {
                 findings.append(
                     Finding(
                         .warning, "\(file)@\(tail.headless == nil ? tail.offset : 0)",
-                        "a crash cut an append short; the next open cuts it off"))
+                        "incomplete append after a crash; the next start removes it"))
             }
             findings += expected?.compareEnd(with: tail) ?? []
         } catch { findings += (expected?.rowFindings ?? []) + [Finding(error)] }
@@ -75,7 +75,7 @@ package struct VaultInspector: Sendable {
             let finding =
                 exists
                 ? Finding(.damage, path, "it cannot be read: \(error); delete it to rebuild it")
-                : Finding(.warning, path, "there is none; the next open builds it anew")
+                : Finding(.warning, path, "missing; the next start rebuilds it")
             return (nil, finding)
         }
     }
@@ -136,11 +136,11 @@ package struct VaultInspector: Sendable {
                     Digest(hex: name).map { !known.contains($0) } ?? true
                 }.map {
                     Finding(
-                        .warning, "provider \(provider.name), fragment \($0)",
-                        "the catalogue does not name it")
+                        .warning, "storage backend \(provider.name), fragment \($0)",
+                        "not in the catalogue")
                 }
                 findings += page.strays.map {
-                    Finding(.warning, "provider \(provider.name), \($0)", "not a fragment")
+                    Finding(.warning, "storage backend \(provider.name), \($0)", "not a fragment")
                 }
                 cursor = page.next
             } while cursor != nil

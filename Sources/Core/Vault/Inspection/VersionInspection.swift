@@ -16,7 +16,7 @@ package struct InspectedVersion: Sendable {
 extension VaultError {
     /// What an inspection says of a version of which the catalogue has nothing.
     package static func unnamed(_ locator: Identifier) -> VaultError {
-        .damaged(place: "locator \(locator)", reason: "the catalogue names no pack")
+        .damaged(place: "locator \(locator)", reason: "the catalogue lists no pack for it")
     }
 }
 
@@ -83,7 +83,8 @@ extension VaultInspector {
         }
         guard Location.isWhole(locations) else {
             throw VaultError.damaged(
-                place: "locator \(locator)", reason: "the catalogue names only a part of it")
+                place: "locator \(locator)", reason: "the catalogue lists only some of its segments"
+            )
         }
         var hasher = ContentHasher(secret: keys.secret)
         let size = locations.last?.content.contentRange.upperBound ?? 0
@@ -95,7 +96,7 @@ extension VaultInspector {
             let source = PackSource.memory(try await packs.fetch(location.pack))
             do { sidecar = try Vault.open(location, keys, source, into: &content) } catch {
                 throw VaultError.damaged(
-                    place: "locator \(locator), pack \(location.pack)", reason: "it does not open")
+                    place: "locator \(locator), pack \(location.pack)", reason: "decryption failed")
             }
             hasher.update(content[start...])
         }
@@ -119,7 +120,7 @@ extension VaultInspector {
         mutating func fetch(_ id: Identifier) async throws -> [UInt8] {
             if let last, last.id == id { return last.bytes }
             guard let place = places[id] else {
-                throw VaultError.damaged(place: "pack \(id)", reason: "the catalogue lacks it")
+                throw VaultError.damaged(place: "pack \(id)", reason: "not in the catalogue")
             }
             let record = try inspector.walk.record(file: place.file, offset: place.offset)
             let bytes = try await inspector.fragments.fetch(record).pack

@@ -64,14 +64,16 @@ package struct Keyring: Sendable {
         _ bytes: [UInt8], of owner: Identifier, wrapping: [SymmetricKey]
     ) throws(VaultError) {
         func damaged(_ reason: String) -> VaultError {
-            .damaged(place: "compartment \(owner)", reason: reason)
+            .damaged(place: "key scope \(owner)", reason: reason)
         }
         guard let wire = try? WireKeyring(serializedBytes: bytes), wire.unknownFields.data.isEmpty,
             wire.patient.isEmpty || wire.patient.count == Identifier.size,
             let subject = Identifier(wire.subject), let handle = Identifier(wire.handle),
             let newest = wire.epochs.map(\.number).max()
-        else { throw damaged("its keyring does not decode") }
-        guard handle == owner else { throw damaged("another's keyring lies in its place") }
+        else { throw damaged("its keyring cannot be decoded") }
+        guard handle == owner else {
+            throw damaged("the stored keyring belongs to another key scope")
+        }
         var ringKeys: [UInt32: SymmetricKey] = [:]
         for epoch in wire.epochs {
             let bound = Self.bound(wire, epoch: epoch.number)

@@ -99,7 +99,9 @@ package final class Keystore: Sendable {
         guard let handle = Identifier(bytes), let keyring = try keyring(handle),
             keyring.compartment.patient == key.patient,
             keyring.compartment.sensitivityClass == key.sensitivityClass
-        else { throw VaultError.damaged(place: store.path, reason: "a compartment's row is wrong") }
+        else {
+            throw VaultError.damaged(place: store.path, reason: "a key scope's row is malformed")
+        }
         // Not the keyring: it may have been renewed since.
         cached.withLock { $0.handles[key] = handle }
         return keyring.compartment

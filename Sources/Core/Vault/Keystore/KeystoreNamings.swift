@@ -67,7 +67,8 @@ extension Keystore {
             }
         }
         guard isSound else {
-            throw VaultError.damaged(place: store.path, reason: "the row of a naming is malformed")
+            throw VaultError.damaged(
+                place: store.path, reason: "a pending commit's row is malformed")
         }
     }
 

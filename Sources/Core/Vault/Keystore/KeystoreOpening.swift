@@ -30,7 +30,7 @@ struct KeystoreOpening {
             guard try applied() == nil else {
                 throw VaultError.damaged(
                     place: file.path,
-                    reason: "it is missing or altered, and no keyring opens without it")
+                    reason: "missing or altered; no keyring can be decrypted without it")
             }
             if readOnly { return .plain }
             if isNew { return try establish(.fresh()) }
@@ -133,7 +133,8 @@ struct KeystoreOpening {
     /// A keyring's row under the keys to come.
     func rewrapped(_ row: [UInt8], key: [UInt8], _ generation: Generation) throws -> [UInt8] {
         guard let handle = Identifier(key.dropFirst()) else {
-            throw VaultError.damaged(place: store.path, reason: "a keyring's row has a wrong key")
+            throw VaultError.damaged(
+                place: store.path, reason: "a keyring's row has an invalid key")
         }
         return try Keyring(row, of: handle, wrapping: generation.candidates(handle, keys))
             .encoded(generation.wrapping(handle, keys))

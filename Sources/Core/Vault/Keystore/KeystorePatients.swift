@@ -39,7 +39,7 @@ extension Keystore {
             SealedValue.open(sealed, under: $0, binding: row)
         }.first
         guard let patient = opened.flatMap({ Identifier($0) }) else {
-            throw VaultError.damaged(place: store.path, reason: "a patient's row is wrong")
+            throw VaultError.damaged(place: store.path, reason: "a patient's row is malformed")
         }
         return patient
     }

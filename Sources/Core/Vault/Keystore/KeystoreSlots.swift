@@ -34,7 +34,7 @@ extension Keystore {
     ) throws -> NewSlot {
         let renewals = self.renewals.load(ordering: .acquiring)
         guard let keyring = try keyring(compartment.handle) else {
-            throw VaultError.refused("compartment \(compartment.handle) is not kept here")
+            throw VaultError.refused("key scope \(compartment.handle) is not in this keystore")
         }
         let slot = try Slot(keys, locator: locator, keyring: keyring)
         return NewSlot(
@@ -84,14 +84,14 @@ extension Keystore {
             return nil
         }
         func damaged(_ reason: String) -> VaultError {
-            .damaged(place: "slot of locator \(locator)", reason: reason)
+            .damaged(place: "key slot of locator \(locator)", reason: reason)
         }
-        guard let slot = Slot(bytes) else { throw damaged("it does not decode") }
+        guard let slot = Slot(bytes) else { throw damaged("cannot be decoded") }
         guard let keyring = try keyring(slot.handle) else {
-            throw damaged("its compartment is not kept here")
+            throw damaged("its key scope is not in this keystore")
         }
         guard let root = keyring.slotRoots[slot.epoch] else {
-            throw damaged("it is of another epoch than its compartment's keys")
+            throw damaged("its epoch differs from that of its key scope")
         }
         return OpenedSlot(
             keys: try slot.open(locator, root: root), compartment: keyring.compartment)
@@ -141,7 +141,7 @@ extension Keystore {
         try renewing.withLock { _ in
             guard let old = try read(locator) else { throw VaultError.unknown(locator: locator) }
             guard let keyring = try keyring(compartment.handle) else {
-                throw VaultError.refused("compartment \(compartment.handle) is not kept here")
+                throw VaultError.refused("key scope \(compartment.handle) is not in this keystore")
             }
             let slot = try Slot(old.keys, locator: locator, keyring: keyring)
             var batch = WriteBatch()

@@ -17,7 +17,7 @@ package struct Slot: Sendable {
         handle = keyring.compartment.handle
         epoch = keyring.compartment.epoch
         guard let root = keyring.slotRoots[epoch] else {
-            throw VaultError.damaged(place: "compartment \(handle)", reason: "no key for its epoch")
+            throw VaultError.damaged(place: "key scope \(handle)", reason: "no key for its epoch")
         }
         sealed = try SealedValue.seal(
             keys.dataKey.bytes + keys.secret.bytes, under: Self.key(root, locator),
@@ -29,7 +29,7 @@ package struct Slot: Sendable {
     /// Throws `damaged`, naming the locator, where the slot is not what was sealed for it.
     package func open(_ locator: Identifier, root: KeyRoot) throws(VaultError) -> VersionKeys {
         guard sealed.count >= Slot.sealedBytes else {
-            throw .damaged(place: "slot of locator \(locator)", reason: "it was cut short")
+            throw .damaged(place: "key slot of locator \(locator)", reason: "truncated")
         }
         guard
             let keys = SealedValue.open(
@@ -38,8 +38,8 @@ package struct Slot: Sendable {
             keys.count == 2 * Digest.size, let secret = Digest(keys[Digest.size...])
         else {
             throw .damaged(
-                place: "slot of locator \(locator)",
-                reason: "it was altered, or is another version's")
+                place: "key slot of locator \(locator)",
+                reason: "altered, or belongs to another version")
         }
         return VersionKeys(dataKey: SymmetricKey(data: keys[..<Digest.size]), secret: secret)
     }

@@ -51,11 +51,11 @@ extension FragmentStore {
     func checkCold() throws(VaultError) {
         guard let tier, let cold else { return }
         guard tier.afterDays >= 1 else {
-            throw .refused("packs cannot go to cold providers before a day has passed")
+            throw .refused("coldAfterDays must be at least 1")
         }
         guard cold.eligible.count >= cold.code.count else {
             throw .refused(
-                "\(cold.code.count) fragments of a cold pack need as many cold providers, "
+                "\(cold.code.count) fragments of a cold pack need as many cold backends, "
                     + "\(cold.eligible.count) are configured")
         }
     }

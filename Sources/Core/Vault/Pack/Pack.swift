@@ -50,14 +50,14 @@ struct Pack: Sendable {
             (1...PackTable.format).contains(bytes[Self.formatPlace]),
             bytes[(Self.formatPlace + 1)..<Self.headBytes] == id.bytes[...],
             bytes.suffix(Self.end.count) == Self.end[...]
-        else { throw damaged("its head or its end is wrong") }
+        else { throw damaged("its header or trailer is invalid") }
         let end = bytes.count - Self.end.count
         guard let table = PackTable(bytes, end: end, keys: keys.packKeys(id)) else {
-            throw damaged("the table of contents does not open")
+            throw damaged("the table of contents cannot be decrypted")
         }
         guard let contents = try? WirePackContents(serializedBytes: table.contents),
             contents.unknownFields.data.isEmpty
-        else { throw damaged("the table of contents does not decode") }
+        else { throw damaged("the table of contents cannot be decoded") }
         let entries = contents.entries.compactMap(PackEntry.init)
         var position = Self.headBytes
         for entry in entries where entry.offset == position { position += entry.size }

@@ -41,7 +41,7 @@ package final class HostedFragments: Sendable {
     /// Throws `VaultError` where this node's disk fails.
     package func answer(_ bytes: [UInt8], of member: Identifier) async throws -> HostedReply {
         guard let (shelf, call) = FragmentCall.read(bytes) else {
-            return HostedReply(.refused("this is no call for fragments"))
+            return HostedReply(.refused("invalid fragment request"))
         }
         let place = try guest(member).place(shelf)
         switch call {

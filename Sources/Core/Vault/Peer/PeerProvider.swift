@@ -21,7 +21,7 @@ package struct PeerProvider: StorageBackend {
     private var shelf = Shelf.fragments
 
     private static let nowhere: Way = { _ in
-        throw Unreached("this command does not ask other members' nodes")
+        throw Unreached("this command does not contact other members' nodes")
     }
 
     /// One that cannot be asked yet.
@@ -96,14 +96,16 @@ package struct PeerProvider: StorageBackend {
     }
 
     private func digest(_ name: String) throws(VaultError) -> Digest {
-        guard let digest = Digest(hex: name) else { throw .refused("\(name) names no fragment") }
+        guard let digest = Digest(hex: name) else {
+            throw .refused("\(name) is not a valid fragment name")
+        }
         return digest
     }
 
-    private var unclear: VaultError { away("its reply cannot be read") }
+    private var unclear: VaultError { away("invalid response") }
 
     private func away(_ reason: String) -> VaultError {
-        .away(place: "provider \(name)", reason: reason)
+        .away(place: "storage backend \(name)", reason: reason)
     }
 
     /// What a call brought; `nil` where there is no such fragment.
@@ -115,14 +117,15 @@ package struct PeerProvider: StorageBackend {
         }
         try Task.checkCancellation()
         switch result {
-        case nil: throw away("it took too long")
+        case nil: throw away("the request timed out")
         case .failure(let error):
-            throw away((error as? Unreached)?.reason ?? "it cannot be asked")
+            throw away((error as? Unreached)?.reason ?? "the request failed")
         case .success(let reply):
             switch FragmentReply(reply) {
             case .done(let answer): return answer
             case .absent: return nil
-            case .full(let reason): throw VaultError.full(place: "provider \(name), \(reason)")
+            case .full(let reason):
+                throw VaultError.full(place: "storage backend \(name), \(reason)")
             case .refused(let reason): throw away(reason)
             case nil: throw unclear
             }

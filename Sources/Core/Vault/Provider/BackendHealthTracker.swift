@@ -94,7 +94,7 @@ final class BackendHealthTracker: Sendable {
                 state.entries[provider]?.standing.lastFragment = fragment
             case .late:
                 state.entries[provider]?.standing.failures += 1
-                state.entries[provider]?.standing.problem = "it does not answer in time"
+                state.entries[provider]?.standing.problem = "requests time out"
                 state.entries[provider]?.avoidedUntil = until
             case .failed(let error):
                 state.entries[provider]?.standing.failures += 1

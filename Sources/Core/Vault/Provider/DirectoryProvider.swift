@@ -25,7 +25,7 @@ package struct DirectoryProvider: StorageBackend {
         self.name = name
         self.path = path
         self.jurisdiction = jurisdiction
-        calls = AbandonableCalls(place: "provider \(name)")
+        calls = AbandonableCalls(place: "storage backend \(name)")
     }
 
     private var temporary: String { "\(path)/tmp" }
@@ -107,7 +107,8 @@ package struct DirectoryProvider: StorageBackend {
 
     private func page(after cursor: String?) throws -> ProviderPage {
         guard Posix.exists(path) else {
-            throw VaultError.away(place: "provider \(name)", reason: "there is no \(path)")
+            throw VaultError.away(
+                place: "storage backend \(name)", reason: "\(path) does not exist")
         }
         var page = ProviderPage()
         let all = try Posix.names(in: path).filter { $0 != "tmp" }

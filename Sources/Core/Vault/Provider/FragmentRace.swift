@@ -49,7 +49,7 @@ struct FragmentRace {
 
     /// Nothing more is waited for.
     mutating func end() {
-        for index in open { failures[index] = "no answer in time" }
+        for index in open { failures[index] = "the request timed out" }
         open = []
     }
 

@@ -33,7 +33,7 @@ extension FragmentStore {
             throw VaultError.unrecoverable(
                 pack: record.pack, good: race.good.count, needed: needed,
                 failures: race.failures.sorted { $0.key < $1.key }.map { index, reason in
-                    "provider \(record.fragments[index].provider): \(reason)"
+                    "storage backend \(record.fragments[index].provider): \(reason)"
                 })
         }
         // Whether those are there that nobody asked for: of own files that shows at a glance.

@@ -40,7 +40,7 @@ extension FragmentStore {
         guard size == Fragment.headerBytes + record.code.shardSize(of: record.size) else {
             standings.note(size == nil ? .missing : .wrong, of: provider.name, fragment: name)
             throw VaultError.damaged(
-                place: "provider \(provider.name), fragment \(name)",
+                place: "storage backend \(provider.name), fragment \(name)",
                 reason: size.map { "\($0) bytes" } ?? "missing")
         }
     }

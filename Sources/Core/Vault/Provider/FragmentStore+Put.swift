@@ -25,7 +25,7 @@ extension FragmentStore {
         guard places.count == code.count else {
             throw VaultError.providersUnavailable(
                 durable: 0, needed: code.dataShards + margin,
-                failures: ["\(places.count) providers may take \(code.count) fragments"])
+                failures: ["\(places.count) backends are eligible for \(code.count) fragments"])
         }
         let shards = Fragment.cut(pack.bytes, id: pack.id, code: code)
         let (digests, failures) = try await Unbroken.run { await write(shards, to: places) }
@@ -43,7 +43,7 @@ extension FragmentStore {
         throw VaultError.providersUnavailable(
             durable: code.count - failures.count, needed: needed,
             failures: failures.sorted { $0.key < $1.key }.map {
-                "provider \(places[$0].name): \($1)"
+                "storage backend \(places[$0].name): \($1)"
             })
     }
 

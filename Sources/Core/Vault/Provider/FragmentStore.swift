@@ -36,14 +36,14 @@ struct FragmentStore: Sendable {
         nearPatienceMilliseconds = configuration.patience.nearMilliseconds
         self.standings = standings ?? BackendHealthTracker(providers)
         guard Set(providers.map(\.name)).count == providers.count else {
-            throw .refused("two providers share a name")
+            throw .refused("two storage backends have the same name")
         }
         guard eligible.count >= code.count else {
             let outside = providers.filter { !(residency?.allows($0) ?? true) }.map {
                 "\($0.name) (\($0.jurisdiction ?? "no jurisdiction"))"
             }.joined(separator: ", ")
             throw .refused(
-                "\(code.count) fragments need as many providers, \(eligible.count) are configured"
+                "\(code.count) fragments need as many backends, \(eligible.count) are configured"
                     + (outside.isEmpty ? "" : "; the residency policy excludes \(outside)")
                     + (draining.isEmpty
                         ? "" : "; drained: \(draining.sorted().joined(separator: ", "))"))
@@ -72,9 +72,9 @@ struct FragmentStore: Sendable {
     func read(_ record: PackRecord, _ index: Int) async throws -> ArraySlice<UInt8> {
         let fragment = record.fragments[index]
         let name = record.name(index)
-        let place = "provider \(fragment.provider), fragment \(name)"
+        let place = "storage backend \(fragment.provider), fragment \(name)"
         guard let provider = provider(fragment) else {
-            throw VaultError.damaged(place: place, reason: "no such provider is configured")
+            throw VaultError.damaged(place: place, reason: "this storage backend is not configured")
         }
         let bytes = try await asked(provider, name) { try await provider.get(name) }
         guard let bytes else {

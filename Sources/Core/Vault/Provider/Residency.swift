@@ -16,7 +16,7 @@ package struct Residency: Hashable, Sendable {
     /// Why nothing may lie under a jurisdiction, in words; `nil` where it may.
     package func excludes(_ jurisdiction: String?) -> String? {
         if allows(jurisdiction) { return nil }
-        let law = jurisdiction.map { "under the law of \($0)" } ?? "under a law that nobody named"
+        let law = jurisdiction.map { "under the law of \($0)" } ?? "in an unspecified jurisdiction"
         return "\(law), and the residency policy allows "
             + jurisdictions.sorted().joined(separator: ", ")
     }

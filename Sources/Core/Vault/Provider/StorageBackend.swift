@@ -108,7 +108,8 @@ extension StorageBackend {
         try await put(name, bytes[...])
         guard try await get(name) == bytes else {
             throw VaultError.damaged(
-                place: "provider \(self.name)", reason: "it gives other bytes than it got")
+                place: "storage backend \(self.name)",
+                reason: "the bytes read back differ from those written")
         }
         try await delete(name)
     }

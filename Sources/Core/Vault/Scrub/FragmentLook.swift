@@ -43,7 +43,8 @@ extension FragmentStore {
         if let answer { return try answer.get() }
         try Task.checkCancellation()
         standings.note(.late, of: provider.name, fragment: name)
-        throw VaultError.away(place: "provider \(provider.name)", reason: "no answer in time")
+        throw VaultError.away(
+            place: "storage backend \(provider.name)", reason: "the request timed out")
     }
 
     /// Whether a fragment may stay where the catalogue places it: at a provider that may have it,

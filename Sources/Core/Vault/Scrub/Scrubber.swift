@@ -323,7 +323,8 @@ extension Scrubber {
             shared.state.drain = drain
             let isStuck = outcome.stuck > 0
             shared.problem =
-                outcome.problem ?? (isStuck ? "no other provider takes what is drained" : nil)
+                outcome.problem
+                ?? (isStuck ? "no other storage backend accepts the drained fragments" : nil)
             if shared.problem != nil {
                 shared.drainsAt = .now + .seconds(Scrubber.retrySeconds)
             }

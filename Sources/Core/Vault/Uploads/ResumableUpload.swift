@@ -101,7 +101,8 @@ package struct ResumableUpload: Sendable {
     /// Ends the content. What it is committed to is known from here on.
     package mutating func seal(sidecar: [UInt8]) async throws -> SealedVersion {
         guard sidecar.count <= Limits.sidecarBytes, !isWhole else {
-            throw VaultError.refused("a sidecar beyond \(Limits.sidecarBytes) bytes, or a second")
+            throw VaultError.refused(
+                "only one sidecar of up to \(Limits.sidecarBytes) bytes is allowed")
         }
         do {
             try await wake()
@@ -191,7 +192,7 @@ package struct ResumableUpload: Sendable {
     /// Gets ready for more: what filled no pack goes into a new segment.
     private mutating func wake() async throws {
         guard content == nil else { return }
-        guard !isWhole else { throw VaultError.refused("the content has ended") }
+        guard !isWhole else { throw VaultError.refused("the content is already complete") }
         let locations = try vault.catalogue.begun(locator)
         let segment = UInt32(clamping: locations.count)
         let rest = try await read(Self.rest(segment)) ?? []

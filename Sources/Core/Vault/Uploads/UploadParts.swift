@@ -78,7 +78,7 @@ struct UploadParts: Sendable {
         guard
             let part = SealedValue.open(
                 Array(bytes.dropFirst(salt.count)), under: key(name, salt), binding: [])
-        else { throw VaultError.damaged(place: path, reason: "it does not open") }
+        else { throw VaultError.damaged(place: path, reason: "decryption failed") }
         return part
     }
 

@@ -36,16 +36,16 @@ package struct LostCatalogue: Sendable {
         defer { lock.release() }
         guard FileSystem.exists(directory.genesis) else {
             throw NodeError(
-                .notFound, "\(directory.path) holds no network: there is no genesis.cairn",
-                hint: "name the data directory of a node with --data DIR")
+                .notFound, "\(directory.path) holds no network: genesis.cairn is missing",
+                hint: "specify a node's data directory with --data DIR")
         }
         let isThere =
             try FileSystem.exists(directory.catalogue)
             && !FileSystem.names(in: directory.catalogue).isEmpty
         guard !isThere else {
             throw NodeError(
-                .conflict, "\(directory.catalogue) holds a catalogue",
-                hint: "where cairn verify --data says that it is damaged, move it away, and keep it"
+                .conflict, "\(directory.catalogue) already holds a catalogue",
+                hint: "if cairn verify --data reports it as damaged, move it away and keep it"
             )
         }
         let identity = try NodeIdentity.open(directory)
