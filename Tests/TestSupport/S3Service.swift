@@ -56,11 +56,11 @@ package final class S3Service: Sendable {
 
     /// How requests for keys below a prefix end from now on; as they should without a mode.
     package func set(_ mode: String?, below prefix: String) throws {
-        let lines = faults.withLock { faults in
+        try faults.withLock { faults in
             faults[prefix] = mode
-            return faults.map { "\($0) \($1)\n" }.joined()
+            let lines = faults.map { "\($0) \($1)\n" }.joined()
+            try Data(lines.utf8).write(to: URL(filePath: folder + "/faults"), options: .atomic)
         }
-        try Data(lines.utf8).write(to: URL(filePath: folder + "/faults"), options: .atomic)
     }
 
     /// What boto3 does: `put KEY FILE`, `get KEY FILE` or `list PREFIX`.
