@@ -16,6 +16,8 @@ package struct LostCatalogue: Sendable {
         package let packs: Int
         /// Packs of which something is left and too little, and why.
         package let lost: [String]
+        /// Backends that could not be listed, and why. No pack depended on them.
+        package let unlisted: [String]
     }
 
     /// - Parameter peers: how other members' nodes are reached that keep fragments.
@@ -27,33 +29,45 @@ package struct LostCatalogue: Sendable {
     /// Reads all packs, which takes as long as reading all that is stored.
     ///
     /// - Throws: `NodeError`: `conflict` while a node holds the folder, and where it has a
-    ///   catalogue; `notFound` where there is no network in it.
+    ///   catalogue; `notFound` where there is no network in it; `unavailable` if backends that
+    ///   cannot be listed or read may hold missing packs.
     package func rebuild() async throws -> Outcome {
         let lock = try directory.lock()
         defer { lock.release() }
         guard FileSystem.exists(directory.genesis) else {
             throw NodeError(
-                .notFound, "\(directory.path) holds no network: there is no genesis.cairn",
-                hint: "name the data directory of a node with --data DIR")
+                .notFound, "\(directory.path) holds no network: genesis.cairn is missing",
+                hint: "specify a node's data directory with --data DIR")
         }
         let isThere =
             try FileSystem.exists(directory.catalogue)
             && !FileSystem.names(in: directory.catalogue).isEmpty
         guard !isThere else {
             throw NodeError(
-                .conflict, "\(directory.catalogue) holds a catalogue",
-                hint: "where cairn verify --data says that it is damaged, move it away, and keep it"
+                .conflict, "\(directory.catalogue) already holds a catalogue",
+                hint: "if cairn verify --data reports it as damaged, move it away and keep it"
             )
         }
         let identity = try NodeIdentity.open(directory)
         let state = try RocksLedgerStore(directory: directory.state, readOnly: true)
         defer { state.close() }
         let ties = ProviderTies(directory, identity, LedgerState(store: state), peers)
-        let outcome = try await CatalogueRebuild.run(
-            try ties.connect(try ProvidersFile.configuration(directory)),
-            storageRootKey: identity.keys.storageRoot,
-            earlierRootKeys: identity.keys.earlierStorageRoots,
-            signer: CatalogueSigning.signer(identity.keys))
-        return Outcome(packs: outcome.packs, lost: outcome.lost.map { "\($0)" })
+        do {
+            let outcome = try await CatalogueRebuild.run(
+                try ties.connect(try ProvidersFile.configuration(directory)),
+                storageRootKey: identity.keys.storageRoot,
+                earlierRootKeys: identity.keys.earlierStorageRoots,
+                signer: CatalogueSigning.signer(identity.keys))
+            return Outcome(
+                packs: outcome.packs, lost: outcome.lost.map { "\($0)" }, unlisted: outcome.unlisted
+            )
+        } catch let error as CatalogueRebuild.Incomplete {
+            throw NodeError(
+                .unavailable,
+                "no catalogue was written, because unavailable backends may hold missing packs: "
+                    + error.failures.joined(separator: "; "),
+                hint: "restore access and run the command again; if a backend is lost for good, "
+                    + "point its entry in providers.json at an empty directory")
+        }
     }
 }
