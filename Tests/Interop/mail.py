@@ -1,13 +1,17 @@
 #!/usr/bin/env python3
 """A mail server for tests (aiosmtpd): takes mail from one account, at three ports, and prints it.
 
-usage: mail.py FOLDER
+usage: mail.py FOLDER [NAME [MECHANISM...]]
 FOLDER gets the server's certificate, server.pem. The first line on stdout has the ports: one that
 speaks TLS from the first byte, one that goes over to it (STARTTLS), one that has none. Then comes one
 line for each mail, as JSON: sender, receivers and lines.
+
+NAME is the certificate's subject alternative name (DNS:localhost). The MECHANISMs of AUTH are not
+offered. While FOLDER/busy exists, every receiver is refused, with its address in the reply.
 """
 import asyncio
 import json
+import os
 import ssl
 import subprocess
 import sys
@@ -15,10 +19,11 @@ import sys
 from aiosmtpd.smtp import SMTP, AuthResult, LoginPassword
 
 folder = sys.argv[1]
+name, *excluded = sys.argv[2:] or ["DNS:localhost"]
 certificate, key = f"{folder}/server.pem", f"{folder}/server.key"
 subprocess.run(
     ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-     "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost", "-days", "2",
+     "-subj", "/CN=localhost", "-addext", f"subjectAltName={name}", "-days", "2",
      "-keyout", key, "-out", certificate],
     check=True, capture_output=True)
 context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
@@ -26,6 +31,12 @@ context.load_cert_chain(certificate, key)
 
 
 class Printer:
+    async def handle_RCPT(self, server, session, envelope, address, options):
+        if os.path.exists(f"{folder}/busy"):
+            return f"451 <{address}> try again later"
+        envelope.rcpt_tos.append(address)
+        return "250 OK"
+
     async def handle_DATA(self, server, session, envelope):
         print(json.dumps({
             "sender": envelope.mail_from, "receivers": envelope.rcpt_tos,
@@ -34,7 +45,7 @@ class Printer:
 
 
 def check(server, session, envelope, mechanism, login):
-    return AuthResult(success=login == LoginPassword(b"cairn", b"secret"))
+    return AuthResult(success=login == LoginPassword(b"cairn", b"secret"), handled=False)
 
 
 async def main():
@@ -45,7 +56,7 @@ async def main():
             return SMTP(
                 Printer(), hostname="localhost", tls_context=later,
                 require_starttls=later is not None, authenticator=check, auth_required=True,
-                auth_require_tls=later is not None)
+                auth_require_tls=later is not None, auth_exclude_mechanism=excluded)
         server = await asyncio.get_running_loop().create_server(talk, "127.0.0.1", 0, ssl=first)
         ports.append(server.sockets[0].getsockname()[1])
     print(*ports, flush=True)

@@ -87,11 +87,14 @@ package struct MailServer: Sendable {
 
     private func hand(over text: [String], to receiver: MailAddress) async throws {
         let (tls, host, domain, startTLS) = (tls, host, sender.domain, startTLS)
+        // SNI takes no IP address (RFC 6066 section 3). Without a name, NIOSSL requires the address
+        // it connected to among the certificate's subject alternative names.
+        let name = (try? SocketAddress(ipAddress: host, port: port)) == nil ? host : nil
         let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .connectTimeout(MailServer.connectTimeout)
             .connect(host: host, port: port) { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let handler = try NIOSSLClientHandler(context: tls, serverHostname: host)
+                    let handler = try NIOSSLClientHandler(context: tls, serverHostname: name)
                     let first: any ChannelHandler =
                         startTLS ? StartTLS(handler, domain: domain) : handler
                     try channel.pipeline.syncOperations.addHandler(first)
@@ -102,17 +105,14 @@ package struct MailServer: Sendable {
         try await channel.executeThenClose { inbound, outbound in
             var talk = MailTalk(pieces: inbound.makeAsyncIterator(), outbound: outbound)
             try await talk.expect("220")
-            try await talk.say("EHLO \(sender.domain)", "250")
-            if let account {
-                let plain = Array("\0\(account.user)\0\(account.password)".utf8)
-                try await talk.say("AUTH PLAIN \(Base64.encode(plain))", "235")
-            }
+            let extensions = try await talk.say("EHLO \(sender.domain)", "250")
+            if let account { try await talk.authenticate(account, extensions: extensions) }
             try await talk.say("MAIL FROM:<\(sender)>", "250")
             try await talk.say("RCPT TO:<\(receiver)>", "25")
             try await talk.say("DATA", "354")
             try await talk.say(text.joined(separator: "\r\n") + "\r\n.", "250")
             // It is taken: what comes after that changes nothing.
-            try? await talk.say("QUIT", "221")
+            _ = try? await talk.say("QUIT", "221")
         }
     }
 }
@@ -131,13 +131,40 @@ private struct MailTalk {
         self.outbound = outbound
     }
 
-    mutating func say(_ text: String, _ code: String) async throws {
-        try await outbound.write(ByteBuffer(string: text + "\r\n"))
-        try await expect(code)
+    /// Logs in (RFC 4954) with PLAIN, or with LOGIN if the server offers that but not PLAIN, as
+    /// Exchange does.
+    ///
+    /// - Parameter extensions: the lines of the reply to EHLO.
+    mutating func authenticate(
+        _ account: (user: String, password: String), extensions: [String]
+    ) async throws {
+        // Older servers write `AUTH=LOGIN`.
+        let offered = extensions.dropFirst()
+            .map { $0.dropFirst(4).uppercased().split { $0 == " " || $0 == "=" } }
+            .filter { $0.first == "AUTH" }.flatMap { $0.dropFirst() }
+        func encoded(_ text: String) -> String { Base64.encode(Array(text.utf8)) }
+        if offered.isEmpty || offered.contains("PLAIN") {
+            try await say("AUTH PLAIN " + encoded("\0\(account.user)\0\(account.password)"), "235")
+        } else if offered.contains("LOGIN") {
+            try await say("AUTH LOGIN", "334")
+            try await say(encoded(account.user), "334")
+            try await say(encoded(account.password), "235")
+        } else {
+            throw MailServer.Refusal(
+                description: "the mail server offers neither AUTH PLAIN nor AUTH LOGIN")
+        }
     }
 
-    mutating func expect(_ code: String) async throws {
-        while try answers.next(code) == nil {
+    @discardableResult
+    mutating func say(_ text: String, _ code: String) async throws -> [String] {
+        try await outbound.write(ByteBuffer(string: text + "\r\n"))
+        return try await expect(code)
+    }
+
+    @discardableResult
+    mutating func expect(_ code: String) async throws -> [String] {
+        while true {
+            if let lines = try answers.next(code) { return lines }
             guard let piece = try await pieces.next() else {
                 throw MailServer.Refusal(description: "the mail server hung up")
             }
