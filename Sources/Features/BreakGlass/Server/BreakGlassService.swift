@@ -54,8 +54,8 @@ package final class BreakGlassService: Sendable {
     let silence = Mutex(RateLimiter())
     /// Of what others keep for members whose node is away; there once this node reaches any.
     package let opener = Mutex<(any EmergencySetSource)?>(nil)
-    /// Patients' own records that were opened, and of which nobody outside was told yet.
-    private let opened = Mutex<Set<Identifier>>([])
+    /// Called with each Patient record of this member that is opened, to notify the patient.
+    package let onOpened = Mutex<(@Sendable (Identifier) -> Void)?>(nil)
     /// How people showed that it was them, as far as somebody asked.
     let confirmations = Mutex<[Digest: Confirmation]>([:])
     /// Moves whenever copies of others' records have come.
@@ -139,6 +139,11 @@ package final class BreakGlassService: Sendable {
         waiting.continuation.yield(glass)
         // From here on its node is asked, for what was noted just now.
         if let other { shares.expect(partner: other) }
+        // Before any waiting: after a crash the journal opens the records again.
+        let own = identity.member.bytes.field
+        for row in try find(wanted) where try ledger.record(row.record)?.custodian == own {
+            note(opened: row.record)
+        }
         let isFinal = try await settle(glass, since: start)
         if let other, try ledger.member(other) != nil {
             _ = try await wait(for: arrivals, until: start + BreakGlassService.givenWithin) {
@@ -146,10 +151,6 @@ package final class BreakGlassService: Sendable {
             }
         }
         let patients = try open(glass)
-        let own = identity.member.bytes.field
-        for row in try find(wanted) where try ledger.record(row.record)?.custodian == own {
-            note(opened: row.record)
-        }
         return (glass.id, patients, !isFinal)
     }
 
@@ -168,15 +169,7 @@ package final class BreakGlassService: Sendable {
     /// Has the patient told outside of this node: somebody in an emergency looks into no inbox.
     ///
     /// - Parameter patient: their record, which this member keeps.
-    package func note(opened patient: Identifier) { opened.withLock { _ = $0.insert(patient) } }
-
-    /// Those that were opened since the last time.
-    package func takeOpened() -> Set<Identifier> {
-        opened.withLock { opened in
-            defer { opened = [] }
-            return opened
-        }
-    }
+    package func note(opened patient: Identifier) { onOpened.withLock { $0 }?(patient) }
 
     /// Has a share that the ledger does not know yet, where another member is asked.
     func expect(_ glass: BrokenGlass) {
