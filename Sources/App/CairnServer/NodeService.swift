@@ -93,6 +93,7 @@ struct NodeService: Service {
         var machine = MachineStatusLogger(logger: logger)
         var providers = BackendStatusLogger(logger: logger)
         var scrub = ScrubStatusLogger(logger: logger)
+        var mail = MailStatusLogger(logger: logger)
         while !Task.isCancelled {
             if let status = node.follower?.status {
                 let now = (connected: status.isConnected, problem: status.problem)
@@ -130,6 +131,7 @@ struct NodeService: Service {
             machine.tell(node)
             providers.tell(node)
             scrub.tell(node)
+            mail.tell(node)
             if !isHalted, let halted = node.engine.halted, halted.code == .halted {
                 isHalted = true
                 logger.critical(

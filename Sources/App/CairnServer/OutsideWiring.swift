@@ -55,6 +55,8 @@ private enum NewsMail {
                 id: "\(Identifier(using: &random))")
         } catch let refusal as MailServer.Refusal {
             throw NodeError(.unavailable, refusal.description)
+        } catch {
+            throw NodeError(.unavailable, "the connection to the mail server failed")
         }
     }
 }

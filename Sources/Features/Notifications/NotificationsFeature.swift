@@ -1,4 +1,5 @@
 import AccessPolicy
+import BreakGlass
 package import FeatureKit
 package import FoundationEssentials
 import LedgerCore
@@ -12,7 +13,12 @@ package enum NotificationsFeature: NodeFeature {
         let services = context.services
         services.add(LedgerEventCache(context.records.reader, services))
         services.add(RecentActs(context.records.state, services))
-        services.add(NoticeDelivery(try Subscriptions(context.access)))
+        let subscriptions = try Subscriptions(context.access)
+        services.add(NoticeDelivery(subscriptions))
+        let (queue, clock) = (subscriptions.breakGlassMail, context.clock)
+        context.access.emergencies.onOpened.withLock {
+            $0 = { queue.add($0, untilMs: clock() + Subscriptions.givenUpMs) }
+        }
     }
 }
 
@@ -61,5 +67,9 @@ private final class NoticeDelivery: BackgroundWorker, ErasureParticipant {
 
     func willErase(_ erasure: WireErasureState) async {
         if sendsMail.load(ordering: .acquiring) { await subscriptions.writeAboutErasure(erasure) }
+    }
+
+    func erase(_ records: [Identifier], for erasure: Digest) throws {
+        try subscriptions.breakGlassMail.remove(records)
     }
 }

@@ -9,16 +9,7 @@ struct MailTests {
     @Test func itSaysNothingOfWhatHappened() async throws {
         let service = try await MailService.start()
         let folder = service.folder
-        let configuration = """
-            {"mailServer": "localhost:\(service.ports.startTLS)", "mailStartTLS": true,
-             "mailFrom": "cairn@hospital.example", "mailUser": "cairn",
-             "mailPassword": "\(folder.path)/password",
-             "mailCertificates": "\(folder.path)/server.pem"}
-            """
-        try folder.write(Data("secret\n".utf8), to: "password")
-        try folder.write(Data(configuration.utf8), to: "serve.json")
-        let node = try await RunningServer.start(
-            folder.path + "/node", arguments: ["--config", folder.path + "/serve.json"])
+        let node = try await service.startNode()
         let client = try await node.client()
         let body =
             #"{"resourceType":"Subscription","status":"requested","reason":"news","#
@@ -74,6 +65,92 @@ struct MailTests {
             }
         }
         #expect(try service.mails().count { $0.receivers == mail.receivers } == 1)
+        #expect(try await node.stop().exit == 0)
+    }
+
+    /// Exchange offers LOGIN but not PLAIN.
+    @Test(arguments: ["PLAIN", "LOGIN"])
+    func theAuthMechanismIsOneThatIsOffered(excluded: String) async throws {
+        let service = try await MailService.start(without: [excluded])
+        try await service.send()
+        #expect(try service.mails().count == 1)
+        let refusal = await #expect(throws: MailServer.Refusal.self) {
+            try await service.send(password: "wrong")
+        }
+        #expect(refusal?.description.contains("535") == true)
+    }
+
+    @Test(arguments: [true, false])
+    func aServerGivenByAddressNeedsACertificateForIt(startTLS: Bool) async throws {
+        let service = try await MailService.start(name: "IP:127.0.0.1")
+        try await service.send(host: "127.0.0.1", startTLS: startTLS)
+        #expect(try service.mails().count == 1)
+        let other = try await MailService.start(name: "DNS:localhost,IP:127.0.0.2")
+        for (server, trusts) in [(service, false), (other, true)] {
+            let refusal = await #expect(throws: MailServer.Refusal.self) {
+                try await server.send(host: "127.0.0.1", startTLS: startTLS, trusts: trusts)
+            }
+            #expect(refusal?.description.contains("certificate") == true)
+        }
+    }
+
+    /// The subscription also has a payload, which changes nothing in the mail.
+    @Test func aFailedMailIsLoggedCountedAndSentAfterARestart() async throws {
+        let service = try await MailService.start()
+        try service.folder.write(Data(), to: "busy")
+        var node = try await service.startNode()
+        let client = try await node.client()
+        #expect(try await client.get("/metrics").text.contains("\ncairn_mail_failures 0\n"))
+        func subscribe(_ content: String) async throws -> HTTPAnswer {
+            let body = """
+                {"resourceType":"Subscription","status":"requested","reason":"news",
+                "criteria":"urn:cairn:topic:inbox","channel":{"type":"email",
+                "endpoint":"mailto:ada@home.example","payload":"application/fhir+json",
+                "_payload":{"extension":[{"valueCode":"\(content)","url":
+                "http://hl7.org/fhir/uv/subscriptions-backport/StructureDefinition/\
+                backport-payload-content"}]}}}
+                """
+            return try await client.send("POST", "/fhir/Subscription", Data(body.utf8))
+        }
+        #expect(try await subscribe("full-resource").status == 422)
+        let made = try await subscribe("empty")
+        #expect(made.status == 201 && made.text.contains(#""payload":"text/plain""#), "\(made)")
+        try await Network.eventually("the failure is logged") {
+            (node.stderr.contains("cannot send mail"), node.stderr)
+        }
+        #expect(node.stderr.contains("code 451") && !node.stderr.contains("home.example"))
+        let metrics = try await client.get("/metrics").text
+        #expect(metrics.contains(try Regex("\ncairn_mail_failures [1-9]")), "\(metrics)")
+        try await node.kill()
+
+        try FileManager.default.removeItem(at: service.folder.url("busy"))
+        node = try await service.startNode()
+        try await Network.eventually("the mail is sent") {
+            (try service.mails().count == 1, node.stderr)
+        }
+        let lines = try service.mails().flatMap(\.lines)
+        #expect(lines.contains("Content-Type: text/plain; charset=us-ascii"))
+        #expect(!lines.joined().contains("resourceType"))
+        #expect(try await node.stop().exit == 0)
+    }
+
+    /// Without a mail server the notice stays queued, so only the erasure can remove it.
+    @Test func erasureRemovesAQueuedBreakGlassMail() async throws {
+        let folder = try TempFolder("queued")
+        let node = try await RunningServer.start(folder.path + "/node")
+        let client = try await node.client()
+        let record = #"{"resourceType":"Patient","id":"ann","identifier":[{"value":"4711"}]}"#
+        #expect(try await client.send("PUT", "/fhir/Patient/ann", Data(record.utf8)).status == 201)
+        let queue = node.data + "/notices/break-glass"
+        for (arguments, isQueued) in [
+            (["person", "grant", "privacy-officer", try await Self.id(client)], false),
+            (["emergency", "open", "4711", "--reason", "unconscious"], true),
+            (["erase", "Patient/ann", "--ground", "unlawful", "--out", folder.path + "/c"], false),
+        ] {
+            let result = try await node.run(arguments)
+            #expect(result.exit == 0, "\(result)")
+            #expect(FileManager.default.fileExists(atPath: queue) == isQueued, "\(arguments)")
+        }
         #expect(try await node.stop().exit == 0)
     }
 
@@ -140,10 +217,15 @@ private struct MailService {
     let process: ChildProcess
     let ports: (tls: Int, startTLS: Int, clear: Int)
 
-    static func start() async throws -> MailService {
+    /// - Parameters:
+    ///   - name: the subject alternative name of its certificate.
+    ///   - excluded: AUTH mechanisms that it does not offer.
+    static func start(
+        name: String = "DNS:localhost", without excluded: [String] = []
+    ) async throws -> MailService {
         let folder = try TempFolder("mail")
         let script = CairnBinary.repository.appending(path: "Tests/Interop/mail.py").path
-        let process = try ChildProcess(python, [script, folder.path])
+        let process = try ChildProcess(python, [script, folder.path, name] + excluded)
         try await Network.eventually("the mail server listens") {
             (process.stdout.contains("\n"), process.stderr)
         }
@@ -151,6 +233,33 @@ private struct MailService {
         try #require(ports.count == 3)
         return MailService(
             folder: folder, process: process, ports: (ports[0], ports[1], ports[2]))
+    }
+
+    /// Starts a node that sends its mail here; each call uses the same data directory.
+    func startNode() async throws -> RunningServer {
+        let configuration = """
+            {"mailServer": "localhost:\(ports.startTLS)", "mailStartTLS": true,
+             "mailFrom": "cairn@hospital.example", "mailUser": "cairn",
+             "mailPassword": "\(folder.path)/password",
+             "mailCertificates": "\(folder.path)/server.pem"}
+            """
+        try folder.write(Data("secret\n".utf8), to: "password")
+        try folder.write(Data(configuration.utf8), to: "serve.json")
+        return try await RunningServer.start(
+            folder.path + "/node", arguments: ["--config", folder.path + "/serve.json"])
+    }
+
+    /// Sends one mail with implicit TLS or STARTTLS, trusting this server's certificate or not.
+    func send(
+        host: String = "localhost", startTLS: Bool = true, password: String = "secret",
+        trusts: Bool = true
+    ) async throws {
+        let sender = try #require(MailAddress("cairn@hospital.example"))
+        let own = [UInt8](try Data(contentsOf: folder.url("server.pem")))
+        try await MailServer(
+            host: host, port: startTLS ? ports.startTLS : ports.tls, startTLS: startTLS,
+            sender: sender, account: ("cairn", password), certificates: trusts ? own : nil
+        ).send(to: sender, subject: "x", [], date: "Mon, 02 Mar 2026 10:00:00 +0000", id: "1")
     }
 
     func mails() throws -> [Mail] {

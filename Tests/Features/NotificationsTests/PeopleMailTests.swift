@@ -8,6 +8,8 @@ import Identity
 import LedgerCore
 import NodeSupport
 @testable import NodeTestSupport
+@testable import Notifications
+import RecordStore
 import Synchronization
 import Testing
 
@@ -83,6 +85,53 @@ extension SubscriptionTests {
         try await test.stop()
     }
 
+    /// The node stops before it has looked up the address; then the mail server is down.
+    @Test func aBreakGlassMailSurvivesRestarts() async throws {
+        let folder = try TestFolder()
+        var test = try await TestNode(folder.path)
+        let hospital = try SharingParty(test.node, test.caller)
+        let ada = try await Speaking(.patient, at: hospital)
+        let patient = try await hospital.put(
+            "Patient", "41",
+            ada.identifier + #","telecom":[{"system":"email","value":"ada@home.example"}]"#)
+        var wanted = WireWantedPatient()
+        wanted.value = "\(ada.person)"
+        _ = try await test.node.access.emergencies.breakGlass(
+            wanted, reason: "unconscious", at: nil,
+            by: AccessRequest(test.caller, purpose: .etreat, workstation: ""))
+        let queue = test.directory.notices + "/break-glass"
+        let stored = String(decoding: try Data(contentsOf: URL(filePath: queue)), as: UTF8.self)
+        #expect(!stored.contains("\(patient)"))
+        try await test.stop()
+
+        var outside = Line().transport
+        outside.notices?.mail = { _ in throw NodeError(.unavailable, "down") }
+        test = try await TestNode(folder.path, outside: outside)
+        try await TwoNodes.eventually("sending has failed") {
+            test.node.subscriptions.mailFailures.reason == "down"
+        }
+        #expect(!FileManager.default.fileExists(atPath: queue))
+        try await test.stop()
+
+        let mails = Mutex([String]())
+        outside.notices?.mail = { address in mails.withLock { $0.append(address) } }
+        test = try await TestNode(folder.path, outside: outside)
+        try await TwoNodes.eventually("she is written to") {
+            mails.withLock { $0 } == ["ada@home.example"]
+        }
+        try await test.stop()
+    }
+
+    @Test func anExpiredMailIsCountedAsDropped() async throws {
+        let folder = try TestFolder()
+        let test = try await TestNode(folder.path)
+        let subscriptions = test.node.subscriptions
+        try subscriptions.writeOnce(to: test.caller.person, at: "ada@home.example", untilMs: 1)
+        await subscriptions.look()
+        #expect(subscriptions.mailFailures.dropped == 1 && subscriptions.ids.isEmpty)
+        try await test.stop()
+    }
+
     /// The glass can be broken while the disk takes nothing that is to be sent.
     @Test func aMailOfAnEmergencyIsTriedAgain() async throws {
         let folder = try TestFolder()
@@ -106,8 +155,9 @@ extension SubscriptionTests {
         try files.removeItem(atPath: notices)
         try Data().write(to: URL(filePath: notices))
         test.node.access.emergencies.note(opened: patient)
-        // Nothing shows that an attempt has failed.
-        try await Task.sleep(for: .seconds(2))
+        try await TwoNodes.eventually("an attempt has failed") {
+            test.node.subscriptions.mailFailures.attempts > 0
+        }
         #expect(mails.withLock { $0 } == [])
         try files.removeItem(atPath: notices)
         try await TwoNodes.eventually("she is written to") {

@@ -35,7 +35,9 @@ extension Subscriptions {
         guard !kept.isOver(atMs: now) else {
             // By a clock that was ahead, nothing ends for good.
             let certainMs = access.records.committer.engine.certainMs(now)
-            if kept.isOver(atMs: certainMs) { try end(id) }
+            guard kept.isOver(atMs: certainMs) else { return }
+            try end(id)
+            if kept.once, !kept.active { countDroppedMail() }
             return
         }
         guard !kept.once else { return }
@@ -65,6 +67,13 @@ extension Subscriptions {
                     PatientNotification(
                         notice: Notice(kind: .written, atMs: now, about: "\(copy.row.record)"),
                         subject: subject))
+            }
+        }
+        if let type = kept.filter.type {
+            news = try news.filter { one in
+                let record = Identifier(hex: one.notice.about)
+                return try record.flatMap { try access.records.index.found(record: $0) }?.row.type
+                    == type
             }
         }
         let saves =

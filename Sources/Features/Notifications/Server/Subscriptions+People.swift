@@ -14,9 +14,11 @@ extension Subscriptions {
     /// Blocks that are looked through at once.
     private static let blocksMax: UInt64 = 64
     /// How long a mail server may be away: a week.
-    private static let givenUpMs: UInt64 = 7 * 86_400_000
+    static let givenUpMs: UInt64 = 7 * 86_400_000
     /// Between two attempts to open somebody's record: a minute.
     private static let againMs: UInt64 = 60_000
+    /// Logged instead of the error itself, which may name the record.
+    private static let notQueued = "the recipient's record cannot be read, or the mail not stored"
 
     /// Up to where the ledger was looked through, and when the last emergency was escalated that
     /// somebody was written to about: in decimal digits.
@@ -33,9 +35,6 @@ extension Subscriptions {
         var waiting: [Identifier: UInt64] = [:]
         /// When these are tried again.
         var nextMs: UInt64 = 0
-        /// Patient records that were opened in an emergency, and about which no mail is under way
-        /// yet: when each is tried next, and when it is given up.
-        var opened: [Identifier: (nextMs: UInt64, untilMs: UInt64)] = [:]
     }
 
     /// Looks through what is new on the ledger.
@@ -75,7 +74,10 @@ extension Subscriptions {
                     progress.waiting[person] = nil
                 } catch {
                     // Its bytes may be with a provider that is away.
-                    if now >= untilMs { progress.waiting[person] = nil }
+                    countFailedMail(Subscriptions.notQueued)
+                    guard now >= untilMs else { continue }
+                    progress.waiting[person] = nil
+                    countDroppedMail()
                 }
             }
             progress.nextMs = now + Subscriptions.againMs
@@ -94,20 +96,25 @@ extension Subscriptions {
     func writeAboutErasure(_ erasure: WireErasureState) async {
         for record in erasure.records.compactMap({ Identifier($0) }) {
             // No erasure waits for a record that does not open.
-            try? await write(toPatient: record)
+            do { try await write(toPatient: record) } catch { countDroppedMail() }
         }
     }
 
     /// Writes to those whose records were opened in an emergency.
-    func writeAboutEmergencies(_ progress: inout PeopleProgress) async {
+    func writeAboutEmergencies() async {
         let now = access.clock()
-        for record in access.emergencies.takeOpened() {
-            progress.opened[record] = (now, now + Subscriptions.givenUpMs)
-        }
-        for (record, times) in progress.opened where times.nextMs <= now {
-            // The disk may be full, or the record's bytes with a provider that is away.
-            let isDone = (try? await write(toPatient: record)) != nil || now >= times.untilMs
-            progress.opened[record] = isDone ? nil : (now + Subscriptions.againMs, times.untilMs)
+        for (record, item) in breakGlassMail.all where item.nextMs <= now {
+            do {
+                try await write(toPatient: record)
+                try breakGlassMail.remove([record])
+            } catch {
+                // The disk may be full, or the record's storage backend offline.
+                countFailedMail(Subscriptions.notQueued)
+                breakGlassMail.postpone(record, toMs: now + Subscriptions.againMs)
+                if now >= item.untilMs, (try? breakGlassMail.remove([record])) != nil {
+                    countDroppedMail()
+                }
+            }
         }
     }
 

@@ -9,10 +9,11 @@ extension Subscriptions {
     /// Is there until the node has seen that its subscriptions come from a backup.
     static func restored(_ folder: String) -> String { folder + "/restored" }
 
-    /// Whether a backup takes a file of this folder: a subscription, or up to where people were
-    /// written to. Without that nobody would hear of a key that came between backup and restore.
+    /// Whether a backup takes a file of this folder: a subscription, queued mail, or up to where
+    /// people were written to. Without that nobody would hear of a key that came between backup
+    /// and restore.
     static func isKept(_ name: String) -> Bool {
-        Identifier(hex: name) != nil || name == peoplePlace
+        Identifier(hex: name) != nil || name == peoplePlace || name == BreakGlassMailQueue.fileName
     }
 
     /// Has the subscriptions of this folder begin again at the next start.

@@ -30,7 +30,11 @@ extension Subscriptions {
                 if isCurrent() {
                     if transport.mail != nil {
                         try? await writeAboutPeople(&people)
-                        await writeAboutEmergencies(&people)
+                        await writeAboutEmergencies()
+                    } else {
+                        let now = access.clock()
+                        try? breakGlassMail.remove(
+                            breakGlassMail.all.filter { $0.value.untilMs <= now }.keys)
                     }
                     await look()
                     for id in due() { group.addTask { [self] in await send(id, transport) } }
@@ -111,11 +115,19 @@ extension Subscriptions {
         _ kept: WireSubscription, _ transport: NoticeTransport
     ) async throws {
         if kept.isMail {
-            guard let mail = transport.mail else {
-                throw NodeError(.unavailable, "this node sends no mail")
+            do {
+                guard let mail = transport.mail else {
+                    throw NodeError(.unavailable, "this node has no mail server configured")
+                }
+                return try await mail(
+                    String(kept.endpoint.dropFirst(SubscriptionDocument.mailScheme.count)))
+            } catch {
+                // A connection that is cancelled at shutdown has not failed.
+                if !Task.isCancelled {
+                    countFailedMail((error as? NodeError)?.message ?? "the mail was not accepted")
+                }
+                throw error
             }
-            return try await mail(
-                String(kept.endpoint.dropFirst(SubscriptionDocument.mailScheme.count)))
         }
         let body = SubscriptionDocument.message(
             kind, Known(kept: kept, problem: nil),

@@ -18,6 +18,8 @@ package final class Subscriptions: Sendable {
     let access: AccessControl
     let folder: String
     private let seal: AccessSeal
+    let breakGlassMail: BreakGlassMailQueue
+    let failures = Mutex(MailFailures())
 
     struct Entry: Sendable {
         var kept: WireSubscription
@@ -54,6 +56,7 @@ package final class Subscriptions: Sendable {
         self.access = access
         folder = access.directory.notices
         seal = AccessSeal(access.identity)
+        breakGlassMail = BreakGlassMailQueue(folder: folder, seal: seal)
         guard FileSystem.exists(folder) else { return }
         let isRestored = FileSystem.exists(Subscriptions.restored(folder))
         for name in try FileSystem.names(in: folder) {

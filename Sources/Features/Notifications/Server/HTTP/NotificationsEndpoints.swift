@@ -1,4 +1,5 @@
 import FHIRAPI
+import FeatureKit
 package import HTTPKit
 import HTTPTypes
 import Hummingbird
@@ -54,6 +55,15 @@ extension NotificationsFeature: EndpointProvider {
             documentation: .subscriptionEventsByPost
         ) { try await $0.answerSubscriptions($1) },
     ]
+
+    package static func prepare(_ handlers: Handlers) {
+        let subscriptions = handlers.node.subscriptions
+        handlers.metrics.onScrape { registry in
+            let failures = subscriptions.mailFailures
+            registry.gauge("cairn_mail_failures").set(Double(failures.attempts))
+            registry.gauge("cairn_mail_dropped").set(Double(failures.dropped))
+        }
+    }
 }
 
 extension NotificationsFeature: TopicProvider {

@@ -1,0 +1,33 @@
+import FeatureKit
+import Logging
+import Notifications
+
+/// Logs mail that failed or was dropped, without addresses or patient data.
+struct MailStatusLogger {
+    let logger: Logger
+    private var logged = MailFailures()
+    private var repeatAt = ContinuousClock.now
+
+    /// Between two lines with the same reason: in an outage every queued mail is retried.
+    private static let pause = Duration.seconds(60)
+
+    init(logger: Logger) { self.logger = logger }
+
+    /// Logs what is new since the last call.
+    mutating func tell(_ node: CairnNode) {
+        let now = node.subscriptions.mailFailures
+        if now.attempts > logged.attempts, now.reason != logged.reason || repeatAt <= .now {
+            logger.warning(
+                "cannot send mail; retrying",
+                metadata: ["why": "\(now.reason)", "attempts": "\(now.attempts - logged.attempts)"])
+            (logged.attempts, logged.reason) = (now.attempts, now.reason)
+            repeatAt = .now + MailStatusLogger.pause
+        }
+        if now.dropped > logged.dropped {
+            logger.error(
+                "dropped mail that could not be sent",
+                metadata: ["mails": "\(now.dropped - logged.dropped)"])
+            logged.dropped = now.dropped
+        }
+    }
+}
