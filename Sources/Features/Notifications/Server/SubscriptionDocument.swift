@@ -68,12 +68,15 @@ package enum SubscriptionDocument {
         var draft = WireSubscription()
         let filters = try extensions(resource["_criteria"], [filter])
         if topic == .records {
-            let text = filters.first?.value["valueString"]?.string ?? ""
-            let name = ["patient=Patient/", "patient="].first { text.hasPrefix($0) } ?? ""
-            draft.patient = String(text.dropFirst(name.count))
-            guard filters.count == 1, !name.isEmpty, ReferenceTarget.isID(draft.patient) else {
-                throw problem("criteria", "one \(filter) says whose: patient=Patient/41")
+            guard filters.count == 1, let text = filters[0].value["valueString"]?.string,
+                let read = RecordFilter(criteria: text)
+            else {
+                throw problem(
+                    "criteria",
+                    "add one \(filter) extension, such as patient=Patient/41 or "
+                        + "Encounter?patient=Patient/41")
             }
+            draft.filter = read
         } else if !filters.isEmpty {
             throw problem("criteria", "this topic takes no filter")
         }
@@ -102,23 +105,18 @@ package enum SubscriptionDocument {
                 "channel.endpoint",
                 isMail ? "it is mailto: with an address" : "it is an https address")
         }
-        guard
-            !isMail
-                || ["payload", "_payload", "header", "extension"].allSatisfy({
-                    channel[$0] == nil
-                })
-        else {
-            throw problem("channel", "mail has a type and an endpoint: it says the same each time")
+        guard !isMail || (channel["header"] == nil && channel["extension"] == nil) else {
+            throw problem("channel", "an email channel takes no header and no extension")
         }
+        // Mail is the same plain text whichever media type is requested.
         let payload = channel["payload"]?.string
+        guard isMail || payload == nil || payload == NoticeCall.mediaType else {
+            throw problem("channel.payload", "use \(NoticeCall.mediaType)")
+        }
         let contents = try extensions(channel["_payload"], [content])
-        guard payload == nil || payload == NoticeCall.mediaType,
-            contents.allSatisfy({ $0.value["valueCode"]?.isString("empty") == true })
-        else {
+        guard contents.allSatisfy({ $0.value["valueCode"]?.isString("empty") == true }) else {
             throw problem(
-                "channel.payload",
-                "notices are \(NoticeCall.mediaType) with the content empty: what they are about "
-                    + "is read at $events")
+                "channel.payload", "use the payload content empty, and read details with $events")
         }
         for field in channel["header"]?.elements.compactMap(\.string) ?? [] {
             let name = "authorization:"
@@ -203,9 +201,7 @@ package enum SubscriptionDocument {
         if !kept.patient.isEmpty {
             writer.key("_criteria")
             writer.beginObject()
-            write(filter, "valueString", to: &writer) {
-                $0.string("patient=Patient/\(kept.patient)")
-            }
+            write(filter, "valueString", to: &writer) { $0.string(kept.filter.criteria) }
             writer.endObject()
         }
         if let problem = known.problem { writer.member("error", problem) }
@@ -214,13 +210,11 @@ package enum SubscriptionDocument {
         write(numbersOf: kept, to: &writer)
         writer.member("type", kept.channel)
         writer.member("endpoint", kept.endpoint)
-        if kept.channel != mail {
-            writer.member("payload", NoticeCall.mediaType)
-            writer.key("_payload")
-            writer.beginObject()
-            write(content, "valueCode", to: &writer) { $0.string("empty") }
-            writer.endObject()
-        }
+        writer.member("payload", kept.channel == mail ? "text/plain" : NoticeCall.mediaType)
+        writer.key("_payload")
+        writer.beginObject()
+        write(content, "valueCode", to: &writer) { $0.string("empty") }
+        writer.endObject()
         writer.endObject()
         if kept.untilMs > 0 {
             writer.member("end", Instant.format(Int64(clamping: kept.untilMs)))

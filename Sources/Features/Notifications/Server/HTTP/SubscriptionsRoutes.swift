@@ -73,8 +73,8 @@ extension Handlers {
         let reader = try reader(call)
         var subject: Identifier?
         if !draft.patient.isEmpty {
-            draft.patient = try reader.named(draft.patient, type: "Patient").fhirID
-            subject = try node.subject(ofPatient: draft.patient)
+            draft.filter.patient = try reader.named(draft.filter.patient, type: "Patient").fhirID
+            subject = try node.subject(ofPatient: draft.filter.patient)
         }
         let known = try node.subscriptions.add(draft, about: subject, by: reader.request)
         return Answer.json(
