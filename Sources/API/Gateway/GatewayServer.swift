@@ -73,8 +73,8 @@ package struct GatewayServer: Service {
             authenticator: authenticator,
             handlers: Handlers(
                 node: node, routes: routes, configuration: configuration, audience: audience,
-                clock: clock,
-                metrics: metrics, lifecycle: lifecycle, sessions: sessions, cookie: cookie,
+                clock: clock, metrics: metrics, logger: logger,
+                lifecycle: lifecycle, sessions: sessions, cookie: cookie,
                 authenticator: authenticator, live: LiveStreams(), answers: answers,
                 startedMs: clock()),
             budget: budget, connections: connections,

@@ -2,6 +2,7 @@ package import FeatureKit
 package import Hummingbird
 package import Identity
 import LedgerRuntime
+package import Logging
 package import RecordStore
 
 /// What handlers work with; each operation's handler is an extension in a file of its own.
@@ -13,6 +14,7 @@ package struct Handlers: Sendable {
     /// Milliseconds since 1970.
     package let clock: @Sendable () -> UInt64
     package let metrics: PrometheusRegistry
+    package let logger: Logger
     package let lifecycle: GatewayLifecycle
     package let sessions: Sessions
     package let cookie: SessionCookie
@@ -27,7 +29,7 @@ package struct Handlers: Sendable {
 
     package init(
         node: CairnNode, routes: RouteTable, configuration: GatewayConfiguration, audience: String,
-        clock: @escaping @Sendable () -> UInt64, metrics: PrometheusRegistry,
+        clock: @escaping @Sendable () -> UInt64, metrics: PrometheusRegistry, logger: Logger,
         lifecycle: GatewayLifecycle, sessions: Sessions, cookie: SessionCookie,
         authenticator: Authenticator, live: LiveStreams, answers: AnswerBudget, startedMs: UInt64
     ) {
@@ -37,6 +39,7 @@ package struct Handlers: Sendable {
         self.audience = audience
         self.clock = clock
         self.metrics = metrics
+        self.logger = logger
         self.lifecycle = lifecycle
         self.sessions = sessions
         self.cookie = cookie
