@@ -8,6 +8,7 @@ package import Hummingbird
 package import Identity
 package import LedgerCore
 import LedgerRuntime
+import Logging
 package import NodeSupport
 
 /// Staff who log in with the account that they have elsewhere (OpenID Connect).
@@ -20,9 +21,10 @@ extension Handlers {
             let provider = OpenIDProvider(
                 json: try FileSystem.read(path, limitBytes: OpenIDProvider.bytesMax))
         else {
+            logSignInFailure("accounts.json is invalid, or names an endpoint without TLS")
             throw NodeError(
-                .unavailable, "the list of accounts cannot be read",
-                hint: "tell the operator: docs/guides/applications.md shows what stands in it")
+                .unavailable, "the single sign-on configuration is invalid",
+                hint: "ask the operator to check accounts.json; see docs/guides/applications.md")
         }
         return provider
     }
@@ -62,12 +64,12 @@ extension Handlers {
         isAnew: Bool = false
     ) -> String {
         let fields = [
-            ("response_type", "code"), ("scope", "openid"), ("client_id", provider.client),
+            ("response_type", "code"), ("scope", provider.scope), ("client_id", provider.client),
             ("redirect_uri", back), ("state", attempt.state), ("nonce", attempt.nonce),
             ("code_challenge", PKCE.challenge(attempt.verifier) ?? ""),
             ("code_challenge_method", "S256"),
         ]
-        let anew = isAnew ? [("prompt", "login"), ("max_age", "0")] : []
+        let anew = isAnew ? provider.reauthentication : []
         let mark = provider.authorize.contains("?") ? "&" : "?"
         return "\(provider.authorize)\(mark)\(Handlers.form(fields + anew))"
     }
@@ -80,11 +82,13 @@ extension Handlers {
         guard let (secret, question) = cookie.away.held(call.head.headerFields),
             value("state") == OpenIDAttempt(secret: secret).state
         else {
+            logSignInFailure("the sign-in cookie is missing or does not match the state")
             throw NodeError(
                 .badRequest, "this log-in did not begin in this browser, or took over ten minutes",
                 hint: "begin again at the start page")
         }
         guard let code = value("code") else {
+            logSignInFailure("the provider sent no code" + Handlers.errorSuffix(value("error")))
             throw NodeError(
                 .forbidden, "the service with your account did not let you in",
                 hint: "begin again at the start page, or ask whoever looks after your account")
@@ -98,11 +102,27 @@ extension Handlers {
         let person = try await signedIn(code, attempt, provider, back).person
         guard let known = try node.people.person(person), known.member == node.identity.member,
             known.canAct(atMs: clock(), by: nil)
-        else { throw Handlers.strangeAccount }
+        else {
+            logSignInFailure("the account's person \(person) is not active at this member")
+            throw Handlers.strangeAccount
+        }
         let session = try beginSession(of: person)
         var response = leadOn(to: question.map { "\(Handlers.question)?\($0)" } ?? "/")
         response.headers[.setCookie] = cookie.set(session, isSecure: call.isSecure)
         return response
+    }
+
+    /// Logs why a sign-in failed; the person only learns that it did.
+    package func logSignInFailure(_ reason: String) {
+        logger.warning("single sign-on failed", metadata: ["why": "\(reason)"])
+    }
+
+    /// An OAuth error code for the log (RFC 6749 section 5.2); free text is left out.
+    private static func errorSuffix(_ code: String?) -> String {
+        guard let code, (1...64).contains(code.utf8.count),
+            code.utf8.allSatisfy({ (0x61...0x7a).contains($0) || $0 == UInt8(ascii: "_") })
+        else { return "" }
+        return " (\(code))"
     }
 
     /// Exchanges the code for an ID token, and that for a person; gives its digest, too.
@@ -112,6 +132,34 @@ extension Handlers {
         _ code: String, _ attempt: OpenIDAttempt, _ provider: OpenIDProvider, _ back: String,
         since start: ContinuousClock.Instant? = nil
     ) async throws -> (person: Identifier, evidence: Digest) {
+        let token = try await idToken(code, attempt, provider, back)
+        // The provider's times are whole seconds.
+        let ageSeconds: Double? = start.map { $0.duration(to: .now) / .seconds(1) + 1 }
+        let account: String
+        do {
+            account = try provider.account(
+                token, nonce: attempt.nonce, nowMs: clock(), signedInWithin: ageSeconds)
+        } catch { throw unconfirmed(error.reason) }
+        guard let person = provider.person(of: account) else {
+            logSignInFailure(
+                "accounts.json has no person for \(provider.accountClaim) \(account.prefix(256))")
+            throw Handlers.strangeAccount
+        }
+        return (person, Digest.sha256(Array(token.utf8)))
+    }
+
+    /// Logs the reason and returns the error that the person sees.
+    private func unconfirmed(_ reason: String) -> NodeError {
+        logSignInFailure(reason)
+        return NodeError(
+            .unavailable, "the identity provider did not confirm your identity",
+            hint: "try again, or use a login link or a personal key; the node's log has the reason")
+    }
+
+    /// Redeems the code at the token endpoint.
+    private func idToken(
+        _ code: String, _ attempt: OpenIDAttempt, _ provider: OpenIDProvider, _ back: String
+    ) async throws -> String {
         let form = Handlers.form(
             [
                 ("grant_type", "authorization_code"), ("code", code), ("redirect_uri", back),
@@ -122,22 +170,19 @@ extension Handlers {
             let both = [provider.client, secret].map(SearchLinks.encoded).joined(separator: ":")
             return "Basic \(Base64.encode(Array(both.utf8)))"
         }
-        let answer = try? await configuration.outside?.post(
-            provider.token, "application/x-www-form-urlencoded", Array(form.utf8),
-            GatewayLimits.formBodyBytesMax, credentials)
-        // The provider's times are whole seconds.
-        let ageSeconds: Double? = start.map { $0.duration(to: .now) / .seconds(1) + 1 }
-        guard let answer, answer.status == 200,
-            let token = try? JSONDocument(parsing: answer.body).root["id_token"]?.string,
-            let account = provider.account(
-                token, nonce: attempt.nonce, nowMs: clock(), signedInWithin: ageSeconds)
-        else {
-            throw NodeError(
-                .unavailable, "the service with your account did not confirm who you are",
-                hint: "try again, or do it without that: by a log-in link, or a key of your own")
+        let answer: OutsideAnswer?
+        do {
+            answer = try await configuration.outside?.post(
+                provider.token, "application/x-www-form-urlencoded", Array(form.utf8),
+                GatewayLimits.formBodyBytesMax, credentials)
+        } catch { throw unconfirmed("the request to the token endpoint failed: \(error)") }
+        let body = try? JSONDocument(parsing: answer?.body ?? [])
+        guard answer?.status == 200, let token = body?.root["id_token"]?.string else {
+            throw unconfirmed(
+                "the token endpoint returned status \(answer?.status ?? 0) and no ID token"
+                    + Handlers.errorSuffix(body?.root["error"]?.string))
         }
-        guard let person = provider.person(of: account) else { throw Handlers.strangeAccount }
-        return (person, Digest.sha256(Array(token.utf8)))
+        return token
     }
 
     package static let strangeAccount = NodeError(

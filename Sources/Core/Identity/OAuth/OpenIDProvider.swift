@@ -16,13 +16,47 @@ package struct OpenIDProvider: Decodable, Sendable {
     /// This node's `client_id` there, and its secret, where it has one.
     package let client: String
     package let secret: String?
-    /// Persons by the provider's `sub`.
+    /// Persons by the value of ``accountClaim``.
     private let accounts: [String: String]
+    private let claim: String?
+    private let scopes: [String]?
+    private let prompt: String?
+
+    /// The ID token claim that identifies an account. Entra ID's `sub` differs for each client, so
+    /// operators name `oid` there.
+    package var accountClaim: String { claim ?? "sub" }
+
+    /// The `scope` of the authentication request; always includes `openid`.
+    package var scope: String {
+        (["openid"] + (scopes ?? []).filter { $0 != "openid" }).joined(separator: " ")
+    }
+
+    /// The parameters that request a fresh authentication. Google rejects `prompt=login`, so the
+    /// value is configurable; `auth_time` is checked whatever was requested.
+    package var reauthentication: [(String, String)] {
+        (prompt == "" ? [] : [("prompt", prompt ?? "login")]) + [("max_age", "0")]
+    }
+
+    /// Why an ID token was rejected, for the operator's log.
+    package struct Rejection: Error {
+        package let reason: String
+    }
+
+    /// A claim of any JSON type; only strings and booleans have a text.
+    private struct ClaimValue: Decodable {
+        let text: String?
+
+        init(from decoder: any Decoder) throws {
+            let value = try decoder.singleValueContainer()
+            text = (try? value.decode(String.self)) ?? (try? value.decode(Bool.self))?.description
+        }
+    }
 
     private struct Claims: Decodable {
         let iss: String
         let sub: String
         let aud: JWTAudience
+        let azp: String?
         let exp: Double
         let nonce: String
         let iat: Double?
@@ -30,7 +64,7 @@ package struct OpenIDProvider: Decodable, Sendable {
         let authTime: Double?
 
         private enum CodingKeys: String, CodingKey {
-            case iss, sub, aud, exp, nonce, iat
+            case iss, sub, aud, azp, exp, nonce, iat
             case authTime = "auth_time"
         }
     }
@@ -47,7 +81,7 @@ package struct OpenIDProvider: Decodable, Sendable {
         self = read
     }
 
-    /// Whose account an ID token speaks of; `nil` where it is for another sign-in.
+    /// Validates an ID token and returns the value of its ``accountClaim``.
     ///
     /// Its signature is not looked at: it must come from the provider's own address over TLS
     /// (section 3.1.3.7, point 6).
@@ -56,18 +90,39 @@ package struct OpenIDProvider: Decodable, Sendable {
     ///   provider's own clock; `nil`: at any time.
     package func account(
         _ idToken: String, nonce: String, nowMs: UInt64, signedInWithin secondsMax: Double? = nil
-    ) -> String? {
+    ) throws(Rejection) -> String {
+        func require(_ holds: Bool, _ reason: String) throws(Rejection) {
+            guard holds else { throw Rejection(reason: reason) }
+        }
         guard idToken.utf8.count <= 16 * 1_024, let parts = try? CompactJWS(idToken),
             let claims = try? JSONDecoder().decode(Claims.self, from: Data(parts.payload)),
-            claims.iss == issuer, claims.aud.names == [client], claims.nonce == nonce,
-            claims.exp > Double(nowMs / 1_000)
-        else { return nil }
-        if let secondsMax {
-            guard let madeAt = claims.iat, let signedInAt = claims.authTime,
-                madeAt - signedInAt <= secondsMax
-            else { return nil }
+            let all = try? JSONDecoder().decode(
+                [String: ClaimValue].self, from: Data(parts.payload))
+        else {
+            throw Rejection(
+                reason: "the ID token is malformed or lacks iss, sub, aud, exp or nonce")
         }
-        return claims.sub
+        try require(claims.iss == issuer, "iss is \(claims.iss.prefix(256)), expected \(issuer)")
+        try require(claims.aud.names.contains(client), "aud does not include \(client)")
+        try require(
+            claims.aud.names.count == 1 || claims.azp == client,
+            "aud has several values and azp is not \(client)")
+        try require(claims.nonce == nonce, "nonce does not match this sign-in")
+        try require(claims.exp > Double(nowMs / 1_000), "the ID token has expired")
+        if let secondsMax {
+            guard let madeAt = claims.iat, let signedInAt = claims.authTime else {
+                throw Rejection(reason: "the ID token lacks auth_time or iat")
+            }
+            try require(
+                madeAt - signedInAt <= secondsMax, "auth_time shows no fresh authentication")
+        }
+        try require(
+            accountClaim != "email" || all["email_verified"]?.text != "false",
+            "email_verified is false")
+        guard let account = all[accountClaim]?.text else {
+            throw Rejection(reason: "the ID token has no string claim \(accountClaim)")
+        }
+        return account
     }
 
     /// The person of an account; `nil` where it is nobody's here.

@@ -43,6 +43,7 @@ extension Handlers {
         _ back: String
     ) async throws -> Response {
         guard let one = confirming.take(attempt.secret) else {
+            logSignInFailure("the break-glass confirmation has expired or was already used")
             throw NodeError(
                 .badRequest, "this emergency is open already, or took over ten minutes",
                 hint: "look for the patient, and open the records once more")
@@ -50,6 +51,7 @@ extension Handlers {
         let (person, evidence) = try await signedIn(
             code, attempt, provider, back, since: one.start)
         guard person == one.person, let known = try node.people.person(person) else {
+            logSignInFailure("the break-glass confirmation came from another person's account")
             throw NodeError(
                 .forbidden, "this is somebody else's account",
                 hint: "open the records once more, and sign in as yourself")
@@ -58,6 +60,7 @@ extension Handlers {
             person: person, member: known.member, roles: known.knownRoles, tier: .bound, key: nil,
             evidence: evidence)
         guard Permissions.mayBreakGlass(caller, home: node.identity.member) else {
+            logSignInFailure("the account's person \(person) may not use break-glass access")
             throw Handlers.strangeAccount
         }
         let answer = try await breakGlass(one.question, by: caller, call)
