@@ -34,15 +34,15 @@ struct BackendStatusLogger {
             ]
             logger.warning("\(what)", metadata: who.merging(more) { $1 })
         }
-        tell("a provider gave wrong bytes", provider.wrong, last?.wrong)
-        tell("a provider has lost fragments", provider.missing, last?.missing)
+        tell("a storage backend returned corrupt data", provider.wrong, last?.wrong)
+        tell("a storage backend has lost fragments", provider.missing, last?.missing)
         guard provider.problem != last?.problem else { return }
         if let problem = provider.problem {
             logger.warning(
-                "a provider is away: records open without it",
+                "a storage backend is offline; reading from the others",
                 metadata: who.merging(["why": "\(problem)"]) { $1 })
         } else if last?.problem != nil {
-            logger.notice("a provider is back", metadata: who)
+            logger.notice("a storage backend is online again", metadata: who)
         }
     }
 }

@@ -26,7 +26,7 @@ struct MachineStatusLogger {
         let aheadMs = try? node.finality.aheadMs
         if let aheadMs, !isBehind {
             logger.error(
-                "the newest block is dated ahead of this machine's clock: nothing is cosigned",
+                "the newest block is dated ahead of this machine's clock: cosigning is paused",
                 metadata: [
                     "seconds": "\(aheadMs / 1_000)",
                     "hint": "compare this machine's clock with the ordering node's",
@@ -37,15 +37,15 @@ struct MachineStatusLogger {
 
     private func tell(_ left: SpaceLeft) {
         switch left {
-        case .enough: logger.notice("there is enough space on the disk again")
+        case .enough: logger.notice("disk space is sufficient again")
         case .little:
             logger.warning(
-                "little space is left on the node's disk",
-                metadata: ["hint": "free some: writes are refused soon"])
+                "the node's disk is low on space",
+                metadata: ["hint": "free space, or writes will soon be refused"])
         case .tooLittle:
             logger.error(
-                "the node's disk is nearly full: writes are refused, reads go on",
-                metadata: ["hint": "free space on this disk; the node goes on by itself"])
+                "the node's disk is nearly full: writes are refused, reads continue",
+                metadata: ["hint": "free space on this disk; the node resumes automatically"])
         }
     }
 }

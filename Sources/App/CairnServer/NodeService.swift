@@ -26,19 +26,19 @@ struct NodeService: Service {
     func run() async throws {
         if let problem = node.access.emergencies.problem {
             logger.error(
-                "a journal of emergencies is lost, and another one is used",
+                "a break-glass journal is unavailable; using another one",
                 metadata: ["why": "\(problem)"])
         }
         if node.lostVersions > 0 {
             logger.warning(
-                "records are lost, and no search finds them: cairn verify names them",
+                "records are lost and missing from searches; cairn verify lists them",
                 metadata: ["versions": "\(node.lostVersions)"])
         }
         if !node.hasCurrentIndex {
             logger.warning(
                 """
-                an earlier version made the query index: visits open no records to other members, \
-                and emergency sets lack advance directives
+                the search index is from an earlier version: encounters grant other members no \
+                access, and emergency sets lack advance directives
                 """,
                 metadata: ["hint": "stop the node, and remove index/index.sqlite"])
         }
@@ -73,8 +73,9 @@ struct NodeService: Service {
     /// Has other members keep this one's keys, where its operator wants that.
     private func keepEscrow() async {
         await node.escrowKeeper.run(EscrowWiring.connect(node)) { problem in
-            guard let problem else { return logger.notice("other members keep this one's keys") }
-            logger.warning("keys are not with all who keep them", metadata: ["why": "\(problem)"])
+            guard let problem else { return logger.notice("key escrow is up to date") }
+            logger.warning(
+                "key escrow has not reached all holders", metadata: ["why": "\(problem)"])
         }
     }
 
@@ -111,20 +112,20 @@ struct NodeService: Service {
             if unfinished != node.eraser.problem {
                 unfinished = node.eraser.problem
                 if let unfinished {
-                    logger.warning("an erasure waits", metadata: ["why": "\(unfinished)"])
+                    logger.warning("an erasure is pending", metadata: ["why": "\(unfinished)"])
                 }
             }
             let stale = node.secrets.problem ?? node.unknownKeys?.message
             if unreplaced != stale {
                 unreplaced = stale
                 if let stale {
-                    logger.warning("a key cannot be replaced", metadata: ["why": "\(stale)"])
+                    logger.warning("cannot rotate a key", metadata: ["why": "\(stale)"])
                 }
             }
             if unshared != node.sharing.problem {
                 unshared = node.sharing.problem
                 if let unshared {
-                    logger.warning("records that are shared wait", metadata: ["why": "\(unshared)"])
+                    logger.warning("record sharing is delayed", metadata: ["why": "\(unshared)"])
                 }
             }
             telling.tell(node)
@@ -142,10 +143,12 @@ struct NodeService: Service {
                 waited = waits
                 if waits {
                     logger.error(
-                        "no space is left for the ordering node's next block",
-                        metadata: ["hint": "free space on this disk; the node goes on by itself"])
+                        "no disk space for the ordering node's next block",
+                        metadata: [
+                            "hint": "free space on this disk; the node resumes automatically"
+                        ])
                 } else {
-                    logger.notice("there is space for blocks again")
+                    logger.notice("disk space for blocks is available again")
                 }
             }
             try? await Task.sleep(for: .milliseconds(200))

@@ -12,8 +12,8 @@ package struct OutsideOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            "KEY URL" of a witness that is shown this log's checkpoints (C2SP tlog-witness); \
-            may stand several times.
+            "KEY URL" of a witness that cosigns this log's checkpoints (C2SP tlog-witness). \
+            Repeatable.
             """, valueName: "key url"))
     var witness: [String] = []
 
@@ -21,24 +21,24 @@ package struct OutsideOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             KEY of another log whose checkpoints this node cosigns as a witness, at \
-            /api/v1/witness; may stand several times.
+            /api/v1/witness. Repeatable.
             """, valueName: "key"))
     var witnessLog: [String] = []
 
-    @Option(help: "The URL of an RFC 3161 authority that stamps this node's checkpoints.")
+    @Option(help: "The URL of an RFC 3161 authority that timestamps this node's checkpoints.")
     var timestampAuthority: String?
 
-    @Option(help: "The authority's certificates, or those that issued them, in PEM.")
+    @Option(help: "A PEM file with the timestamp authority's certificates or their issuers.")
     var timestampCertificates: String?
 
-    @Flag(help: "Take no writes while a timestamp is late. (default: warn)")
+    @Flag(help: "Refuse writes while a timestamp is overdue. (default: warn)")
     var timestampRequired = false
 
     @Option(
         help: ArgumentHelp(
             """
-            HOST:PORT inside the operator's own network where people may be told of what concerns \
-            them, or applications publish their keys; may stand several times.
+            An internal HOST:PORT that may receive webhooks or serve applications' public keys. \
+            Repeatable.
             """, valueName: "host:port"))
     var noticeHost: [String] = []
 
@@ -55,13 +55,15 @@ package struct OutsideOptions: ParsableArguments {
         let logs = witnessLog.isEmpty ? settings.witnessLogs : witnessLog
         guard witnesses.count <= Self.countMax, logs.count <= Self.countMax else {
             throw CommandFailure.usage(
-                "at most \(Self.countMax) witnesses and logs are taken", hint: "name fewer")
+                "at most \(Self.countMax) witnesses and \(Self.countMax) logs are allowed",
+                hint: "specify fewer")
         }
         node.witnesses = try witnesses.map(Self.witness)
         node.witnessedLogs = try logs.map(Self.log)
         for names in [node.witnesses.map(\.key.name), node.witnessedLogs.map(\.name)]
         where Set(names).count < names.count {
-            throw CommandFailure.usage("a witness or log is named twice", hint: "name it once")
+            throw CommandFailure.usage(
+                "a witness or log is listed twice", hint: "remove the duplicate")
         }
         node.timestamps = try plan(settings)
     }
@@ -73,8 +75,8 @@ package struct OutsideOptions: ParsableArguments {
         let hosts = try (noticeHost.isEmpty ? settings.noticeHosts : noticeHost).map { text in
             guard let address = ListenAddress(text), address.port > 0 else {
                 throw CommandFailure.usage(
-                    "\(text) is no HOST:PORT",
-                    hint: "write for example --notice-host alerts.hospital.example:8443")
+                    "\(text) is not a valid HOST:PORT",
+                    hint: "for example --notice-host alerts.hospital.example:8443")
             }
             return "\(address.urlHost.lowercased()):\(address.port)"
         }
@@ -87,8 +89,8 @@ package struct OutsideOptions: ParsableArguments {
             key.algorithm == .cosignature, let address = ServerAddress(parts[1])
         else {
             throw CommandFailure.usage(
-                "a witness is not \"KEY URL\"",
-                hint: "write the key as name+hash+base64 of algorithm 4, a blank, and its http(s) "
+                "a witness must be given as \"KEY URL\"",
+                hint: "write the key as name+hash+base64 of algorithm 4, a space, and its http(s) "
                     + "address without /add-checkpoint")
         }
         return OutsideWitness(url: address.description, key: key)
@@ -109,13 +111,14 @@ package struct OutsideOptions: ParsableArguments {
             let other = timestampCertificates ?? settings.timestampCertificates
             guard other == nil, !isRequired else {
                 throw CommandFailure.usage(
-                    "no timestamp authority is named", hint: "add --timestamp-authority URL")
+                    "timestamp options require a timestamp authority",
+                    hint: "add --timestamp-authority URL")
             }
             return nil
         }
         guard let address = ServerAddress(url) else {
             throw CommandFailure.usage(
-                "\(url) is no address of a timestamp authority",
+                "\(url) is not a valid timestamp authority URL",
                 hint: "write it as http://host/path")
         }
         func ms(_ seconds: Int?, _ usual: UInt64) -> UInt64 {
@@ -125,13 +128,13 @@ package struct OutsideOptions: ParsableArguments {
         let window = ms(settings.timestampWindowSeconds, TimestampPlan.windowMsUsual)
         guard interval < window else {
             throw CommandFailure.usage(
-                "timestamps are asked for every \(interval / 1_000) s and late after "
-                    + "\(window / 1_000) s: each would be late",
+                "timestamps are requested every \(interval / 1_000) s but overdue after "
+                    + "\(window / 1_000) s: all would be overdue",
                 hint: "set timestampWindowSeconds well above timestampIntervalSeconds")
         }
         guard let path = timestampCertificates ?? settings.timestampCertificates else {
             throw CommandFailure.usage(
-                "the timestamp authority's certificates are not named",
+                "the timestamp authority's certificates are missing",
                 hint: "add --timestamp-certificates FILE")
         }
         let pem = try FileWriting.read(path, bytesMax: TimestampAuthority.certificatesBytesMax)
@@ -139,8 +142,8 @@ package struct OutsideOptions: ParsableArguments {
             let authority = try? TimestampAuthority(pem: text)
         else {
             throw CommandFailure.usage(
-                "\(path) holds no certificates in PEM",
-                hint: "save the authority's certificate, or that of who issued it")
+                "\(path) contains no PEM certificates",
+                hint: "use the authority's certificate or its issuer's")
         }
         return TimestampPlan(
             url: address.description, authority: authority, intervalMs: interval, windowMs: window,

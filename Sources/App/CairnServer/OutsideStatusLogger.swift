@@ -20,18 +20,18 @@ struct OutsideStatusLogger {
             tell("witness \(state.name)", state.problem, "has cosigned \(state.size) leaves")
         }
         guard let status = try? node.timestamps.status() else { return }
-        tell("timestamp authority", status.problem, "has stamped \(status.size) leaves")
+        tell("timestamp authority", status.problem, "has timestamped \(status.size) leaves")
         guard status.isLate != isLate else { return }
         isLate = status.isLate
         if isLate {
             logger.warning(
-                "no timestamp from outside has come in time",
+                "the external timestamp is overdue",
                 metadata: [
                     "pendingSeconds": "\(status.pendingMs / 1_000)",
                     "writes": status.isClosed ? "refused" : "go on",
                 ])
         } else {
-            logger.notice("timestamps are in time again")
+            logger.notice("timestamps are on time again")
         }
     }
 
@@ -51,7 +51,7 @@ struct OutsideStatusLogger {
         guard problems[who] != problem else { return }
         problems[who] = problem
         if let problem {
-            logger.warning("no answer from the \(who)", metadata: ["why": "\(problem)"])
+            logger.warning("no valid response from the \(who)", metadata: ["why": "\(problem)"])
         } else {
             logger.notice("the \(who) \(done)")
         }

@@ -35,17 +35,16 @@ extension OutsideTransport {
 /// What people are written: the same each time, and nothing of what it is about.
 private enum NewsMail {
     private static let lines = [
-        "This address is told when something happens that concerns you. Log in as you always do,",
-        "and look into your inbox.", "",
-        "Anybody on the way can read mail, so this one does not say what it is. It has no link:",
-        "do not follow one in a mail that looks like this.", "",
-        "You get this because somebody named your address for it, who can end it there, or because",
-        "it is the one that we have of you.",
+        "You have a new notification. Log in as usual and check your inbox.", "",
+        "Email is not confidential, so this message has no details. It never contains a link:",
+        "do not follow links in messages that look like this one.", "",
+        "You receive this because the address is in your record, or because somebody subscribed",
+        "with it. That person can delete the subscription.",
     ]
 
     static func send(to text: String, by server: MailServer) async throws {
         guard let receiver = MailAddress(text) else {
-            throw NodeError(.forbidden, "this is no mail address")
+            throw NodeError(.forbidden, "the recipient is not a valid email address")
         }
         var random = SystemRandomNumberGenerator()
         do {
@@ -72,19 +71,23 @@ extension ServeConfiguration {
         guard let mailServer else {
             guard mailStartTLS == nil,
                 [mailFrom, mailUser, mailPassword, mailCertificates].allSatisfy({ $0 == nil })
-            else { throw CommandFailure.usage("no mailServer is named", hint: "add it") }
+            else {
+                throw CommandFailure.usage(
+                    "mail settings require mailServer", hint: "add mailServer")
+            }
             return nil
         }
         guard let address = ListenAddress(mailServer), address.port > 0,
             let sender = mailFrom.flatMap(MailAddress.init)
         else {
             throw CommandFailure.usage(
-                "mailServer and mailFrom are no HOST:PORT and mail address",
-                hint: "write for example smtp.hospital.example:465 and cairn@hospital.example")
+                "mailServer must be HOST:PORT and mailFrom an email address",
+                hint: "for example smtp.hospital.example:465 and cairn@hospital.example")
         }
         guard (mailUser == nil) == (mailPassword == nil) else {
             throw CommandFailure.usage(
-                "mailUser and mailPassword go together", hint: "the second names a file")
+                "mailUser and mailPassword must be set together",
+                hint: "mailPassword is the path of a file")
         }
         var account: (user: String, password: String)?
         if let mailUser, let mailPassword {
@@ -102,8 +105,8 @@ extension ServeConfiguration {
                 account: account, certificates: certificates)
         } catch {
             throw CommandFailure.usage(
-                "mailCertificates names no certificates in PEM",
-                hint: "save the certificate of who issued the mail server's")
+                "the mailCertificates file contains no PEM certificates",
+                hint: "use the certificate of the mail server's certificate authority")
         }
     }
 }

@@ -37,7 +37,7 @@ struct ReadyLine: Service {
         Output.error(
             """
 
-            A new network of one member is running, its data in \(directory.path).
+            A new one-member network is running, with its data in \(directory.path).
             In another terminal, try:
 
               export CAIRN_SERVER=\(server) CAIRN_WALLET=\(directory.administratorWallet)
@@ -46,7 +46,7 @@ struct ReadyLine: Service {
               \(cairn) link               # open what it prints in a browser
               echo "Authorization: Bearer $(\(cairn) token)" | curl -H @- \(server)/fhir/Patient
 
-            Ctrl-C stops it; the next start goes on with the same data.
+            Ctrl-C stops it; the next start uses the same data.
 
 
             """)

@@ -22,21 +22,21 @@ struct ScrubStatusLogger {
         defer { isFirst = false }
         tellFindings(report)
         for name in report.drained where !drained.contains(name) && !isFirst {
-            logger.notice("a provider is drained", metadata: ["provider": "\(name)"])
+            logger.notice("a storage backend is drained", metadata: ["provider": "\(name)"])
         }
         drained = report.drained
         if report.fileChanges != fileChanges {
-            logger.notice("took the changed providers.json in")
+            logger.notice("reloaded providers.json")
         }
         fileChanges = report.fileChanges
         if let why = report.fileProblem, why != fileProblem {
             logger.error(
-                "the changed providers.json cannot be used: the one before holds",
+                "cannot reload providers.json; keeping the previous configuration",
                 metadata: ["why": "\(why)"])
         }
         fileProblem = report.fileProblem
         if let why = report.problem, why != problem {
-            logger.warning("the look over all fragments waits", metadata: ["why": "\(why)"])
+            logger.warning("the scrub is stalled", metadata: ["why": "\(why)"])
         }
         problem = report.problem
     }
@@ -62,7 +62,7 @@ struct ScrubStatusLogger {
         endedMs = last.endedMs
         guard !isFirst else { return }
         logger.notice(
-            "looked all fragments over",
+            "scrub finished",
             metadata: Logger.Metadata(
                 uniqueKeysWithValues: last.counts.map { ($0.name, "\($0.count)") }))
     }

@@ -22,15 +22,15 @@ package struct ServeCommand: AsyncParsableCommand {
         commandName: "serve",
         abstract: "Run a node.",
         discussion: """
-            The first start founds a network of one member in DIR: genesis, the member's \
-            certificate authority, the node's keys, and DIR/wallets/administrator.wallet. Later \
-            starts go on with what is there. When requests are taken, the line \
-            `ready http://HOST:PORT` goes to stdout; logs go to stderr and to DIR/log. SIGINT and \
-            SIGTERM finish what was accepted, then stop.
+            The first start creates a one-member network in DIR: the genesis file, the member's \
+            certificate authority, the node's keys and DIR/wallets/administrator.wallet. Later \
+            starts reuse them. Once the node accepts requests, it prints `ready http://HOST:PORT` \
+            to stdout; logs go to stderr and DIR/log. On SIGINT or SIGTERM it finishes accepted \
+            requests and stops.
 
-            With --join, the first start makes a member of another's network instead: it knocks \
-            with the invitation, waits until that network's administrator has admitted it, and \
-            follows from then on.
+            With --join, the first start joins an existing network instead: the node sends a \
+            join request with the invitation, waits for an administrator to admit the member, \
+            and then follows the ordering node.
 
             """
                 + CommandStatus.discussion(
@@ -43,7 +43,7 @@ package struct ServeCommand: AsyncParsableCommand {
     @Option(help: "The data directory.")
     var data = "./data"
 
-    @Option(help: "HOST:PORT to listen on; port 0 takes any. (default: localhost:8080)")
+    @Option(help: "HOST:PORT to listen on; port 0 picks a free one. (default: localhost:8080)")
     var listen: String?
 
     @Option(help: "At the first start: the member's name.")
@@ -54,28 +54,27 @@ package struct ServeCommand: AsyncParsableCommand {
 
     @Option(
         help: """
-            With --join: a snapshot of that network's ledger to begin with, instead of all its \
-            blocks.
+            With --join: start from this ledger snapshot instead of replaying all blocks.
             """)
     var snapshot: String?
 
     @Flag(
         help: """
-            At the first start: found a sample network. All people in it are invented, and its \
-            administrators make log-in links for them.
+            At the first start: create a sample network. Its people are fictional, and \
+            administrators can create login links for them.
             """)
     var sample = false
 
-    @Option(help: "The https address of the node that this one follows, where it has moved.")
+    @Option(help: "The new https URL of the ordering node, if it has moved.")
     var leader: String?
 
     @Option(help: "HOST:PORT at which other members' nodes reach this one, by mutual TLS.")
     var peerListen: String?
 
-    @Option(help: "The https address of --peer-listen as others see it, where it differs.")
+    @Option(help: "The external https URL of --peer-listen, if it differs.")
     var peerURL: String?
 
-    @Option(help: "The https address at which people and applications reach this node.")
+    @Option(help: "The https URL at which people and applications reach this node.")
     var publicURL: String?
 
     @Option(
@@ -103,10 +102,10 @@ package struct ServeCommand: AsyncParsableCommand {
 
     package func validate() throws {
         guard !sample || join == nil else {
-            throw ValidationError("--sample goes with a new network, not with --join")
+            throw ValidationError("--sample cannot be used with --join")
         }
         guard snapshot == nil || join != nil else {
-            throw ValidationError("--snapshot goes with --join")
+            throw ValidationError("--snapshot requires --join")
         }
     }
 
@@ -132,7 +131,8 @@ package struct ServeCommand: AsyncParsableCommand {
             !FileSystem.exists(DataDirectory(data).membership)
         {
             throw CommandFailure.usage(
-                "the member that joins has no name", hint: "add --member NAME, as others know it")
+                "the joining member needs a name",
+                hint: "add --member NAME; other members see this name")
         }
         try DataFolder.check(data)
         // Before anything is founded: a start that fails leaves nothing behind.
@@ -193,16 +193,16 @@ package struct ServeCommand: AsyncParsableCommand {
     ) throws {
         if !unheeded.isEmpty {
             logger.warning(
-                "settings have no effect: the network keeps what its first start said",
+                "these settings are ignored: they were fixed when the network was created",
                 metadata: ["settings": "\(unheeded.joined(separator: ", "))"])
         }
         if keys.secretsFrom != nil, try directory.keysFile.protection() == .file {
             logger.warning(
-                "the node's keys are under no passphrase: `cairn secrets protect` puts them there")
+                "the node's keys have no passphrase; set one with `cairn secrets protect`")
         }
         if !address.isLoopback {
             logger.warning(
-                "this is plain HTTP that other machines reach: it belongs behind a proxy with TLS",
+                "serving plain HTTP on a non-loopback address; put the node behind a TLS proxy",
                 metadata: ["listen": "\(address.urlHost):\(address.port)"])
         }
     }
@@ -267,7 +267,7 @@ package struct ServeCommand: AsyncParsableCommand {
         guard let join else { return nil }
         guard let link = JoinLink(join) else {
             throw CommandFailure(
-                .usage, "invitation-malformed", "--join is no URL#INVITATION",
+                .usage, "invitation-malformed", "--join must be URL#INVITATION",
                 hint: "copy the whole line that cairn network invite printed, in quotes")
         }
         return link
@@ -277,8 +277,8 @@ package struct ServeCommand: AsyncParsableCommand {
         try leader.map {
             guard join == nil, let address = ServerAddress($0), address.scheme == "https" else {
                 throw CommandFailure.usage(
-                    "--leader is an https address, and does not go with --join",
-                    hint: "write it as https://host:port, as the other node's --peer-listen has it")
+                    "--leader must be an https URL and cannot be used with --join",
+                    hint: "use https://host:port of the other node's --peer-listen")
             }
             return address
         }
@@ -299,7 +299,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let text = listen ?? settings.listen ?? "localhost:8080"
         guard let address = ListenAddress(text) else {
             throw CommandFailure.usage(
-                "\(text) is no HOST:PORT", hint: "write for example --listen localhost:8080")
+                "\(text) is not a valid HOST:PORT", hint: "for example --listen localhost:8080")
         }
         return address
     }
@@ -357,9 +357,10 @@ package struct ServeCommand: AsyncParsableCommand {
         } catch {
             throw CommandFailure(
                 .checkFailed, "cannot-open", "the data in \(data) cannot be opened: \(error)",
-                hint: "check that its disks have space, and that this user may write there; then "
-                    + "run cairn verify --data \(data), which names what is damaged. cairn vault "
-                    + "rebuild makes a lost catalogue anew")
+                hint:
+                    "check disk space and permissions, then run cairn verify --data \(data) to "
+                    + "find damage; cairn vault rebuild recreates a lost catalogue"
+            )
         }
     }
 

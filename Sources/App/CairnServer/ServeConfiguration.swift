@@ -100,7 +100,8 @@ struct ServeConfiguration: Sendable, Equatable {
         } catch let error as DecodingError {
             throw CommandFailure.usage("\(path): \(Strict.words(error))", hint: Strict.hint)
         } catch {
-            throw CommandFailure.usage("\(path) is not a configuration", hint: Strict.hint)
+            throw CommandFailure.usage(
+                "\(path) is not a valid configuration file", hint: Strict.hint)
         }
     }
 
@@ -111,17 +112,17 @@ struct ServeConfiguration: Sendable, Equatable {
         struct Problem: Error { let text: String }
 
         static let hint =
-            "it is one JSON object with any of: "
+            "expected a JSON object with any of: "
             + Key.allCases.map(\.rawValue).joined(separator: ", ")
 
         static func words(_ error: DecodingError) -> String {
             switch error {
             case .typeMismatch(_, let context), .valueNotFound(_, let context):
-                "\(context.codingPath.first?.stringValue ?? "it") is of another kind: numbers, "
-                    + "true and false stand without quotes, and text with them"
+                "\(context.codingPath.first?.stringValue ?? "the file") has the wrong type: "
+                    + "quote strings, but not numbers or booleans"
             case .dataCorrupted(let context) where !context.codingPath.isEmpty:
-                "\(context.codingPath[0].stringValue) has a value that cannot be used"
-            default: "it is no JSON"
+                "\(context.codingPath[0].stringValue) has an invalid value"
+            default: "invalid JSON"
             }
         }
 
@@ -135,7 +136,7 @@ struct ServeConfiguration: Sendable, Equatable {
         init(from decoder: any Decoder) throws {
             for key in try decoder.container(keyedBy: AnyKey.self).allKeys
             where Key(rawValue: key.stringValue) == nil {
-                throw Problem(text: "there is no setting \(key.stringValue)")
+                throw Problem(text: "unknown setting \(key.stringValue)")
             }
             let values = try decoder.container(keyedBy: Key.self)
             var result = ServeConfiguration()
@@ -182,7 +183,7 @@ struct ServeConfiguration: Sendable, Equatable {
                     name == "stateHistoryBlocks"
                     ? Int(NodeConfiguration.stateHistoryBlocksDefault) : 1
                 if let value, !(least...1_000_000).contains(value) {
-                    throw Problem(text: "\(name) is a number from \(least) to 1000000")
+                    throw Problem(text: "\(name) must be a number from \(least) to 1000000")
                 }
             }
             configuration = result
@@ -196,7 +197,7 @@ struct ServeConfiguration: Sendable, Equatable {
             }
             guard let level = Logger.Level(rawValue: text) else {
                 let all = Logger.Level.allCases.map(\.rawValue).joined(separator: ", ")
-                throw Problem(text: "logLevel is one of: \(all)")
+                throw Problem(text: "logLevel must be one of: \(all)")
             }
             return level
         }
@@ -209,7 +210,7 @@ struct ServeConfiguration: Sendable, Equatable {
             }
             guard let model = PolicyEnvironment.Model(rawValue: text) else {
                 let all = PolicyEnvironment.Model.allCases.map(\.rawValue).joined(separator: ", ")
-                throw Problem(text: "sharing is one of: \(all)")
+                throw Problem(text: "sharing must be one of: \(all)")
             }
             return model
         }
@@ -223,13 +224,13 @@ struct ServeConfiguration: Sendable, Equatable {
                     guard Name.isValid(name), Role(rawValue: name) == nil else {
                         throw Problem(
                             text:
-                                "the role \(name) is built in, or has other signs than lower-case "
-                                + "letters, digits and hyphens")
+                                "the role \(name) is built in, or has characters other than "
+                                + "lower-case letters, digits and hyphens")
                     }
                     guard let role = Role.recordAuthors.first(where: { $0.rawValue == like }) else {
                         let all = Role.recordAuthors.map(\.rawValue).joined(separator: ", ")
                         throw Problem(
-                            text: "the role \(name) has the permissions of one of: \(all)")
+                            text: "the role \(name) must be based on one of: \(all)")
                     }
                     return (name, role)
                 })
@@ -270,7 +271,7 @@ extension ServeConfiguration {
         guard let address = ServerAddress(text), address.scheme == "https", address.prefix.isEmpty
         else {
             throw CommandFailure.usage(
-                "\(text) is no https address without a path",
+                "\(text) must be an https URL without a path",
                 hint: "write --public-url https://records.example.org")
         }
         return address.description

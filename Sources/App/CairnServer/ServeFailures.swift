@@ -18,16 +18,16 @@ extension CommandFailure {
             self.init(
                 .server, "cannot-listen",
                 "cannot listen on \(place): another program uses the port",
-                hint: "stop it, or name another port with \(option) HOST:PORT")
+                hint: "stop it, or specify another port with \(option) HOST:PORT")
         case EACCES:
             self.init(
-                .server, "cannot-listen", "cannot listen on \(place): this user may not",
-                hint: "name a port from 1024 up with \(option) HOST:PORT")
+                .server, "cannot-listen", "cannot listen on \(place): permission denied",
+                hint: "specify a port from 1024 up with \(option) HOST:PORT")
         default:
             let reason = String(cString: strerror(failure.errnoCode))
             self.init(
                 .server, "cannot-listen", "cannot listen on \(place): \(reason)",
-                hint: "name an address of this machine with \(option) HOST:PORT")
+                hint: "specify an address of this machine with \(option) HOST:PORT")
         }
     }
 
@@ -36,17 +36,18 @@ extension CommandFailure {
         self.init(
             .server, "cannot-listen",
             "cannot listen on \(error.host):\(error.port): the name does not resolve",
-            hint: "name an address of this machine with \(option) HOST:PORT")
+            hint: "specify an address of this machine with \(option) HOST:PORT")
     }
 
     /// What ended a node that ran: hardly ever anything but its disk.
     init(ended error: any Error) {
         let known = error as? NodeError
         self.init(
-            .server, "ended", "the node cannot go on: \(known?.message ?? "\(error)")",
+            .server, "ended", "the node cannot continue: \(known?.message ?? "\(error)")",
             hint: known?.hint
-                ?? "check that the disks of its data have space and take writes, then start it "
-                + "again; nothing that was acknowledged is lost")
+                ?? "check that the data disks have space and are writable, then restart the node; "
+                + "no acknowledged write is lost"
+        )
     }
 
     /// The node's own keys are missing or not as they were written: they come back from a backup
@@ -56,8 +57,10 @@ extension CommandFailure {
         case .notFound, .damaged, .wrongKind:
             self.init(
                 .checkFailed, error.code.rawValue, "\(error.path): \(error.message)",
-                hint: "restore the backup into a new folder. Where keys/keyrings is still here, "
-                    + "copy only node.keys from there: older keyrings open no newer record")
+                hint:
+                    "restore the backup into a new folder. If keys/keyrings still exists here, "
+                    + "copy only node.keys from there: older keyrings cannot read newer records"
+            )
         default: self.init(error)
         }
     }
@@ -82,11 +85,11 @@ enum DataFolder {
             let exit: CommandStatus = error.code == .storageFull ? .checkFailed : .usage
             throw CommandFailure(
                 exit, error.code.rawValue, error.message,
-                hint: error.hint ?? "name a folder with --data DIR")
+                hint: error.hint ?? "specify a folder with --data DIR")
         }
         guard isFolder(directory.path) else {
             throw CommandFailure.usage(
-                "\(path) is a file, not a folder", hint: "name a folder with --data DIR")
+                "\(path) is a file, not a folder", hint: "specify a folder with --data DIR")
         }
         guard !FileSystem.exists(directory.genesis), !FileSystem.exists(directory.chain),
             !FileSystem.exists(directory.membership)
@@ -102,8 +105,8 @@ enum DataFolder {
         let foreign = names.first { !$0.hasPrefix(".") && !foreignAllowed.contains($0) }
         if let foreign {
             throw CommandFailure.usage(
-                "\(path) is no data directory, but holds other things, such as \(foreign)",
-                hint: "name the data directory, or an empty or new folder, with --data DIR")
+                "\(path) is not a data directory and contains other files, such as \(foreign)",
+                hint: "specify the data directory, or an empty or new folder, with --data DIR")
         }
     }
 

@@ -144,6 +144,6 @@ extension ApplicationTests {
         let back = try await server.send(
             "GET", "/console/account/back?error=access_denied&state=\(state)", as: none,
             headers: [("cookie", String(cookie))])
-        #expect(back.status == 403 && back.text.contains("did not let you in"), "\(back.text)")
+        #expect(back.status == 403 && back.text.contains("refused the login"), "\(back.text)")
     }
 }

@@ -37,7 +37,7 @@ private final class IntrudedMailServer: ChannelInboundHandler {
         let refused = await #expect(throws: MailServer.Refusal.self) {
             try await server.send(to: address, subject: "x", [], date: "x", id: "x")
         }
-        #expect(refused?.description == "the mail server speaks out of turn")
+        #expect(refused?.description == "the mail server sent unexpected data before TLS")
         try await listener.close()
     }
 }

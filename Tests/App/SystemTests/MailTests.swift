@@ -178,7 +178,7 @@ struct MailTests {
         let refusal = await #expect(throws: MailServer.Refusal.self) {
             try await send("in the clear", ports.clear, startTLS: true, own)
         }
-        #expect(refusal?.description == "the mail server offers no TLS")
+        #expect(refusal?.description == "the mail server does not offer STARTTLS")
         for (port, startTLS) in [(ports.tls, false), (ports.startTLS, true)] {
             await #expect(throws: (any Error).self) {
                 try await send("to a stranger", port, startTLS: startTLS, nil)

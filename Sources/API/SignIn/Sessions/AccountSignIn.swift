@@ -84,14 +84,14 @@ extension Handlers {
         else {
             logSignInFailure("the sign-in cookie is missing or does not match the state")
             throw NodeError(
-                .badRequest, "this log-in did not begin in this browser, or took over ten minutes",
-                hint: "begin again at the start page")
+                .badRequest, "this login did not start in this browser, or took over ten minutes",
+                hint: "try again from the start page")
         }
         guard let code = value("code") else {
             logSignInFailure("the provider sent no code" + Handlers.errorSuffix(value("error")))
             throw NodeError(
-                .forbidden, "the service with your account did not let you in",
-                hint: "begin again at the start page, or ask whoever looks after your account")
+                .forbidden, "the identity provider refused the login",
+                hint: "try again from the start page, or contact your account administrator")
         }
         let (provider, back) = try requireProvider(call)
         let attempt = OpenIDAttempt(secret: secret)
@@ -186,14 +186,14 @@ extension Handlers {
     }
 
     package static let strangeAccount = NodeError(
-        .forbidden, "your account is nobody's at this member",
-        hint: "ask whoever looks after the accounts of this node")
+        .forbidden, "your account is not linked to an authorised person at this member",
+        hint: "ask the node's operator to check accounts.json")
 
     package func requireProvider(_ call: Call) throws -> (OpenIDProvider, back: String) {
         guard let provider = try accountProvider(), configuration.outside != nil else {
             throw NodeError(
-                .notFound, "nobody logs in here with an account from elsewhere",
-                hint: "use a log-in link")
+                .notFound, "single sign-on is not configured on this node",
+                hint: "use a login link")
         }
         return (provider, "\(try publicBase(call))/console/account/back")
     }

@@ -7,7 +7,7 @@ package struct HostingOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            Keep sealed fragments for other members, up to SIZE for each, such as 20GiB. Needs \
+            Store encrypted fragments for other members, up to SIZE for each, such as 20GiB. Needs \
             --peer-listen. (default: none)
             """, valueName: "size"))
     var hostFragments: String?
@@ -15,8 +15,8 @@ package struct HostingOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            At the first start: whose law the member is under, an ISO 3166-1 code such as DE. It \
-            goes onto the ledger.
+            At the first start: the member's jurisdiction, an ISO 3166-1 code such as DE. It is \
+            recorded on the ledger.
             """, valueName: "code"))
     var jurisdiction: String?
 
@@ -29,11 +29,12 @@ package struct HostingOptions: ParsableArguments {
         guard let text = hostFragments ?? settings.hostFragments else { return nil }
         guard isReached else {
             throw CommandFailure.usage(
-                "--host-fragments goes with --peer-listen", hint: "add --peer-listen HOST:PORT")
+                "--host-fragments requires --peer-listen", hint: "add --peer-listen HOST:PORT")
         }
         guard let bytes = Self.bytes(text) else {
             throw CommandFailure.usage(
-                "\(text) is no size", hint: "write a number with MiB, GiB or TiB, such as 20GiB")
+                "\(text) is not a valid size",
+                hint: "write a number with MiB, GiB or TiB, such as 20GiB")
         }
         return bytes
     }
@@ -55,7 +56,7 @@ package struct HostingOptions: ParsableArguments {
         let isCode = code.utf8.count == 2 && code.utf8.allSatisfy { (0x41...0x5a).contains($0) }
         guard code.isEmpty || isCode else {
             throw CommandFailure.usage(
-                "\(code) is no jurisdiction", hint: "write an ISO 3166-1 code such as DE")
+                "\(code) is not a valid jurisdiction", hint: "write an ISO 3166-1 code such as DE")
         }
         return code
     }

@@ -55,8 +55,8 @@ struct JoinRun {
     func move(to leader: ServerAddress) throws {
         guard FileSystem.exists(directory.membership) else {
             throw CommandFailure.usage(
-                "\(directory.path) is not of a member that joined: it follows nobody",
-                hint: "leave --leader out")
+                "\(directory.path) did not join a network, so it follows no ordering node",
+                hint: "omit --leader")
         }
         let lock = try directory.lock()
         defer { lock.release() }
@@ -71,8 +71,8 @@ struct JoinRun {
         guard var membership = identity.membership, membership.network == link.invitation.network
         else {
             throw CommandFailure.usage(
-                "\(directory.path) is a node of another network already",
-                hint: "join with an empty data directory, or leave --join out")
+                "\(directory.path) already belongs to another network",
+                hint: "join with an empty data directory, or omit --join")
         }
         membership.url = "\(link.server)"
         membership.leaderKey = link.invitation.transportKey
@@ -84,7 +84,7 @@ struct JoinRun {
             let node = joining.membership.admit.nodes.first.flatMap({ Identifier($0.id) })
         else {
             throw CommandFailure(
-                .checkFailed, "damaged", "\(directory.membership) names no address",
+                .checkFailed, "damaged", "\(directory.membership) contains no valid address",
                 hint: "start again with --join URL#INVITATION")
         }
         let certificates = try PeerWiring.certificates(
@@ -93,7 +93,7 @@ struct JoinRun {
         let sought = joining.membership.leaderKey
         let client = try PeerClient(server: server, certificate: { certificates.current }) { der in
             guard try PeerDirectory.keyID(certificate: der) == sought else {
-                throw PeerRefusal(.unknownKey, "the node that answers is not the one that invited")
+                throw PeerRefusal(.unknownKey, "the responding node did not issue the invitation")
             }
         }
         do {
@@ -114,11 +114,11 @@ struct JoinRun {
         let manifest = report.summary.manifest
         guard manifest.channel == CairnNode.channel else {
             throw CommandFailure.usage(
-                "the snapshot is of channel \(manifest.channel)",
-                hint: "name one of channel \(CairnNode.channel)")
+                "the snapshot is for channel \(manifest.channel)",
+                hint: "use a snapshot of channel \(CairnNode.channel)")
         }
         Output.error(
-            "the snapshot holds: height \(manifest.height), \(report.cosigned); blocks before "
+            "snapshot verified: height \(manifest.height), \(report.cosigned); blocks before "
                 + "\(manifest.firstBody) stay with other nodes\n")
         try FileSystem.copy(snapshot, to: directory.snapshot, mode: 0o600)
     }
@@ -165,7 +165,7 @@ struct JoinRun {
 
     private func isAdmitted(_ answer: [UInt8]) -> Bool {
         let read = try? Wire.decode(
-            WireKnockAnswer.self, from: answer, what: "answer to a knock", limitBytes: 1_024)
+            WireKnockAnswer.self, from: answer, what: "join response", limitBytes: 1_024)
         return read?.state == .admitted
     }
 
@@ -187,14 +187,14 @@ struct JoinRun {
         case .stranger(let refusal as PeerRefusal):
             throw CommandFailure(
                 .refused, refusal.code.rawValue, "\(server): \(refusal.message)",
-                hint: "check the address; ask the member that invited for a new invitation")
+                hint: "check the address; ask the inviting member for a new invitation")
         case .stranger(let problem as NodeError):
             throw CommandFailure(
                 .refused, "genesis-mismatch", problem.message, hint: problem.hint ?? "")
         case .stranger:
             throw CommandFailure(
                 .refused, "peer-certificate-malformed",
-                "\(server) shows no certificate that can be read",
+                "\(server) presented no readable certificate",
                 hint: "check the address")
         }
     }

@@ -34,7 +34,7 @@ struct LeaderClients: Sendable {
         let check: @Sendable ([UInt8]) async throws -> Void = {
             [peers = node.peers, leader = node.identity.leader] der in
             guard try await peers.peer(certificate: der, at: Date()).id == leader else {
-                throw PeerRefusal(.unknownKey, "the node that answers is another member's")
+                throw PeerRefusal(.unknownKey, "the responding node belongs to another member")
             }
         }
         let seen = Seen()

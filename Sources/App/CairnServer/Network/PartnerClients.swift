@@ -24,7 +24,7 @@ final class PartnerClients: Sendable {
                     [peers = node.peers, leader = node.identity.leader] in
                     let found = try peers.nodes().first { !$0.isRetired && $0.id == leader }
                     guard let found else {
-                        throw PeerRefusal(.unknownKey, "the ledger has no node that orders")
+                        throw PeerRefusal(.unknownKey, "the ledger has no ordering node")
                     }
                     return found
                 })
@@ -44,7 +44,7 @@ final class PartnerClients: Sendable {
                     if seen.peer == nil { _ = try await client.get("/peer/v1/checkpoint") }
                     // A connection stands for months, and its keys may be others by now.
                     guard let id = seen.peer, let peer = try peers.node(id) else {
-                        throw PeerRefusal(.malformed, "the partner showed no certificate")
+                        throw PeerRefusal(.malformed, "the partner presented no certificate")
                     }
                     return peer
                 })

@@ -8,23 +8,23 @@ package struct PartnerOptions: ParsableArguments {
     @Option(
         help: ArgumentHelp(
             """
-            The https address of another member's node with which this one shares records; once \
-            for each. Needed only between two nodes of which neither orders.
+            The https URL of another member's node to share records with. Repeatable. Needed only \
+            if neither node is the ordering node.
             """, valueName: "url"))
     var partner: [String] = []
 
     @Flag(
         help: """
-            Seal keys to other nodes, and have them sealed to this one, by X25519 alone, where \
-            they do so, too. Quantum computers may open such seals one day.
+            Encrypt keys with X25519 alone between this node and others that also set this flag. \
+            This is not post-quantum secure.
             """)
     var sealByX25519 = false
 
     @Option(
         help: ArgumentHelp(
             """
-            A folder on another disk: emergencies are noted there when the node's own disk is \
-            full, and without a note nothing is opened.
+            A folder on another disk for the break-glass journal, used when the node's disk is \
+            full. Break-glass access is refused if it cannot be recorded.
             """, valueName: "dir"))
     var emergencyJournal: String?
 
@@ -35,8 +35,8 @@ package struct PartnerOptions: ParsableArguments {
         try (partner.isEmpty ? settings.partners : partner).map {
             guard let address = ServerAddress($0), address.scheme == "https" else {
                 throw CommandFailure.usage(
-                    "\($0) is no https address",
-                    hint: "write it as https://host:port, as the other node's --peer-listen has it")
+                    "\($0) is not a valid https URL",
+                    hint: "use https://host:port of the other node's --peer-listen")
             }
             return address
         }

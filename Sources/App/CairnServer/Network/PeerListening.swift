@@ -21,7 +21,7 @@ final class PeerListening: Sendable {
         guard let listen else {
             guard url == nil else {
                 throw CommandFailure.usage(
-                    "--peer-url goes with --peer-listen", hint: "add --peer-listen HOST:PORT")
+                    "--peer-url requires --peer-listen", hint: "add --peer-listen HOST:PORT")
             }
             self.listen = nil
             self.url = nil
@@ -29,13 +29,14 @@ final class PeerListening: Sendable {
         }
         guard let address = ListenAddress(listen) else {
             throw CommandFailure.usage(
-                "\(listen) is no HOST:PORT", hint: "write for example --peer-listen 0.0.0.0:9443")
+                "\(listen) is not a valid HOST:PORT", hint: "for example --peer-listen 0.0.0.0:9443"
+            )
         }
         self.listen = address
         self.url = try url.map {
             guard let address = ServerAddress($0), address.scheme == "https" else {
                 throw CommandFailure.usage(
-                    "\($0) is no https address", hint: "write it as https://host:port")
+                    "\($0) is not a valid https URL", hint: "write it as https://host:port")
             }
             return address
         }

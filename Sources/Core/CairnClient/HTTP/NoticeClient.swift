@@ -45,8 +45,8 @@ package struct NoticeClient: Sendable {
 
     /// Why nobody is told at an address.
     package enum Refusal: String, Error {
-        case malformed = "this is no https address"
-        case insecure = "notices go by https alone"
+        case malformed = "the address is not a valid https URL"
+        case insecure = "notifications require https"
         /// Also where there is no such host: what names there are inside is not told.
         case inside = "the host has no public address, and the operator does not allow it"
     }

@@ -26,13 +26,13 @@ struct MailAnswers {
             guard line.dropFirst(3).first != "-" else { continue }
             guard line.hasPrefix(code) else {
                 throw MailServer.Refusal(
-                    description: "the mail server refuses with code \(line.prefix(3))")
+                    description: "the mail server replied with code \(line.prefix(3))")
             }
             bytes.removeFirst(start)
             return lines
         }
         guard bytes.count <= MailAnswers.bytesMax else {
-            throw MailServer.Refusal(description: "the mail server says too much")
+            throw MailServer.Refusal(description: "the mail server's reply is too long")
         }
         return nil
     }

@@ -40,7 +40,9 @@ package struct MailServer: Sendable {
         var configuration = TLSConfiguration.makeClientConfiguration()
         if let certificates {
             let roots = try NIOSSLCertificate.fromPEMBytes(certificates)
-            guard !roots.isEmpty else { throw Refusal(description: "there is no certificate") }
+            guard !roots.isEmpty else {
+                throw Refusal(description: "the PEM file contains no certificate")
+            }
             configuration.trustRoots = .certificates(roots)
         }
         tls = try NIOSSLContext(configuration: configuration)
@@ -73,12 +75,13 @@ package struct MailServer: Sendable {
                 do {
                     try await hand(over: text, to: receiver)
                 } catch let error where error is NIOSSLError || error is NIOSSLExtraError {
-                    throw Refusal(description: "the mail server shows no trusted certificate")
+                    throw Refusal(
+                        description: "TLS failed, or the mail server's certificate is not trusted")
                 }
             }
             group.addTask {
                 try await Task.sleep(for: MailServer.deadline)
-                throw Refusal(description: "the mail server does not answer")
+                throw Refusal(description: "the mail server timed out")
             }
             try await group.next()
             group.cancelAll()
@@ -166,7 +169,7 @@ private struct MailTalk {
         while true {
             if let lines = try answers.next(code) { return lines }
             guard let piece = try await pieces.next() else {
-                throw MailServer.Refusal(description: "the mail server hung up")
+                throw MailServer.Refusal(description: "the mail server closed the connection")
             }
             answers.add(piece.readableBytesView)
         }

@@ -34,7 +34,8 @@ final class StartTLS: ChannelInboundHandler, RemovableChannelHandler {
                 return
             }
             guard answers.isEmpty else {
-                throw MailServer.Refusal(description: "the mail server speaks out of turn")
+                throw MailServer.Refusal(
+                    description: "the mail server sent unexpected data before TLS")
             }
             try go(on: lines, context)
         } catch {
@@ -50,7 +51,7 @@ final class StartTLS: ChannelInboundHandler, RemovableChannelHandler {
             awaited = .abilities
         case .abilities:
             guard lines.contains(where: { $0.dropFirst(4).uppercased() == "STARTTLS" }) else {
-                throw MailServer.Refusal(description: "the mail server offers no TLS")
+                throw MailServer.Refusal(description: "the mail server does not offer STARTTLS")
             }
             say("STARTTLS", context)
             awaited = .consent

@@ -9,16 +9,15 @@ import NodeSupport
 struct InboxCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "inbox",
-        abstract: "What awaits your answer, and what happened that concerns you.",
+        abstract: "List your pending tasks and recent notifications.",
         discussion: """
-            For patients that is when somebody read, wrote or shared their records; for staff, \
-            results of their orders, and patients, that come from other members; for everybody, \
-            changes of their own keys and roles, files that are to leave the member, and \
-            emergencies.
+            Patients see reads, writes and shares of their records. Staff see results of their \
+            orders and patients sent by other members. Everyone sees changes to their own keys \
+            and roles, and the release requests and break-glass accesses that concern them.
 
             """ + CommandStatus.discussion(examples: "  cairn inbox --days 7"))
 
-    @Option(help: "How many days back, 1 to 365.")
+    @Option(help: "Number of days to show, 1 to 365.")
     var days: UInt64 = 30
 
     @OptionGroup package var server: ServerOptions
@@ -27,7 +26,9 @@ struct InboxCommand: AsyncParsableCommand {
     init() {}
 
     func validate() throws {
-        guard (1...365).contains(days) else { throw ValidationError("--days is 1 to 365") }
+        guard (1...365).contains(days) else {
+            throw ValidationError("--days must be from 1 to 365")
+        }
     }
 
     func run() async throws {

@@ -7,17 +7,17 @@ extension Notice.Kind {
     package static let read = Notice.Kind(
         "read", headline: "Somebody read your records"
     ) { about in
-        "somebody read your records: receipt \(about)"
+        "somebody read your records: audit event \(about)"
     }
     package static let refused = Notice.Kind(
-        "refused", headline: "Somebody was refused your records"
+        "refused", headline: "Somebody was denied access to your records"
     ) { about in
-        "somebody was refused your records: receipt \(about)"
+        "somebody was denied access to your records: audit event \(about)"
     }
     package static let erased = Notice.Kind(
-        "erased", headline: "Somebody had records of yours erased for good"
+        "erased", headline: "Somebody permanently erased some of your records"
     ) { about in
-        "somebody had records of yours erased for good: receipt \(about)"
+        "somebody permanently erased some of your records: audit event \(about)"
     }
     /// One's record was written or deleted: the record's id.
     package static let written = Notice.Kind(
@@ -34,37 +34,38 @@ extension Notice.Kind {
     /// Another member lets one read something by name, such as the result of an order: its
     /// `Type/id`, or the share's id while it is not here.
     package static let arrived = Notice.Kind(
-        "arrived", headline: "Another member lets you read something"
+        "arrived", headline: "Another member has shared records with you"
     ) { about in
-        "another member lets you read something: "
+        "another member has shared records with you: "
             + (about.contains("/") ? "cairn get \(about)" : "cairn share list, \(about)")
     }
     /// Others said in one's name who may see one's records, or ended what one had said: the id
     /// of the consent or objection.
     package static let consent = Notice.Kind(
-        "consent", headline: "Others changed in your name who may see your records"
+        "consent", headline: "Somebody changed your consent rules on your behalf"
     ) { about in
-        "others changed in your name who may see your records: \(about)"
+        "somebody changed your consent rules on your behalf: \(about)"
     }
     /// One's stamp is awaited: a proposal's id.
     package static let proposalAwaits = Notice.Kind(
-        "proposal-awaits", isAwaited: true, headline: "A proposal awaits your stamp",
+        "proposal-awaits", isAwaited: true, headline: "A proposal needs your signature",
         command: "cairn network approve"
     ) { about in
-        "a proposal awaits your stamp: cairn network approve \(about)"
+        "a proposal needs your signature: cairn network approve \(about)"
     }
     /// Others want to give one a new key, or did: that key's id.
     package static let recovery = Notice.Kind(
         "recovery", isAwaited: true,
-        headline: "Others give you a new key: if you do not want it, remove it under “Your keys”"
+        headline:
+            "Somebody is adding a key for you. If unwanted, remove it under “Your keys”"
     ) { about in
-        "others give you a new key; unless you asked for it: cairn person revoke-key, \(about)"
+        "somebody is adding a key for you; if unwanted: cairn person revoke-key, \(about)"
     }
     /// One's keys, roles, attributes or trustees changed: one's own id.
     package static let person = Notice.Kind(
-        "person", headline: "Your keys, roles or trustees changed, or shall"
+        "person", headline: "Your keys, roles or trustees changed or are about to change"
     ) { _ in
-        "your keys, roles or trustees changed, or shall: cairn person show me"
+        "your keys, roles or trustees changed or are about to change: cairn person show me"
     }
     /// The network's members, nodes or rules changed, or shall, or a proposal was carried out,
     /// which administrators are told: the intent's id.

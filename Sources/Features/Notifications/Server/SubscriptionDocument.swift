@@ -52,8 +52,8 @@ package enum SubscriptionDocument {
         let issues = ResourceValidator().validate(resource, expectedType: "Subscription")
         guard !issues.contains(where: \.isError) else {
             throw NodeError(
-                .unprocessable, "this is no Subscription of FHIR R4",
-                hint: "correct the elements that are named, then send it again", issues: issues)
+                .unprocessable, "the body is not a valid FHIR R4 Subscription",
+                hint: "correct the listed elements and retry", issues: issues)
         }
         try requireOnly(
             [
@@ -63,7 +63,8 @@ package enum SubscriptionDocument {
         guard let topic = resource["criteria"]?.string.flatMap(Topic.init) else {
             throw problem(
                 "criteria",
-                "it is a topic: " + Topic.allCases.map(\.rawValue).joined(separator: ", "))
+                "use one of these topics: " + Topic.allCases.map(\.rawValue).joined(separator: ", ")
+            )
         }
         var draft = WireSubscription()
         let filters = try extensions(resource["_criteria"], [filter])
@@ -94,7 +95,7 @@ package enum SubscriptionDocument {
         draft.endpoint = channel["endpoint"]?.string ?? ""
         let isMail = draft.channel == mail
         guard isMail || draft.channel == "rest-hook" else {
-            throw problem("channel.type", "this node tells by rest-hook or email")
+            throw problem("channel.type", "use rest-hook or email")
         }
         let isPlain = draft.endpoint.utf8.allSatisfy { (0x21...0x7e).contains($0) }
         let schemes = isMail ? [mailScheme] : ["https://", "http://"]
@@ -103,7 +104,7 @@ package enum SubscriptionDocument {
         else {
             throw problem(
                 "channel.endpoint",
-                isMail ? "it is mailto: with an address" : "it is an https address")
+                isMail ? "use mailto:ADDRESS" : "use an https URL")
         }
         guard !isMail || (channel["header"] == nil && channel["extension"] == nil) else {
             throw problem("channel", "an email channel takes no header and no extension")
@@ -124,7 +125,7 @@ package enum SubscriptionDocument {
             guard field.lowercased().hasPrefix(name), draft.authorization.isEmpty, !value.isEmpty,
                 value.utf8.allSatisfy({ (0x20...0x7e).contains($0) }),
                 value.utf8.count <= textBytesMax
-            else { throw problem("channel.header", "it is one field, Authorization") }
+            else { throw problem("channel.header", "only one Authorization header is supported") }
             draft.authorization = String(value)
         }
         for (url, value) in try extensions(channel, [heartbeat, timeout, maxCount]) {
@@ -142,12 +143,14 @@ package enum SubscriptionDocument {
             guard heartbeats.contains(number) else {
                 throw problem(
                     "channel.extension",
-                    "heartbeats come every \(heartbeats.lowerBound) to \(heartbeats.upperBound) s")
+                    "the heartbeat period must be \(heartbeats.lowerBound) to "
+                        + "\(heartbeats.upperBound) s"
+                )
             }
             draft.heartbeatSeconds = number
             return
         }
-        guard number > 0 else { throw problem("channel.extension", "\(url) is 1 or more") }
+        guard number > 0 else { throw problem("channel.extension", "\(url) must be at least 1") }
         if url == timeout {
             draft.timeoutSeconds = min(number, NoticeCall.secondsMax)
         } else {
@@ -161,7 +164,7 @@ package enum SubscriptionDocument {
         try element?["extension"]?.elements.map { value -> (url: String, value: JSONView) in
             let url = value["url"]?.string ?? ""
             guard known.contains(url) else {
-                throw problem("extension", "\(url) is not known here")
+                throw problem("extension", "\(url) is not supported")
             }
             return (url, value)
         } ?? []
@@ -169,13 +172,14 @@ package enum SubscriptionDocument {
 
     private static func requireOnly(_ known: Set<String>, in element: JSONView) throws {
         for (key, _) in element.members where !known.contains(key.string ?? "") {
-            throw problem(key.string ?? "", "leave it out: it would change nothing")
+            throw problem(key.string ?? "", "remove this element; it is not supported")
         }
     }
 
     private static func problem(_ element: String, _ hint: String) -> NodeError {
         NodeError(
-            .unprocessable, "\(element) of the Subscription is not understood", hint: hint)
+            .unprocessable, "\(element) of the Subscription is invalid or not supported", hint: hint
+        )
     }
 
     // MARK: Writing

@@ -146,7 +146,7 @@ extension Subscriptions {
                     nonce: Identifier(using: &random))
             })
         guard (200..<300).contains(status) else {
-            throw NodeError(.unavailable, "the receiver answered with status \(status)")
+            throw NodeError(.unavailable, "the receiver responded with status \(status)")
         }
     }
 }

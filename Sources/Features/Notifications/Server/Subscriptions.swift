@@ -109,9 +109,11 @@ package final class Subscriptions: Sendable {
             let own = entries.values.count { $0.kept.person == kept.person }
             guard own < Subscriptions.onesMax, entries.count < Subscriptions.allMax else {
                 throw NodeError(
-                    .conflict, "there is no room for another subscription",
-                    hint: "delete one that is not needed any more; each person has "
-                        + "\(Subscriptions.onesMax)")
+                    .conflict, "the subscription limit is reached",
+                    hint:
+                        "delete an unused subscription; the limit is \(Subscriptions.onesMax) "
+                        + "per person and \(Subscriptions.allMax) per node"
+                )
             }
             try save(kept)
             var entry = Entry(kept: kept, savedHeight: kept.height)

@@ -23,7 +23,8 @@ extension Handlers {
         let (provider, back) = try requireProvider(call)
         guard provider.hasAccount(person) else {
             throw NodeError(
-                .notFound, "you have no account there", hint: "confirm it with a key of your own")
+                .notFound, "you have no single sign-on account",
+                hint: "confirm the access with a personal key")
         }
         let attempt = OpenIDAttempt()
         confirming.add(try await emergencyQuestion(call), of: person, under: attempt.secret)
@@ -45,16 +46,17 @@ extension Handlers {
         guard let one = confirming.take(attempt.secret) else {
             logSignInFailure("the break-glass confirmation has expired or was already used")
             throw NodeError(
-                .badRequest, "this emergency is open already, or took over ten minutes",
-                hint: "look for the patient, and open the records once more")
+                .badRequest,
+                "this break-glass request was already confirmed, or took over ten minutes",
+                hint: "search for the patient and request access again")
         }
         let (person, evidence) = try await signedIn(
             code, attempt, provider, back, since: one.start)
         guard person == one.person, let known = try node.people.person(person) else {
             logSignInFailure("the break-glass confirmation came from another person's account")
             throw NodeError(
-                .forbidden, "this is somebody else's account",
-                hint: "open the records once more, and sign in as yourself")
+                .forbidden, "you signed in with another person's account",
+                hint: "request access again and sign in with your own account")
         }
         let caller = Caller(
             person: person, member: known.member, roles: known.knownRoles, tier: .bound, key: nil,

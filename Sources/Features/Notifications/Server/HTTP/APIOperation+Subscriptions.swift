@@ -4,12 +4,12 @@ extension APIOperation {
     private static let fhir = "application/fhir+json"
 
     static var ownInbox: APIOperation {
-        page("What awaits somebody, and what concerns them.", problems: [429, 503, 507])
+        page("The caller's pending tasks and notifications.", problems: [429, 503, 507])
     }
 
     static var inbox: APIOperation {
         one(
-            "What happened lately that concerns the caller, the newest first.", json,
+            "The caller's recent notifications, newest first.", json,
             APISchema.object([
                 (
                     "notices",
@@ -22,22 +22,22 @@ extension APIOperation {
             ]),
             query: [
                 Parameter(
-                    name: "since", summary: "From when on; 30 days ago by default.",
+                    name: "since", summary: "Start time in ms since 1970; 30 days ago by default.",
                     schema: APISchema.count)
             ], problems: [429, 503, 507])
     }
 
     static var inboxEvents: APIOperation {
         APIOperation(
-            summary: "What concerns the caller as it happens: server-sent events.",
+            summary: "Streams the caller's notifications as server-sent events.",
             query: [
                 Parameter(
-                    name: "seconds", summary: "When it ends; 900 by default.",
+                    name: "seconds", summary: "Duration of the stream; 900 by default.",
                     schema: APISchema.count)
             ],
             headers: [
                 Parameter(
-                    name: "Last-Event-ID", summary: "The last id that came.",
+                    name: "Last-Event-ID", summary: "The id of the last event received.",
                     schema: APISchema.string)
             ],
             answers: [(200, [("text/event-stream", APISchema.string)])], problems: [429])
@@ -53,7 +53,7 @@ extension APIOperation {
     static var subscribe: APIOperation {
         let resource = [(type: fhir, schema: APISchema.named("Resource"))]
         return APIOperation(
-            summary: "Has the caller told at an address of theirs (docs/guides/notifications.md).",
+            summary: "Creates a subscription for the caller (docs/guides/notifications.md).",
             body: resource, answers: [(201, resource)],
             problems: [404, 406, 409, 410, 413, 415, 422], form: .outcome)
     }
@@ -67,14 +67,14 @@ extension APIOperation {
 
     static var endSubscription: APIOperation {
         APIOperation(
-            summary: "Ends one of the caller's subscriptions.", answers: [(204, [])],
+            summary: "Deletes one of the caller's subscriptions.", answers: [(204, [])],
             problems: [404, 406], form: .outcome)
     }
 
     static var subscriptionStatus: APIOperation {
         let resource = [(type: fhir, schema: APISchema.named("Resource"))]
         return APIOperation(
-            summary: "Whether the receiver is reached, and how much there was to tell.",
+            summary: "The subscription's delivery status and event count.",
             answers: [(200, resource)], problems: [404, 406], form: .outcome)
     }
 
@@ -89,7 +89,7 @@ extension APIOperation {
     static var subscriptionEvents: APIOperation {
         let resource = [(type: fhir, schema: APISchema.named("Resource"))]
         return APIOperation(
-            summary: "What the caller was told of, as far as they may still know it.",
+            summary: "The subscription's events that the caller may still see.",
             query: ["eventsSinceNumber", "eventsUntilNumber"].map {
                 Parameter(name: $0, summary: "An event's number.", schema: APISchema.count)
             }, answers: [(200, resource)], problems: [404, 406], form: .outcome)

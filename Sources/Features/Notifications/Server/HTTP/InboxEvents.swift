@@ -23,7 +23,8 @@ extension Handlers {
         if let last = call.header(.lastEventID) {
             guard let known = NoticePlace(last) else {
                 throw NodeError(
-                    .badRequest, "Last-Event-ID is no id of this stream", hint: "leave it out")
+                    .badRequest, "Last-Event-ID is not an id from this stream",
+                    hint: "omit the header")
             }
             place = known
         }
@@ -127,7 +128,7 @@ extension Handlers {
         try parameters.requireOnly(["since"])
         let since = try parameters.value("since").map { text in
             guard let since = UInt64(text) else {
-                throw NodeError(.badRequest, "since is a time in milliseconds since 1970")
+                throw NodeError(.badRequest, "since must be a time in milliseconds since 1970")
             }
             return since
         }

@@ -22,8 +22,8 @@ extension Handlers {
                 html.element(
                     "p", [("class", "lead")],
                     lines.isEmpty
-                        ? "Nothing awaits you, and nothing concerned you in the last 30 days."
-                        : "What awaits you, and what concerned you in the last 30 days.")
+                        ? "You have no pending tasks and no notifications from the last 30 days."
+                        : "Your pending tasks, and notifications from the last 30 days.")
                 html.element("ul", [("id", "notices")]) { html in
                     for line in lines { line.write(to: &html) }
                 }
@@ -94,7 +94,7 @@ struct InboxLine {
             html.element("strong", kind.headline + ".")
             html.text(" ")
             if let address {
-                html.element("a", [("href", address)], "Show it")
+                html.element("a", [("href", address)], "View")
             } else if let command {
                 html.element("code", command)
             }

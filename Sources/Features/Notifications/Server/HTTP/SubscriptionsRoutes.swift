@@ -66,7 +66,8 @@ extension Handlers {
             limitBytes: GatewayLimits.subscriptionBodyBytesMax
         ) { body in
             guard let document = try? JSONDocument(parsing: body) else {
-                throw NodeError(.badRequest, "the body is no JSON", hint: "send a Subscription")
+                throw NodeError(
+                    .badRequest, "the body is not valid JSON", hint: "send a Subscription")
             }
             return try SubscriptionDocument.read(document.root)
         }
@@ -95,12 +96,13 @@ extension Handlers {
             try ContentNegotiation.requireJSONBody(call)
             let hint = "send a Parameters resource, or no body"
             guard let root = try? JSONDocument(parsing: body).root else {
-                throw NodeError(.badRequest, "the body is no JSON", hint: hint)
+                throw NodeError(.badRequest, "the body is not valid JSON", hint: hint)
             }
             let issues = ResourceValidator().validate(root, expectedType: "Parameters")
             guard !issues.contains(where: \.isError) else {
                 throw NodeError(
-                    .badRequest, "these are no Parameters of FHIR R4", hint: hint, issues: issues)
+                    .badRequest, "the body is not a valid FHIR R4 Parameters resource", hint: hint,
+                    issues: issues)
             }
             let all = root["parameter"]?.elements.map { one -> (name: String, value: String) in
                 let value = one.members.first { $0.key.string?.hasPrefix("value") == true }?.value
@@ -117,7 +119,7 @@ extension Handlers {
         let numbers = try names.map { name in
             try parameters.value(name).map { text in
                 guard let number = UInt64(text) else {
-                    throw NodeError(.badRequest, "\(name) is the number of an event")
+                    throw NodeError(.badRequest, "\(name) must be an event number")
                 }
                 return number
             }
