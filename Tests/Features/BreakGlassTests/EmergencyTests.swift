@@ -313,8 +313,8 @@ struct EmergencyTests {
         let opened = try await Self.breakGlass(clinic, "ab 47 18 ", at: hospital.member)
         #expect(opened.patients == ["Patient/\(patient)"])
         // Each hears of it where the record is kept.
-        #expect(hospital.node.access.emergencies.takeOpened() == [other, patient])
-        #expect(clinic.node.access.emergencies.takeOpened() == [])
+        #expect(Set(hospital.node.subscriptions.breakGlassMail.all.keys) == [other, patient])
+        #expect(Set(clinic.node.subscriptions.breakGlassMail.all.keys) == [])
         #expect(try await nodes.stopAndVerify() == [])
     }
 

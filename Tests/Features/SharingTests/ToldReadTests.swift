@@ -289,7 +289,7 @@ struct ToldReadTests {
                     read, node: peer.id, signingWith: clinic.records.committer.engine.stampKey))
         }
         _ = try await hospital.node.share(Wire.encode(list), with: peer)
-        #expect(hospital.node.access.emergencies.takeOpened() == [patient])
+        #expect(Set(hospital.node.subscriptions.breakGlassMail.all.keys) == [patient])
         try await nodes.stop()
     }
 
