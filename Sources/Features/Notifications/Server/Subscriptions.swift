@@ -18,6 +18,8 @@ package final class Subscriptions: Sendable {
     let access: AccessControl
     let folder: String
     private let seal: AccessSeal
+    let breakGlassMail: BreakGlassMailQueue
+    let failures = Mutex(MailFailures())
 
     struct Entry: Sendable {
         var kept: WireSubscription
@@ -54,6 +56,7 @@ package final class Subscriptions: Sendable {
         self.access = access
         folder = access.directory.notices
         seal = AccessSeal(access.identity)
+        breakGlassMail = BreakGlassMailQueue(folder: folder, seal: seal)
         guard FileSystem.exists(folder) else { return }
         let isRestored = FileSystem.exists(Subscriptions.restored(folder))
         for name in try FileSystem.names(in: folder) {
@@ -106,9 +109,11 @@ package final class Subscriptions: Sendable {
             let own = entries.values.count { $0.kept.person == kept.person }
             guard own < Subscriptions.onesMax, entries.count < Subscriptions.allMax else {
                 throw NodeError(
-                    .conflict, "there is no room for another subscription",
-                    hint: "delete one that is not needed any more; each person has "
-                        + "\(Subscriptions.onesMax)")
+                    .conflict, "the subscription limit is reached",
+                    hint:
+                        "delete an unused subscription; the limit is \(Subscriptions.onesMax) "
+                        + "per person and \(Subscriptions.allMax) per node"
+                )
             }
             try save(kept)
             var entry = Entry(kept: kept, savedHeight: kept.height)
