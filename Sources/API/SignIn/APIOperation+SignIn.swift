@@ -15,10 +15,11 @@ extension APIOperation {
         ("endsMs", APISchema.integer),
     ])
 
-    private static func form(_ summary: String) -> APIOperation {
+    private static func form(_ summary: String, problems: [Int] = []) -> APIOperation {
         APIOperation(
             summary: summary, body: [("application/x-www-form-urlencoded", APISchema.any)],
-            answers: [(200, [(json, APISchema.any)])], problems: [404, 413, 429, 503], form: .oauth)
+            answers: [(200, [(json, APISchema.any)])], problems: problems + [404, 413, 429, 503],
+            form: .oauth)
     }
 
     private static let asked = [
@@ -50,6 +51,14 @@ extension APIOperation {
         question("Where applications send people; it leads on.", problems: [404, 503])
     }
 
+    static var authorizeForm: APIOperation {
+        APIOperation(
+            summary: "The authorization endpoint, with its parameters in a form.",
+            body: [("application/x-www-form-urlencoded", APISchema.any)],
+            answers: [(200, [("text/html", APISchema.string)]), (303, [])],
+            problems: [404, 413, 429, 503], form: .page)
+    }
+
     static var applicationRequest: APIOperation {
         question("What an application asks of a person.", problems: [404, 410, 503])
     }
@@ -67,7 +76,9 @@ extension APIOperation {
     }
 
     static var introspect: APIOperation {
-        form("Whether one of the application's access tokens holds (RFC 7662).")
+        form(
+            "Token introspection (RFC 7662), with client credentials or an access token.",
+            problems: [401])
     }
 
     static var revoke: APIOperation {

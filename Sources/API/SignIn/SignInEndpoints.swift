@@ -27,6 +27,11 @@ package enum SignInEndpoints: EndpointProvider {
             .get, "/oauth/authorize", name: "authorize", permission: .open, traits: [.page],
             documentation: .authorize
         ) { try await $0.answerQuestion($1) },
+        // The form comes from the application's origin. It reads no cookie and changes nothing.
+        Endpoint(
+            .post, "/oauth/authorize", name: "authorizeForm", permission: .open, traits: [.page],
+            documentation: .authorizeForm
+        ) { try await $0.authorizeForm($1) },
         // What an application asks for, to whom it asks.
         Endpoint(
             .get, "/oauth/request", name: "applicationRequest", permission: .everyone,

@@ -36,7 +36,14 @@ extension ApplicationTests {
                 try await Stage.make()
             }
             try stage.register([Self.application])
-            let stays = try await stage.exchange(try await stage.code(Self.offline))
+            let first = try await stage.exchange(try await stage.code(Self.offline))
+            // A narrower access token does not narrow the stored grant.
+            let stays = try await stage.ask(
+                "/oauth/token",
+                [
+                    "grant_type": "refresh_token", "scope": "user/Patient.r",
+                    "refresh_token": try #require(first.json["refresh_token"] as? String),
+                ])
             let ends = try await stage.exchange(
                 try await stage.code(["scope": "user/*.read online_access"]))
             return (stage, stays, ends)

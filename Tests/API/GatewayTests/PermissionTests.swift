@@ -22,6 +22,7 @@ import Testing
         ("GET /.well-known/openid-configuration", "*"),
         ("GET /oauth/keys", "*"),
         ("GET /oauth/authorize", "*"),
+        ("POST /oauth/authorize", "*"),
         ("GET /oauth/request", "+"),
         ("POST /oauth/request", "+"),
         ("POST /oauth/token", "*"),

@@ -82,7 +82,8 @@ extension Handlers {
         case "refresh_token":
             issued = try applications.refresh(
                 try form.require("refresh_token"), client: client.id, key: key,
-                isProven: client.isConfidential, nowMs: nowMs)
+                isProven: client.isConfidential, scope: form["scope"], isSearch: records.limits,
+                nowMs: nowMs)
         case "client_credentials":
             issued = try applications.issue(
                 try serviceGrant(client, form["scope"] ?? "", key), nowMs: nowMs)
@@ -161,7 +162,7 @@ extension Handlers {
     /// POST /oauth/introspect: what a token is worth; of others' where the client proves who it is,
     /// for services to which applications show them.
     func introspect(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
-        let client = try await client(form, call)
+        let client = try await introspectingClient(form, call)
         let grant = applications.grant(ofAccess: try form.require("token"), nowMs: clock())
         var writer = JSONWriter()
         writer.beginObject()
@@ -197,6 +198,27 @@ extension Handlers {
         }
         writer.endObject()
         return writer.bytes
+    }
+
+    /// The client that calls introspect. It authenticates in the form or, as SMART App Launch 2.2
+    /// requires, with one of its access tokens; its rights are the same either way.
+    private func introspectingClient(_ form: OAuthForm, _ call: Call) async throws -> OAuthClient {
+        let clients = try clients()
+        let isPublic = form["client_id"].flatMap(clients.client)?.isConfidential == false
+        guard !isPublic, form["client_assertion"] == nil,
+            let token = call.header(.authorization)?.split(separator: " ").last
+        else { return try await client(form, call) }
+        let nowMs = clock()
+        guard try authenticator.authenticate(call.head, at: nil, nowMs: nowMs).caller.scope != nil,
+            let grant = applications.grant(ofAccess: String(token), nowMs: nowMs),
+            let client = clients.client(grant.scope.client),
+            client.registration == grant.registration
+        else {
+            throw NodeError(
+                .unauthorized, "introspection requires the access token of a registered client",
+                hint: "get one from /oauth/token, or send a client_assertion")
+        }
+        return client
     }
 
     /// POST /oauth/revoke: ends all that hangs on a token; of others' tokens it says nothing.

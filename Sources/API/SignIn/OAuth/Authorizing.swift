@@ -36,6 +36,37 @@ extension Handlers {
         return leadOn(to: "/oauth/request?\(call.query ?? "")")
     }
 
+    /// Longest authorization request, encoded. It continues as a URL, to which the patient picker
+    /// adds a search text and a patient id.
+    private static let authorizationBytesMax = GatewayLimits.targetBytesMax - 1_024
+
+    /// POST /oauth/authorize: the same request as a form (SMART's `authorize-post`).
+    func authorizeForm(_ call: Call) async throws -> Response {
+        let query = try await call.body.collect(limitBytes: GatewayLimits.formBodyBytesMax) {
+            guard let text = String(validating: $0, as: UTF8.self),
+                let pairs = try? QueryString.pairs(text)
+            else {
+                throw NodeError(
+                    .badRequest, "the application sent a malformed form",
+                    hint: "contact the application's developer")
+            }
+            // Unlike a query, a body can contain bytes that are not safe in a header.
+            return pairs.map { "\(SearchLinks.encoded($0.name))=\(SearchLinks.encoded($0.value))" }
+                .joined(separator: "&")
+        }
+        do {
+            let request = try ApplicationRequest(query, try clients(), base: try publicBase(call))
+            let limit = Handlers.authorizationBytesMax
+            guard query.utf8.count <= limit else {
+                throw request.sentBack(
+                    OAuthError(.invalidRequest, "the encoded parameters exceed \(limit) bytes"))
+            }
+            return leadOn(to: "/oauth/request?\(query)")
+        } catch let back as SentBack {
+            return Answer.redirect(back.location, status: .seeOther)
+        }
+    }
+
     /// A page that goes on to the next one by itself.
     ///
     /// The session's cookie does not come along when another site sends somebody here, nor where

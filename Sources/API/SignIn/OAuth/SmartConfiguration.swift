@@ -60,7 +60,7 @@ extension Handlers {
                 "client-confidential-asymmetric", "context-ehr-patient",
                 "context-standalone-patient", "permission-patient", "permission-user",
                 "permission-online", "permission-offline", "permission-v1", "permission-v2",
-                "sso-openid-connect",
+                "sso-openid-connect", "authorize-post",
             ]
         ),
     ]

@@ -4,9 +4,9 @@ import Synchronization
 /// What a person lets an application do.
 package struct ApplicationGrant: Hashable, Sendable {
     package let person: Identifier
-    package let scope: TokenScope
+    package internal(set) var scope: TokenScope
     /// The scopes as the application wrote them, without what it did not get.
-    package let words: [String]
+    package internal(set) var words: [String]
     /// What it is told of the person; `nil`: nothing.
     package let introduction: Introduction?
     /// The person's own key by which they let it in, and with which it is out; `nil` where it was
@@ -152,16 +152,34 @@ package final class AuthorizationServer: Sendable {
     ///   - key: to which they are bound.
     ///   - isProven: whether the application proved who it is: then it may come with another key
     ///     than before (RFC 9449 section 5), as after a restart of its own.
+    ///   - scope: limits the new access token; the refresh token keeps the whole grant (RFC 6749
+    ///     section 6). `nil`: all that was granted.
+    ///   - isSearch: whether the node supports the search filter of a scope.
     /// - Throws: ``OAuthError``: `invalidGrant`; the whole grant has then ended. `busy`: the new
-    ///   ones cannot be written down, and the old one is as good as before.
+    ///   ones cannot be written down. `invalidScope`: `scope` exceeds the grant. After these two,
+    ///   the old tokens are still valid.
     package func refresh(
-        _ token: String, client: String, key: Digest?, isProven: Bool = false, nowMs: UInt64
+        _ token: String, client: String, key: Digest?, isProven: Bool = false, scope: String? = nil,
+        isSearch: (_ type: String, _ query: String) -> Bool = { _, _ in false }, nowMs: UInt64
     ) throws(OAuthError) -> IssuedTokens {
-        try renew(token, client, nowMs, or: AuthorizationServer.uselessRefresh) {
+        func isValid(_ secret: GrantSecret, for entry: AuthorizationState.Entry) -> Bool {
+            entry.refresh == secret.digest && entry.grant.scope.client == client
+                && (entry.grant.key == key || isProven && key != nil)
+        }
+        var narrowed: NarrowedScope?
+        if let scope, let secret = GrantSecret(token),
+            let entry = state.withLock({ $0.entry(secret.name) })
+        {
+            narrowed = NarrowedScope(scope, of: entry.grant, isSearch: isSearch)
+            // A reused token goes on to `renew`, which revokes the grant.
+            if narrowed == nil, isValid(secret, for: entry) {
+                throw OAuthError(.invalidScope, "scope must be a subset of the granted scopes")
+            }
+        }
+        return try renew(token, client, nowMs, or: AuthorizationServer.uselessRefresh) {
             entry, secret, _ in
-            guard entry.refresh == secret.digest,
-                entry.grant.key == key || isProven && key != nil
-            else { return false }
+            guard isValid(secret, for: entry), scope == nil || narrowed != nil else { return false }
+            entry.narrowed = narrowed
             entry.grant.key = key
             return true
         }

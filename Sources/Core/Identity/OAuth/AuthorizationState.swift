@@ -13,6 +13,16 @@ struct AuthorizationState {
         var hardEndMs: UInt64
         var access: Digest?
         var refresh: Digest?
+        /// Limits the current access token. Not stored: access tokens end with a restart.
+        var narrowed: NarrowedScope?
+
+        /// What the current access token permits.
+        var accessGrant: ApplicationGrant {
+            guard let narrowed else { return grant }
+            var grant = grant
+            (grant.scope, grant.words) = (narrowed.scope, narrowed.words)
+            return grant
+        }
 
         /// Whether it outlasts a restart.
         var isKept: Bool { grant.isOffline && code == nil }
@@ -98,7 +108,7 @@ struct AuthorizationState {
         entry.access = access.digest
         entry.refresh = refresh?.digest
         entries[name] = entry
-        return IssuedTokens(grant: entry.grant, access: access.text, refresh: refresh?.text)
+        return IssuedTokens(grant: entry.accessGrant, access: access.text, refresh: refresh?.text)
     }
 
     mutating func grant(_ secret: GrantSecret, _ nowMs: UInt64) -> ApplicationGrant? {
@@ -106,7 +116,7 @@ struct AuthorizationState {
         guard let entry = entries[secret.name], entry.access == secret.digest,
             entry.grant.endsMs > latestMs
         else { return nil }
-        return entry.grant
+        return entry.accessGrant
     }
 
     /// Whose a grant is; of its secrets nothing is asked.
