@@ -20,6 +20,14 @@ function line(place, key) {
   return words;
 }
 
+/** Browsers report a missing algorithm and a cancelled prompt alike, so the message names both. */
+function explain(error) {
+  if (!["NotAllowedError", "NotSupportedError"].includes(error.name)) throw error;
+  throw new Error("No passkey was created: the request was cancelled, or the device is not "
+    + "supported. Cairn accepts only ES256 passkeys, and older versions of Windows Hello offer "
+    + "only RS256. Try again, or use a phone or a security key.");
+}
+
 async function make() {
   const name = document.querySelector(".me span")?.textContent ?? "Cairn";
   const random = (count) => crypto.getRandomValues(new Uint8Array(count));
@@ -32,7 +40,7 @@ async function make() {
       pubKeyCredParams: [{ type: "public-key", alg: -7 }],
       authenticatorSelection: { residentKey: "required", userVerification: "required" },
     },
-  });
+  }).catch(explain);
   // The last of the key's DER form: 4, then x and y of the point (RFC 5480).
   const point = new Uint8Array(response.getPublicKey()).slice(-65);
   return line("on this device", `webauthn:${base64url(compressed(point))}`
