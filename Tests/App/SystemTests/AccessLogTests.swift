@@ -3,6 +3,59 @@ import Testing
 
 /// Who read, asked of real processes.
 @Suite("cairn access-log") struct AccessLogTests {
+    @Test func linesShowNamesAndTheBasisWithoutControlCharacters() async throws {
+        let bench = try await Bench.start("access-names")
+        let (server, wallet) = (bench.server, bench.folder.path + "/nurse.wallet")
+        @discardableResult func run(_ arguments: String...) async throws -> String {
+            let result = try await server.run(arguments)
+            try #require(result.exit == 0, "\(result)")
+            return result.stdout
+        }
+        let made = try await run("wallet", "new", "--out", wallet, "--json")
+        let nurse = try #require(try JSONText(Data(made.utf8))["person"]?.text)
+        try await run("person", "enrol", "--wallet-public", wallet, "--role", "nurse")
+        let own = try #require(
+            try await bench.client.get("/api/v1/people/me").object["id"] as? String)
+        try await run("person", "grant", "auditor", own)
+        for (path, body) in [
+            ("Patient/41", #""resourceType":"Patient","id":"41","identifier":[{"value":"4711"}]"#),
+            (
+                "Practitioner/ada",
+                #""resourceType":"Practitioner","id":"ada","name":[{"text":"Ada\u009b2J\u202eB"}],"#
+                    + #""identifier":[{"system":"urn:cairn:person","value":"\#(nurse)"}]"#
+            ),
+        ] {
+            let stored = try await bench.client.send("PUT", "/fhir/\(path)", Data("{\(body)}".utf8))
+            try #require(stored.status == 201, "\(stored)")
+        }
+        for _ in 0..<3 { try await run("get", "Patient/41", "--wallet", wallet) }
+        try await run("emergency", "4711", "--reason", "unconscious", "--wallet", wallet)
+        try await run("get", "Patient/41", "--wallet", wallet)
+
+        let name = #"Ada\u{9b}2J\u{202e}B (\#(nurse.prefix(8)))"#
+        let listed = try await run("access-log", "41")
+        for basis in ["own-care", "break-glass"] {
+            #expect(listed.contains("  \(name)  nurse  opening  basis: \(basis)\n"), "\(listed)")
+        }
+        let report = try await run("access-log", "report")
+        #expect(report.contains("\(name)  Patient/41  no-relationship  events: "), "\(report)")
+        for command in ["41", "report"] {
+            let json = try await run("access-log", command, "--json")
+            #expect(json.contains(nurse) && json.contains(#"Ada\u009b2J\u202eB"#), "\(json)")
+        }
+        let page = try await bench.client.get("/patients/41/access")
+        #expect(String(decoding: page.body, as: UTF8.self).contains("(break-glass)"), "\(page)")
+
+        let file = bench.folder.path + "/41.access"
+        try await run("access-log", "save", "41", "--out", file)
+        let check = ["access-log", "check", file, "--trust", server.data + "/genesis.cairn"]
+        let checked = try await CairnBinary.run(check)
+        #expect(
+            checked.stdout.contains("\(nurse)  nurse  opening  basis: break-glass\n"), "\(checked)")
+        let json = try await CairnBinary.run(check + ["--json"])
+        #expect(json.stdout.contains(#""rule":"emergency""#), "\(json)")
+    }
+
     /// A grantee's node answers a read and is killed at once: the receipt is there, and its list
     /// holds for whoever has the custodian's genesis.
     @Test func aReadOfACopyOutlivesAKill() async throws {
@@ -36,7 +89,7 @@ import Testing
         ])
         #expect(checked.exit == 0 && checked.stdout.contains("nothing is left out"), "\(checked)")
         let isThere = checked.stdout.split(separator: "\n").contains {
-            $0.contains(person) && $0.hasSuffix("opening")
+            $0.contains(person) && $0.contains("opening  basis: ")
         }
         #expect(isThere, "\(checked)")
         let json = try await CairnBinary.run([
@@ -62,7 +115,7 @@ import Testing
         try await Network.eventually("the read is told") {
             let told = try await network.hospital.run(["access-log", patient])
             let isThere = told.stdout.split(separator: "\n").contains {
-                $0.contains(person) && $0.hasSuffix("opening  at Clinic")
+                $0.contains(person) && $0.contains("opening  at Clinic  basis: ")
             }
             return (isThere, "\(told)")
         }

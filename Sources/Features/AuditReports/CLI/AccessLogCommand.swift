@@ -68,7 +68,7 @@ struct AccessListCommand: AsyncParsableCommand {
         }
     }
 
-    /// Time, who, roles, what was done, and at which other member.
+    /// Time, who, roles, what was done, at which other member, and on what basis.
     private static func line(_ event: JSONView) -> String {
         let agent = event["agent"]?.elements.first { _ in true }
         let roles = agent?["role"]?.elements.compactMap {
@@ -78,11 +78,15 @@ struct AccessListCommand: AsyncParsableCommand {
         func detail(_ type: String) -> String? {
             details?.first { $0["type"]?.string == type }?["valueString"]?.string
         }
+        let who = agent?["who"]
+        let person = who?["identifier"]?["value"]?.string.map {
+            AccessText.person($0, name: who?["display"]?.string)
+        }
         return [
             event["period"]?["start"]?.string ?? event["recorded"]?.string,
-            agent?["who"]?["identifier"]?["value"]?.string,
+            person,
             roles?.joined(separator: ","), detail("kind"),
-            detail("member").map { "at \($0)" },
+            detail("member").map { "at \($0)" }, AccessText.basis(detail("rule") ?? ""),
         ].compactMap { $0 }.joined(separator: "  ")
     }
 }
@@ -171,9 +175,9 @@ struct AccessCheckCommand: ParsableCommand {
                     .filter { !$0.isEmpty }
                 let reader = words.isEmpty ? "not told" : words.joined(separator: "  ")
                 let isThere = Identifier(receipt.member) != found.member
-                Output.line(
-                    "\(time)  \(reader)  \(receipt.kind)"
-                        + (isThere ? "  at \(Hex.encode(receipt.member))" : ""))
+                let place = isThere ? "  at \(Hex.encode(receipt.member))" : ""
+                let basis = AccessText.basis(receipt.rule)
+                Output.line("\(time)  \(reader)  \(receipt.kind)\(place)  \(basis)")
             }
         }
         let until = Instant.format(Int64(clamping: found.committedMs))
@@ -212,6 +216,7 @@ struct AccessCheckCommand: ParsableCommand {
                 for role in receipt.roles { writer.string(role) }
                 writer.endArray()
                 writer.member("kind", receipt.kind)
+                writer.member("rule", receipt.rule)
                 writer.member("member", Hex.encode(receipt.member))
             }
             writer.endObject()

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CLIKit
+import FHIR
 
 /// `cairn access-log report`
 struct AccessReportCommand: AsyncParsableCommand {
@@ -27,6 +28,20 @@ struct AccessReportCommand: AsyncParsableCommand {
     }
 
     func run() async throws {
-        try await server.show("/api/v1/access/report?days=\(days)", output)
+        try await server.list(
+            "reads", at: "/api/v1/access/report?days=\(days)", output,
+            nothing: "no reads to review", AccessReportCommand.line)
+    }
+
+    /// The reader, the patient, the reasons, and the numbers of the audit events.
+    private static func line(_ read: JSONView) -> String {
+        let person = AccessText.person(
+            read["person"]?.string ?? "", name: read["personName"]?.string)
+        let reasons = read["reasons"]?.elements.compactMap(\.string) ?? []
+        let events = read["receipts"]?.elements.map { String(decoding: $0.rawBytes, as: UTF8.self) }
+        return [
+            person, read["patient"]?.string, reasons.joined(separator: ","),
+            events.map { "events: \($0.joined(separator: ","))" },
+        ].compactMap { $0 }.joined(separator: "  ")
     }
 }

@@ -18,7 +18,8 @@ extension APIOperation {
 
     static var accessReport: APIOperation {
         let read = APISchema.object([
-            ("person", APISchema.id), ("patient?", APISchema.string),
+            ("person", APISchema.id), ("personName?", APISchema.string),
+            ("patient?", APISchema.string),
             ("reasons", APISchema.list(APISchema.string)),
             ("receipts", APISchema.list(APISchema.integer)),
         ])

@@ -1,6 +1,8 @@
 import AccessAudit
 import AccessPolicy
+import ConsoleKit
 import Contracts
+import Directory
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -69,13 +71,19 @@ extension Handlers {
             .searchset, total: times.criteria.isEmpty ? Int(clamping: page.total) : nil,
             selfLink: links.own, nextLink: page.nextBefore.map { links.next("\($0)") },
             capacityBytes: 64 << 10)
+        // An AuditEvent scope does not cover the resources that names come from.
+        let showsNames = trace.readers == .name && caller.scope == nil
+        let people = showsNames ? page.receipts.compactMap { Identifier($0.person) } : []
+        let names = try await names(of: people, for: call)
         for receipt in page.receipts {
             // It counts, and shows later.
             if try isWithheld(receipt, trace) { continue }
             let event = AuditEvent(
                 receipt: receipt, patient: patient, node: node.identity.node,
                 address: call.origin, member: try place(of: receipt),
-                showsPerson: trace.readers == .name, unit: try unit(of: receipt, trace),
+                showsPerson: trace.readers == .name,
+                personName: Identifier(receipt.person).flatMap { names[$0] },
+                unit: try unit(of: receipt, trace),
                 references: try references(receipt))
             bundle.append(BundleWriter.Entry(resource: event.json, searchMode: .match))
         }
@@ -129,6 +137,17 @@ extension Handlers {
         guard trace.readers != .role else { return nil }
         if let unit = receipt.there?.unit, !unit.isEmpty { return unit }
         return trace.readers == .department ? try node.engine.state.unit(of: receipt) : nil
+    }
+
+    /// The names of readers, from a local Practitioner or another member's directory. Only the
+    /// caller's own name can come from a Patient.
+    func names(of people: [Identifier], for call: Call) async throws -> [Identifier: String] {
+        var names: [Identifier: String] = [:]
+        for person in Set(people) {
+            let local = await name(of: person, isOwn: person == call.caller?.person)
+            names[person] = try local ?? node.access.listings.name(of: person)
+        }
+        return names
     }
 
     /// What another member is called where somebody read copies, or that got records; `nil` for

@@ -12,6 +12,8 @@ struct AuditEvent {
     /// Another one, where it was read or that got records.
     let member: String?
     let showsPerson: Bool
+    /// The reader's name, if it is known and may be shown.
+    let personName: String?
     /// Told in the place of roles.
     let unit: String?
     /// What was read, as `Type/id`.
@@ -111,7 +113,8 @@ struct AuditEvent {
         }
         if showsPerson, !receipt.person.isEmpty {
             writer.key("who")
-            identified("urn:cairn:person", Hex.encode(receipt.person), to: &writer)
+            identified(
+                "urn:cairn:person", Hex.encode(receipt.person), display: personName, to: &writer)
         }
         writer.key("requestor")
         writer.boolean(true)
@@ -177,13 +180,16 @@ struct AuditEvent {
 
     // MARK: Data types
 
-    private func identified(_ system: String, _ value: String, to writer: inout JSONWriter) {
+    private func identified(
+        _ system: String, _ value: String, display: String? = nil, to writer: inout JSONWriter
+    ) {
         writer.beginObject()
         writer.key("identifier")
         writer.beginObject()
         writer.member("system", system)
         writer.member("value", value)
         writer.endObject()
+        if let display { writer.member("display", display) }
         writer.endObject()
     }
 

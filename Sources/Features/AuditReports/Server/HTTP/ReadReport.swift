@@ -32,6 +32,7 @@ extension Handlers {
             .prefix(Handlers.reportedMax)
         try await node.access.log.keep(
             request, Set(found.map(\.subject)).sorted().map { AccessNote(.listing, of: $0, nil) })
+        let names = try await names(of: found.map(\.person), for: call)
         var writer = JSONWriter(capacityBytes: 4_096)
         writer.beginObject()
         writer.key("reads")
@@ -39,6 +40,7 @@ extension Handlers {
         for read in found {
             writer.beginObject()
             writer.member("person", "\(read.person)")
+            if let name = names[read.person] { writer.member("personName", name) }
             if let patient = try node.reference(ofSubject: read.subject) {
                 writer.member("patient", patient)
             }

@@ -2,7 +2,6 @@ import AccessAudit
 import AccessPolicy
 import ConsoleKit
 import Contracts
-import Directory
 import FHIR
 import FeatureKit
 import HTTPKit
@@ -38,12 +37,14 @@ extension Handlers {
             let place = lookers.firstIndex(where: looker.isSame) ?? lookers.count
             if place == lookers.count { lookers.append(looker) }
             lookers[place].counts[receipt.kind, default: 0] += 1
+            if receipt.rule == AccessStep.emergency.rawValue {
+                lookers[place].usedBreakGlass = true
+            }
         }
+        let names = try await names(of: lookers.compactMap(\.person), for: call)
         for place in lookers.indices {
             guard let person = lookers[place].person else { continue }
-            let here = await name(of: person, isOwn: person == call.caller?.person)
-            lookers[place].name =
-                try here ?? node.access.listings.name(of: person) ?? "Person \(person)"
+            lookers[place].name = names[person] ?? "Person \(person)"
         }
         let page = await page(call, title: "Who looked", kind: "access")
         return Answer.page(
@@ -81,6 +82,7 @@ private struct Looker {
     let member: String?
     let lastMs: Int64
     var name = ""
+    var usedBreakGlass = false
     /// By kind of receipt.
     var counts: [String: Int] = [:]
 
@@ -114,6 +116,7 @@ private struct Looker {
             }
             html.element(
                 "p", acts.joined(separator: ", ") + "; last on \(FHIRTime.minute(lastMs))")
+            if usedBreakGlass { html.element("p", "Used emergency (break-glass) access.") }
         }
     }
 }
