@@ -26,29 +26,32 @@ extension APIOperation {
         "client_id", "redirect_uri", "response_type", "scope", "aud", "code_challenge",
         "code_challenge_method", "state", "launch", "nonce", "q",
     ].map {
-        Parameter(name: $0, summary: "As RFC 6749 and SMART have it.", schema: APISchema.string)
+        Parameter(
+            name: $0, summary: "As defined by RFC 6749 and SMART App Launch.",
+            schema: APISchema.string)
     }
 
     static var smartConfiguration: APIOperation {
-        one("Where applications sign in.", json, APISchema.any, problems: [404])
+        one("SMART discovery document.", json, APISchema.any, problems: [404])
     }
 
     static var fhirSmartConfiguration: APIOperation {
         one(
-            "The same, below the FHIR base.", json, APISchema.any, problems: [404],
+            "SMART discovery document, under the FHIR base.", json, APISchema.any, problems: [404],
             form: .outcome)
     }
 
     static var openIDConfiguration: APIOperation {
-        one("The same, for OpenID Connect.", json, APISchema.any, problems: [404])
+        one("OpenID Connect discovery document.", json, APISchema.any, problems: [404])
     }
 
     static var signingKeys: APIOperation {
-        one("The key of ID tokens.", json, APISchema.any)
+        one("The key that verifies ID tokens, as a JWK Set.", json, APISchema.any)
     }
 
     static var authorize: APIOperation {
-        question("Where applications send people; it leads on.", problems: [404, 503])
+        question(
+            "The authorization endpoint; continues to the approval page.", problems: [404, 503])
     }
 
     static var authorizeForm: APIOperation {
@@ -60,19 +63,19 @@ extension APIOperation {
     }
 
     static var applicationRequest: APIOperation {
-        question("What an application asks of a person.", problems: [404, 410, 503])
+        question("The page on which a person approves an application.", problems: [404, 410, 503])
     }
 
     static var answerApplication: APIOperation {
         APIOperation(
-            summary: "A person's answer to it, in a session or under their own key.",
+            summary: "Approves or denies an application; needs a session or a signed request.",
             query: asked, body: [(json, APISchema.object([("answer", APISchema.string)]))],
             answers: [(200, [(json, APISchema.object([("location", APISchema.string)]))])],
             problems: [404, 410, 413, 429, 503])
     }
 
     static var applicationToken: APIOperation {
-        form("Tokens for an application (RFC 6749).")
+        form("Issues tokens to an application (RFC 6749).")
     }
 
     static var introspect: APIOperation {
@@ -82,12 +85,12 @@ extension APIOperation {
     }
 
     static var revoke: APIOperation {
-        form("Ends all that hangs on one of the application's tokens (RFC 7009).")
+        form("Revokes a token and the grant that it belongs to (RFC 7009).")
     }
 
     static var openSession: APIOperation {
         APIOperation(
-            summary: "Uses a log-in link up.",
+            summary: "Redeems a one-time log-in link for a session.",
             body: [(json, APISchema.object([("token", APISchema.string)]))],
             answers: [(204, [])], problems: [401, 403, 413, 429, 503])
     }
@@ -98,13 +101,13 @@ extension APIOperation {
 
     static var logInChallenge: APIOperation {
         one(
-            "What a passkey signs to log in.", json,
+            "A challenge for logging in with a passkey.", json,
             APISchema.object([("challenge", APISchema.string)]))
     }
 
     static var logInByPasskey: APIOperation {
         APIOperation(
-            summary: "Begins a session with a passkey's answer, all in hexadecimal digits.",
+            summary: "Starts a session from a passkey assertion; all fields are hexadecimal.",
             body: [
                 (json, APISchema.object(PasskeyAnswer.names.map { ($0, APISchema.string) }))
             ],
@@ -113,7 +116,7 @@ extension APIOperation {
 
     static var makeLink: APIOperation {
         APIOperation(
-            summary: "A log-in link, under one's own key.",
+            summary: "Creates a log-in link; needs a signed request.",
             body: [(json, APISchema.object([("person?", APISchema.id)]))],
             bodyIsRequired: false,
             answers: [(200, [(json, APISchema.named("Link"))])],
@@ -122,30 +125,30 @@ extension APIOperation {
 
     static var leaveToSignIn: APIOperation {
         APIOperation(
-            summary: "Sends a person to the service where they have their account.",
+            summary: "Redirects to the identity provider for single sign-on.",
             answers: [(302, []), (303, [])], problems: [404, 503], form: .page)
     }
 
     static var returnFromSignIn: APIOperation {
         one(
-            "Where that service sends them back, which begins a session, or opens the records.",
+            "The single sign-on callback; starts a session or confirms break-glass access.",
             "text/html", APISchema.string,
             query: ["code", "state"].map {
                 Parameter(
-                    name: $0, summary: "As that service gives it.", schema: APISchema.string)
+                    name: $0, summary: "Set by the identity provider.", schema: APISchema.string)
             }, problems: [403, 404, 429, 503, 507], form: .page)
     }
 
     static var applications: APIOperation {
         one(
-            "Applications that go on while a person is away.", json,
+            "Lists a person's offline access grants.", json,
             APISchema.object([("applications", APISchema.list(lasting))]),
             problems: [404, 503])
     }
 
     static var endApplication: APIOperation {
         APIOperation(
-            summary: "Ends what one of them may do.", answers: [(204, [])],
+            summary: "Revokes an offline access grant.", answers: [(204, [])],
             problems: [404, 429])
     }
 }

@@ -55,7 +55,7 @@ struct KeyText {
         guard bytes.starts(with: begin.utf8) else {
             throw KeyFileError(
                 .wrongKind, path: path, "is not a \(noun)",
-                hint: "its first line would be \(begin.dropLast())")
+                hint: "the first line must be \(begin.dropLast())")
         }
         guard let text = String(validating: bytes, as: UTF8.self) else { throw damaged(path) }
         var rows = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
@@ -89,7 +89,7 @@ struct KeyText {
         guard found <= version else {
             throw KeyFileError(
                 .newerVersion, path: path,
-                "is a \(noun) of version \(found), newer than this program knows (\(version))",
+                "is a \(noun) of version \(found), newer than this program supports (\(version))",
                 hint: "upgrade cairn")
         }
         guard row == "version \(version)" else { throw damaged(path) }
@@ -98,7 +98,7 @@ struct KeyText {
     /// The file is of the right kind and its bytes are not what was written.
     func damaged(_ path: String) -> KeyFileError {
         KeyFileError(
-            .damaged, path: path, "is damaged: its digest or its form does not hold",
+            .damaged, path: path, "is damaged: wrong digest or invalid format",
             hint: "restore the \(noun) from a backup")
     }
 }

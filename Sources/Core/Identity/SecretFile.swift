@@ -28,20 +28,21 @@ package enum SecretFile {
         guard fstat(descriptor, &status) == 0 else { throw io(path, "cannot be examined") }
         guard status.st_mode & S_IFMT == S_IFREG else {
             throw KeyFileError(
-                .wrongKind, path: path, "is not a regular file", hint: "name the key file itself")
+                .wrongKind, path: path, "is not a regular file", hint: "specify the key file itself"
+            )
         }
         guard UInt32(status.st_mode) & closed == 0 else {
             throw KeyFileError(
                 .notPrivate, path: path, "can be read or changed by other users",
                 hint:
-                    "if it holds keys of yours: chmod 600 \(path), and replace the keys if others "
-                    + "may have read them; from a stick, copy it to a disk first. If it holds "
-                    + "none, name another file")
+                    "if it contains your keys: chmod 600 \(path), and replace the keys if others "
+                    + "may have read them; copy it off a USB drive first. If it contains "
+                    + "no keys, specify another file")
         }
         guard status.st_size <= sizeBytesMax else {
             throw KeyFileError(
                 .tooLarge, path: path, "is larger than \(sizeBytesMax) bytes",
-                hint: "this is not a file of keys; check the name")
+                hint: "this is not a key file; check the path")
         }
         return try readAll(descriptor, path: path)
     }
@@ -72,7 +73,7 @@ package enum SecretFile {
         guard length <= sizeBytesMax else {
             throw KeyFileError(
                 .tooLarge, path: path, "is larger than \(sizeBytesMax) bytes",
-                hint: "this is not a file of keys; check the name")
+                hint: "this is not a key file; check the path")
         }
         return [UInt8](bytes[..<length])
     }
@@ -102,8 +103,8 @@ package enum SecretFile {
                 guard errno != EPERM else {
                     // A stick's file system: every file there is everybody's.
                     throw KeyFileError(
-                        .io, path: path, "lies where a file cannot be for its owner alone",
-                        hint: "write it to a disk, and copy it from there")
+                        .io, path: path, "is on a file system without owner-only permissions",
+                        hint: "write it to a local disk, then copy it")
                 }
                 guard errno == EEXIST else { throw io(path, "could not be created") }
                 throw KeyFileError(
@@ -149,10 +150,12 @@ package enum SecretFile {
     private static func syncFolder(of path: String) throws(KeyFileError) {
         let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
         let descriptor = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-        guard descriptor >= 0 else { throw io(path, "is written, but its folder is not synced") }
+        guard descriptor >= 0 else {
+            throw io(path, "was written, but its folder could not be synced")
+        }
         defer { close(descriptor) }
         guard fsync(descriptor) == 0 else {
-            throw io(path, "is written, but its folder is not synced")
+            throw io(path, "was written, but its folder could not be synced")
         }
     }
 

@@ -384,7 +384,7 @@ import Testing
         }
         let path = "/oauth/request?\(try stage.question())"
         let shown = try await stage.server.send("GET", path, as: .wallet(stage.nurse))
-        #expect(shown.status == 200 && shown.text.contains("Let Charts in?"))
+        #expect(shown.status == 200 && shown.text.contains("Allow access for Charts?"))
         let yes = Array(#"{"answer":"allow"}"#.utf8)
         let byToken = try await stage.server.send(
             "POST", path, as: .token(try await stage.server.token()), body: yes)

@@ -67,7 +67,7 @@ extension ApplicationTests {
         try stage.register([Self.application])
         let server = stage.server
         for (scope, words) in [
-            ("offline_access", "Go on while you are away"), ("online_access", "after eight hours"),
+            ("offline_access", "while you are logged out"), ("online_access", "after eight hours"),
         ] {
             let question = try stage.question(["scope": "user/*.read \(scope)"])
             let asked = try await server.send(

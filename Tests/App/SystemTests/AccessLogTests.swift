@@ -87,7 +87,7 @@ import Testing
         let checked = try await CairnBinary.run([
             "access-log", "check", file, "--earlier", file, "--trust", trust,
         ])
-        #expect(checked.exit == 0 && checked.stdout.contains("nothing is left out"), "\(checked)")
+        #expect(checked.exit == 0 && checked.stdout.contains("the list is complete"), "\(checked)")
         let isThere = checked.stdout.split(separator: "\n").contains {
             $0.contains(person) && $0.contains("opening  basis: ")
         }
@@ -123,7 +123,7 @@ import Testing
         altered[altered.count / 2] ^= 1
         try altered.write(to: URL(filePath: file))
         let refused = try await CairnBinary.run(["access-log", "check", file, "--trust", trust])
-        #expect(refused.exit == 1 && refused.stderr.contains("does not hold"), "\(refused)")
+        #expect(refused.exit == 1 && refused.stderr.contains("failed verification"), "\(refused)")
         for result in try await network.stopAndVerify() { #expect(result.exit == 0, "\(result)") }
     }
 }

@@ -14,9 +14,9 @@ function line(place, key) {
   const code = document.createElement("code");
   code.textContent = `cairn person add-key ${own.person} ${key}`;
   const words = new DocumentFragment();
-  words.append(`It is ${place}. Send this line to an administrator, who registers it: `, code,
-    ". If you have other keys it is good after some days, or at once if you run the line with one "
-    + "of them, and the administrator agrees.");
+  words.append(`The key is stored ${place}. Have an administrator register it: `, code,
+    ". If you have other keys, it becomes valid after a delay, or at once if you run the command "
+    + "with one of them and an administrator approves.");
   return words;
 }
 

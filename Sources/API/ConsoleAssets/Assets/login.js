@@ -45,7 +45,7 @@ async function byPasskey() {
 // Pages that lead on by themselves have no such button.
 if (button) others.onmessage = goOn;
 button?.addEventListener("click", async () => {
-  state.textContent = "Your device asks you now…";
+  state.textContent = "Follow the prompt on your device…";
   state.className = "";
   try {
     await byPasskey();

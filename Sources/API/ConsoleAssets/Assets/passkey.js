@@ -5,7 +5,7 @@ import { hex, unhex } from "./wire.js";
 /** The browser's passkeys; it has them on https pages, and on the machine itself. */
 export function passkeys() {
   if (navigator.credentials && window.PublicKeyCredential) return navigator.credentials;
-  throw new Error("This browser has passkeys on pages by https alone.");
+  throw new Error("Passkeys need HTTPS and a browser that supports them.");
 }
 
 const order = 0xffffffff00000000ffffffffffffffffbce6faada7179e84f3b9cac2fc632551n;
@@ -38,6 +38,6 @@ export async function answered(challenge) {
 
 /** What browsers' own errors mean here. */
 export const meanings = {
-  NotAllowedError: "Your device did not do it. Try again.",
-  SecurityError: "Passkeys take a host with a name. On this machine, open the page as localhost.",
+  NotAllowedError: "The passkey request was cancelled or timed out. Try again.",
+  SecurityError: "Passkeys need a host name, not an IP address. On this machine, use localhost.",
 };

@@ -30,7 +30,7 @@ struct ApplicationRequest {
             let id = try form.require("client_id")
             let redirect = try form.require("redirect_uri")
             guard let client = clients.client(id), client.takes(redirect: redirect) else {
-                throw OAuthError(.invalidClient, "it is not registered here with this redirect_uri")
+                throw OAuthError(.invalidClient, "unknown client_id, or unregistered redirect_uri")
             }
             self.client = client
             self.redirect = redirect
@@ -42,8 +42,8 @@ struct ApplicationRequest {
             nonce = form["nonce"]
         } catch {
             throw NodeError(
-                .badRequest, "the application did not ask as it should: \(error.message)",
-                hint: "tell whoever looks after it")
+                .badRequest, "the application sent an invalid request: \(error.message)",
+                hint: "contact the application's developer")
         }
         do throws(OAuthError) {
             try ApplicationRequest.check(try OAuthForm(query), base: base)
@@ -54,15 +54,15 @@ struct ApplicationRequest {
     private static func check(_ form: OAuthForm, base: String) throws(OAuthError) {
         let type = try form.require("response_type")
         guard type == "code" else {
-            throw OAuthError(.unsupportedResponseType, "response_type is not code")
+            throw OAuthError(.unsupportedResponseType, "response_type must be code")
         }
         _ = try form.require("code_challenge")
         guard form["code_challenge_method"] == "S256" else {
-            throw OAuthError(.invalidRequest, "code_challenge_method is not S256")
+            throw OAuthError(.invalidRequest, "code_challenge_method must be S256")
         }
         let audience = try form.require("aud")
         guard audience == "\(base)/fhir" || audience == "\(base)/fhir/" else {
-            throw OAuthError(.invalidRequest, "aud is not \(base)/fhir")
+            throw OAuthError(.invalidRequest, "aud must be \(base)/fhir")
         }
         guard form["scope"] != nil else { throw OAuthError(.invalidScope, "scope is missing") }
     }

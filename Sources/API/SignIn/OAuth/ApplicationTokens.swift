@@ -23,8 +23,8 @@ extension Handlers {
                 json: try FileSystem.read(path, limitBytes: ClientRegistry.bytesMax))
         } catch {
             throw NodeError(
-                .unavailable, "the list of applications cannot be read",
-                hint: "tell the operator: cairn client list")
+                .unavailable, "the client registry cannot be read",
+                hint: "ask the operator to run `cairn client list`")
         }
     }
 
@@ -32,7 +32,7 @@ extension Handlers {
     func publicBase(_ call: Call) throws -> String {
         guard let base = authenticator.address.base(call.head) else {
             throw NodeError(
-                .notFound, "applications cannot sign in here: the node does not know its address",
+                .notFound, "applications cannot sign in: the node has no public URL",
                 hint: "start it with --public-url https://HOST")
         }
         return base
@@ -90,7 +90,7 @@ extension Handlers {
         default:
             throw OAuthError(
                 .unsupportedGrantType,
-                "grant_type is authorization_code, refresh_token or client_credentials")
+                "grant_type must be authorization_code, refresh_token or client_credentials")
         }
         let grant = issued.grant
         // Tokens that open nothing would have the application ask for the next ones, on and on.
@@ -100,8 +100,8 @@ extension Handlers {
             try applications.end(issued.access, client: client.id)
             throw OAuthError(
                 .invalidGrant,
-                "its person, or the key that let it in, is no longer known here, or the "
-                    + "application was registered anew")
+                "the user or key that authorised this grant is no longer active, or the "
+                    + "client was registered again")
         }
         var writer = JSONWriter()
         writer.beginObject()
@@ -147,12 +147,14 @@ extension Handlers {
         guard client.isConfidential, let id = client.person.flatMap({ Identifier(hex: $0) }),
             let person = try node.people.person(id), person.member == node.identity.member
         else {
-            throw OAuthError(.unauthorizedClient, "the client acts for nobody at this member")
+            throw OAuthError(
+                .unauthorizedClient,
+                "client_credentials requires a client with keys and a --person at this member")
         }
         let asked = AskedScopes(scopes, for: .service, isSearch: records.limits)
         guard !asked.grants.isEmpty else {
             throw OAuthError(
-                .invalidScope, "ask for something like system/*.read: nothing in scope is that")
+                .invalidScope, "scope must include a system scope, such as system/*.read")
         }
         return ApplicationGrant(
             person: id, scope: TokenScope(client: client.id, grants: asked.grants, patient: nil),
@@ -233,7 +235,7 @@ extension Handlers {
     private func client(_ form: OAuthForm, _ call: Call) async throws -> OAuthClient {
         let clients = try clients()
         let refusal = OAuthError(
-            .invalidClient, "the client is not registered here, or did not prove who it is")
+            .invalidClient, "unknown client, or client authentication failed")
         guard let text = form["client_assertion"] else {
             guard let client = clients.client(try clientID(form)), !client.isConfidential else {
                 throw refusal
@@ -242,7 +244,7 @@ extension Handlers {
         }
         guard form["client_assertion_type"] == ClientAssertion.type else {
             throw OAuthError(
-                .invalidRequest, "client_assertion_type is not \(ClientAssertion.type)")
+                .invalidRequest, "client_assertion_type must be \(ClientAssertion.type)")
         }
         let assertion = try ClientAssertion(text)
         guard let client = clients.client(assertion.client),
@@ -276,14 +278,15 @@ extension Handlers {
         // Whoever makes an assertion does not choose where this node looks.
         guard assertion.keysURL == nil || assertion.keysURL == client.keysURL else {
             throw OAuthError(
-                .invalidClient, "jku is not the address that is registered for the client's keys")
+                .invalidClient, "jku does not match the client's registered JWKS URL")
         }
         guard let url = client.keysURL else { return client.keys }
         let keys = await authenticator.publishedKeys.keys(
             at: url, for: assertion.keyID, over: configuration.outside, nowMs: clock())
         guard !keys.isEmpty else {
             throw OAuthError(
-                .invalidClient, "no keys for ES384 or RS384 can be read at the client's address")
+                .invalidClient, "no ES384 or RS384 keys could be fetched from the client's JWKS URL"
+            )
         }
         return keys
     }

@@ -77,7 +77,7 @@ extension Handlers {
         var response = Answer.page(
             page.html { html in
                 html.element("section", [("class", "notice")]) { html in
-                    html.element("p") { $0.element("a", [("href", next)], "Go on") }
+                    html.element("p") { $0.element("a", [("href", next)], "Continue") }
                 }
             })
         response.headers[.own("Refresh")] = "0; url=\(next)"
@@ -93,8 +93,8 @@ extension Handlers {
         return Answer.page(
             page.html { html in
                 html.element("section", [("class", "notice")]) { html in
-                    html.element("h1", "Let \(request.client.name) in?")
-                    html.element("p", "It asks to do this in your name:")
+                    html.element("h1", "Allow access for \(request.client.name)?")
+                    html.element("p", "This application asks to do the following on your behalf:")
                     html.element("ul") { html in
                         if asked.scopes.isIdentified {
                             html.element("li", "Know who you are")
@@ -103,15 +103,15 @@ extension Handlers {
                             html.element("li", AskedOfPerson.words(grant, asked.name))
                         }
                         if asked.scopes.isOffline {
-                            html.element("li", "Go on while you are away")
+                            html.element("li", "Keep access while you are logged out")
                         }
                     }
                     html.element(
                         "p",
-                        "It sees no more than you do, and each read is on record with its name. "
+                        "It sees no more than you can, and each read is logged under its name. "
                             + asked.end)
                     html.element("p") { html in
-                        for (act, words) in [("allow", "Let it in"), ("deny", "Do not let it in")] {
+                        for (act, words) in [("allow", "Allow"), ("deny", "Deny")] {
                             html.element(
                                 "button",
                                 [("type", "button"), ("class", "plain"), ("data-do", act)], words)
@@ -119,7 +119,8 @@ extension Handlers {
                         }
                     }
                     html.element(
-                        "p", [("class", "quiet")], "Either leads back to \(request.destination).")
+                        "p", [("class", "quiet")],
+                        "Either choice returns you to \(request.destination).")
                 }
             })
     }
@@ -133,8 +134,8 @@ extension Handlers {
         let caller = try call.requireCaller()
         guard call.session != nil || caller.tier == .ownKey else {
             throw NodeError(
-                .forbidden, "a token lets nobody else in",
-                hint: "answer in the browser, or sign the request with a wallet key")
+                .forbidden, "a bearer token cannot authorise an application",
+                hint: "approve it in the browser, or sign the request with a wallet key")
         }
         var location = request.location("error", "access_denied")
         if isAllowed {
@@ -217,7 +218,7 @@ extension Handlers {
             isSearch: records.limits)
         guard !scopes.grants.isEmpty || scopes.isIdentified else {
             throw request.sentBack(
-                OAuthError(.invalidScope, "nothing in scope is what this person could give"))
+                OAuthError(.invalidScope, "this user cannot grant any of the requested scopes"))
         }
         return (
             request,
@@ -259,7 +260,7 @@ struct AskedOfPerson {
     /// When it is over.
     var end: String {
         scopes.isOffline
-            ? "Its access lasts until you end it under “Your keys”, or it was not used for 90 days."
+            ? "Its access lasts until you end it under “Your keys”, or it goes unused for 90 days."
             : "Its access ends after eight hours at the latest."
     }
 
@@ -273,7 +274,7 @@ struct AskedOfPerson {
         let last = acts.removeLast()
         let all = acts.isEmpty ? last : "\(acts.joined(separator: ", ")) and \(last)"
         let act = all.prefix(1).uppercased() + all.dropFirst()
-        var what = grant.type == "*" ? "any records" : "records of the kind \(grant.type)"
+        var what = grant.type == "*" ? "any records" : "\(grant.type) records"
         if let query = grant.query, let pairs = try? QueryString.pairs(query) {
             what += " with \(pairs.map { "\($0.name) \($0.value)" }.joined(separator: " and "))"
         }
@@ -287,7 +288,7 @@ struct AskedOfPerson {
             ["allow", "deny"].contains(answer)
         else {
             throw NodeError(
-                .badRequest, "the body holds no answer",
+                .badRequest, "the body has no valid answer field",
                 hint: #"send {"answer": "allow"} or {"answer": "deny"}"#)
         }
         return answer == "allow"

@@ -28,7 +28,7 @@ extension Handlers {
         let page = await page(call, title: request.client.name, kind: "find")
         return Answer.page(
             page.html { html in
-                html.element("h1", "For whom do you open \(request.client.name)?")
+                html.element("h1", "Choose a patient for \(request.client.name)")
                 html.element("form", [("action", "/oauth/request"), ("class", "stack")]) { html in
                     for (name, value) in question {
                         html.void("input", [("type", "hidden"), ("name", name), ("value", value)])

@@ -51,7 +51,7 @@ extension Handlers {
             applications.lasting(of: person).contains(where: { $0.name == name })
         else {
             throw NodeError(
-                .notFound, "no application of this id goes on while this person is away")
+                .notFound, "this person has no offline access grant with this id")
         }
         do throws(OAuthError) {
             try applications.end(name)
@@ -77,10 +77,10 @@ extension Handlers {
     private func personOfApplications(_ call: Call) throws -> Identifier {
         guard let id = Identifier(hex: call.argument(0)) else {
             throw NodeError(
-                .badRequest, "this is no person id", hint: "it has 32 lowercase hex digits")
+                .badRequest, "invalid person id", hint: "use 32 lowercase hex digits")
         }
         guard try node.people.person(id) != nil else {
-            throw NodeError(.notFound, "the ledger knows no such person")
+            throw NodeError(.notFound, "no person with this id is on the ledger")
         }
         return id
     }

@@ -17,7 +17,7 @@ struct OAuthForm {
             pairs.map { ($0.name, $0.value) }, uniquingKeysWith: { first, _ in first })
         let counted = pairs.map(\.name).filter { once?.contains($0) ?? true }
         guard Set(counted).count == counted.count else {
-            throw OAuthError(.invalidRequest, "a parameter stands there twice")
+            throw OAuthError(.invalidRequest, "a parameter is repeated")
         }
     }
 

@@ -26,7 +26,7 @@ extension Handlers {
             token = try sessions.makeLink(
                 for: person, by: person == caller.person ? caller.key : nil, nowMs: clock())
         } catch {
-            throw NodeError(.busy, "too many log-in links wait to be used", hint: "try again soon")
+            throw NodeError(.busy, "too many unused log-in links", hint: "try again soon")
         }
         var writer = JSONWriter(capacityBytes: 512)
         writer.beginObject()
@@ -44,16 +44,16 @@ extension Handlers {
     private func linked(_ person: Identifier, by caller: Caller) throws -> Identifier {
         guard person == caller.person || node.identity.genesis.body.parameters.sample else {
             throw NodeError(
-                .forbidden, "a log-in link for somebody else exists in sample networks only",
+                .forbidden, "log-in links for other people are available only in sample networks",
                 hint: "let them run `cairn link` with their own wallet")
         }
         guard person == caller.person || caller.holds(.administrator) else {
             throw NodeError(
-                .forbidden, "a log-in link for a sample person takes an administrator",
+                .forbidden, "only an administrator can create a log-in link for a sample person",
                 hint: "use an administrator's wallet")
         }
         guard let found = try node.people.person(person) else {
-            throw NodeError(.notFound, "the ledger knows no such person")
+            throw NodeError(.notFound, "no person with this id is on the ledger")
         }
         guard found.member == node.identity.member, caller.member == found.member else {
             throw NodeError(
@@ -68,8 +68,8 @@ extension Handlers {
         try requireNoQuery(call)
         guard SessionGuard.isSameOrigin(call.head) else {
             throw NodeError(
-                .forbidden, "another site asked for this session",
-                hint: "open the log-in link itself")
+                .forbidden, "a session cannot be started from another site",
+                hint: "open the log-in link directly")
         }
         let token = try await call.body.collect(limitBytes: GatewayLimits.tokenBodyBytesMax) {
             try LinkRequest.token(body: $0)
@@ -90,7 +90,8 @@ extension Handlers {
         } catch is SessionProblem {
             throw NodeError(
                 .unauthorized,
-                "this log-in link was used already, is older than ten minutes, or another node's",
+                "this log-in link was used already, is older than ten minutes, or is for "
+                    + "another node",
                 hint: "make a new one with cairn link")
         }
     }
@@ -173,17 +174,17 @@ struct LinkRequest {
         }
         guard let id = value.string.flatMap({ Identifier(hex: $0) }) else {
             throw NodeError(
-                .badRequest, "this is no person id", hint: "it has 32 lowercase hex digits")
+                .badRequest, "invalid person id", hint: "use 32 lowercase hex digits")
         }
         person = id
     }
 
     /// The secret of a link.
     static func token(body: [UInt8]) throws -> String {
-        let hint = "send {\"token\": what stands behind #login= in the link}"
+        let hint = "send {\"token\": the text after #login= in the link}"
         let root = try object(body, only: "token", hint: hint)
         guard let token = root["token"]?.string, (1...64).contains(token.utf8.count) else {
-            throw NodeError(.badRequest, "the body names no log-in token", hint: hint)
+            throw NodeError(.badRequest, "the body has no valid log-in token", hint: hint)
         }
         return token
     }
@@ -192,7 +193,10 @@ struct LinkRequest {
     {
         guard let root = try? JSONDocument(parsing: body).root, root.kind == .object,
             root.members.allSatisfy({ $0.key.string == name })
-        else { throw NodeError(.badRequest, "the body is not what this takes", hint: hint) }
+        else {
+            throw NodeError(
+                .badRequest, "the body is not a JSON object with the expected field", hint: hint)
+        }
         return root
     }
 }
@@ -211,8 +215,8 @@ package enum LogInPage {
                     if let problem {
                         html.text("\(ConsolePage.sentence(problem.message)) ")
                     }
-                    html.text("You get in with a passkey, or with a log-in link: ")
-                    html.text("it works once, for ten minutes.")
+                    html.text("Log in with a passkey or a log-in link. ")
+                    html.text("A link works once, within ten minutes.")
                 }
                 html.element("p") { html in
                     html.element(
@@ -226,12 +230,12 @@ package enum LogInPage {
                     }
                 }
                 html.element("p", [("class", "quiet")]) { html in
-                    html.text("With a wallet on this machine, make one: ")
+                    html.text("If you have a wallet on this machine, create a link with ")
                     html.element("code", "cairn link")
-                    html.text(". Otherwise ask whoever looks after your account.")
+                    html.text(". Otherwise ask your administrator.")
                 }
                 html.raw("<noscript><p>Logging in needs JavaScript: ")
-                html.raw("the link's secret never reaches a server's log that way.</p></noscript>")
+                html.raw("it keeps the link's secret out of server logs.</p></noscript>")
             }
         }
         return Answer.page(html, status: problem == nil ? .ok : .unauthorized)

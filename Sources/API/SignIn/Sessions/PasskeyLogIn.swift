@@ -25,7 +25,8 @@ extension Handlers {
         try requireNoQuery(call)
         guard SessionGuard.isSameOrigin(call.head) else {
             throw NodeError(
-                .forbidden, "another site asked for this session", hint: "open the console itself")
+                .forbidden, "a session cannot be started from another site",
+                hint: "open the console directly")
         }
         let answer = try await call.body.collect(limitBytes: GatewayLimits.formBodyBytesMax) {
             try PasskeyAnswer(body: $0)
@@ -35,7 +36,7 @@ extension Handlers {
             sessions.challenges.use(answer.challenge, by: person.id, nowMs: clock())
         else {
             throw NodeError(
-                .forbidden, "this passkey logs nobody in here",
+                .forbidden, "this passkey was not accepted",
                 hint: "try another one, or use a log-in link")
         }
         // An emergency may come next: a copy keeps nobody out, and the pages tell of it.
@@ -76,8 +77,8 @@ struct PasskeyAnswer {
         let parts = Self.names.compactMap { root?[$0]?.string.flatMap(Hex.decode) }
         guard parts.count == Self.names.count, let person = Identifier(parts[1]) else {
             throw NodeError(
-                .badRequest, "the body is no passkey's answer",
-                hint: "send \(Self.names.joined(separator: ", ")) in hexadecimal digits")
+                .badRequest, "the body is not a valid passkey assertion",
+                hint: "send \(Self.names.joined(separator: ", ")) as hexadecimal strings")
         }
         challenge = parts[0]
         self.person = person

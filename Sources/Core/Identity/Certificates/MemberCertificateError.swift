@@ -27,15 +27,15 @@ package enum MemberCertificateError: Error, Equatable, CustomStringConvertible {
     package var description: String {
         switch self {
         case .memberName: "member name is empty, over 64 characters or unprintable"
-        case .hostName(let name): "'\(name)' is no host name and no IP address"
+        case .hostName(let name): "'\(name)' is not a valid host name or IP address"
         case .hostNameCount: "a node's certificate needs 1 to \(HostName.countMax) host names"
         case .malformed: "certificate cannot be read"
         case .keyMismatch: "the private key does not belong to the certificate"
-        case .notAuthority: "certificate is not a member's authority"
-        case .notLeaf: "certificate is not a node's"
+        case .notAuthority: "certificate is not a member's CA certificate"
+        case .notLeaf: "certificate is not a node certificate"
         case .notYetValid: "certificate is not valid yet; compare the clocks"
         case .expired: "certificate has expired; the member's node must renew it"
-        case .untrusted: "certificate was not signed by this member's authority"
+        case .untrusted: "certificate was not signed by this member's CA"
         case .signing: "certificate could not be signed"
         }
     }

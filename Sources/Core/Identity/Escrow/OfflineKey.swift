@@ -57,7 +57,7 @@ package struct OfflinePublicKey: Sendable {
     package let key: XWingMLKEM768X25519.PublicKey
 
     private static let format = KeyText(
-        kind: "CAIRN OFFLINE PUBLIC KEY", noun: "public half of an offline key", version: 1)
+        kind: "CAIRN OFFLINE PUBLIC KEY", noun: "public key of an offline key pair", version: 1)
 
     /// Largest file.
     package static let fileBytesMax = 4_096

@@ -34,8 +34,8 @@ enum RootGuard: Equatable {
             // A line of the file each.
             guard (module + label).allSatisfy({ !$0.isNewline }) else {
                 throw KeyFileError(
-                    .invalidValue, path: path, "a module or label has a line break",
-                    hint: "name them in one line each")
+                    .invalidValue, path: path, "the module path or label contains a line break",
+                    hint: "remove the line break")
             }
             return .token(
                 try KeyToken.seal(root, module: module, label: label, secrets, path: path))
@@ -50,8 +50,9 @@ enum RootGuard: Equatable {
             let context = RootGuard.context(box.cost, box.salt)
             guard let root = try? box.open(passphrase: passphrase, context: context) else {
                 throw KeyFileError(
-                    .wrongPassphrase, path: path, "does not open with this passphrase",
-                    hint: "try another; where it is lost, restore a backup, which has its own")
+                    .wrongPassphrase, path: path, "cannot be decrypted with this passphrase",
+                    hint: "try again; if it is lost, restore a backup, which has its own passphrase"
+                )
             }
             return SymmetricKey(data: root)
         case .token(let token): return SymmetricKey(data: try token.open(secrets, path: path))

@@ -50,8 +50,8 @@ struct KeyToken: Equatable {
         if let state, (try? SecretFile.read(note)) == state {
             throw KeyFileError(
                 .wrongPIN, path: path,
-                "the token refused this PIN, and the PIN's file has not changed since",
-                hint: "write the right PIN into it; tokens lock themselves after a few wrong ones")
+                "the token rejected this PIN, and the PIN file has not changed since",
+                hint: "correct the PIN file; tokens lock after a few failed attempts")
         }
         let pin = Array(
             try secrets.secret("PIN of the token\(label.isEmpty ? "" : " " + label): ").utf8)
@@ -100,35 +100,35 @@ struct KeyToken: Equatable {
         switch outcome {
         case CAIRN_TOKEN_NO_MODULE:
             return error(
-                .tokenMissing, "the PKCS #11 module \(module) does not load",
-                "install what brings it, and check its own configuration")
+                .tokenMissing, "the PKCS #11 module \(module) cannot be loaded",
+                "install the module and check its configuration")
         case CAIRN_TOKEN_ABSENT:
             return error(
-                .tokenMissing, "the \(name) is not there",
+                .tokenMissing, "the \(name) was not found",
                 "plug it in, or check that this user may use it")
         case CAIRN_TOKEN_SEVERAL:
             return error(
-                .tokenMissing, "several tokens fit", "name one with --label")
+                .tokenMissing, "several tokens match", "select one with --label")
         case CAIRN_TOKEN_PIN_WRONG:
             return error(
-                .wrongPIN, "the \(name) refuses the PIN",
-                "correct it; tokens lock themselves after a few wrong ones")
+                .wrongPIN, "the \(name) rejected the PIN",
+                "correct it; tokens lock after a few failed attempts")
         case CAIRN_TOKEN_PIN_LOCKED:
             return error(
                 .wrongPIN, "the PIN of the \(name) is locked",
-                "its security officer sets a new one with the token's own tool")
+                "have its security officer reset the PIN with the vendor's tool")
         case CAIRN_TOKEN_LAST_TRY:
             return error(
-                .wrongPIN, "the \(name) leaves one try, which is left to you",
-                "log in once with the token's own tool; a right PIN gives all tries back")
+                .wrongPIN, "the \(name) has one PIN attempt left, which cairn will not use",
+                "log in once with the vendor's tool; the correct PIN resets the counter")
         case CAIRN_TOKEN_NO_KEY:
             return error(
                 .tokenMissing, "the \(name) has no key for this file",
-                "use the token under which the keys were put, or restore a backup")
+                "use the token that encrypted the keys, or restore a backup")
         default:
             return error(
                 .tokenFailed, "the \(name) failed with code 0x\(String(code, radix: 16))",
-                "the code is PKCS #11's; the token's own tool may say more")
+                "this is a PKCS #11 return value; the vendor's tool may give details")
         }
     }
 }

@@ -25,8 +25,8 @@ extension NodeKeys {
         let bytes = try SecretFile.read(path)
         guard !SealedKeys.format.isVersion(of: bytes) else {
             throw KeyFileError(
-                .passphraseNeeded, path: path, "is under a passphrase or a token",
-                hint: "name the file that holds passphrase or PIN")
+                .passphraseNeeded, path: path, "is protected by a passphrase or a token",
+                hint: "specify the file that contains the passphrase or PIN")
         }
         return try NodeKeys(bytes: bytes, path: path)
     }

@@ -133,8 +133,8 @@ package struct NodeKeysFile: Sendable {
 
     private var changed: KeyFileError {
         KeyFileError(
-            .damaged, path: path, "was replaced while the node runs, and does not fit it any more",
-            hint: "put the right file back, or restart the node with the one that is there")
+            .damaged, path: path, "was replaced and no longer matches the running node",
+            hint: "restore the original file, or restart the node to use the new one")
     }
 
     /// Puts a text in the file's place. What the file held, and what a crash has left of earlier

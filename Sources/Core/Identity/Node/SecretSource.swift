@@ -27,8 +27,8 @@ package final class SecretSource: Sendable {
     /// Nobody can be asked.
     package static let none = SecretSource(state: { nil }) { _ in
         throw KeyFileError(
-            .passphraseNeeded, path: "-", "nobody can be asked for a passphrase or PIN",
-            hint: "name the file that holds it")
+            .passphraseNeeded, path: "-", "cannot prompt for a passphrase or PIN",
+            hint: "specify a file that contains it")
     }
 
     /// Somebody who is asked, for example on the terminal.
@@ -44,7 +44,7 @@ package final class SecretSource: Sendable {
             guard (1...PassphraseBox.passphraseBytesMax).contains(line.utf8.count) else {
                 throw KeyFileError(
                     .invalidValue, path: path, "has no passphrase or PIN on its first line",
-                    hint: "write it there, and nothing else")
+                    hint: "put only the passphrase or PIN on that line")
             }
             return line
         }
@@ -56,7 +56,7 @@ package final class SecretSource: Sendable {
             let asked = try ask(prompt)
             guard !asked.isEmpty else {
                 throw KeyFileError(
-                    .invalidValue, path: "-", "an empty passphrase protects nothing",
+                    .invalidValue, path: "-", "the passphrase is empty",
                     hint: "choose a long one")
             }
             answer = asked

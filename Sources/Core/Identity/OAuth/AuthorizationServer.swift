@@ -305,14 +305,14 @@ package final class AuthorizationServer: Sendable {
         state.withLock { $0.lasting(of: person) }.sorted { $0.endsMs > $1.endsMs }
     }
 
-    private static let busy = OAuthError(.busy, "too many applications are at work; try again")
+    private static let busy = OAuthError(.busy, "too many active grants; try again later")
     private static let unwritten = OAuthError(
-        .busy, "this node cannot write down what people let applications do; try again")
+        .busy, "the node cannot store the grant; try again later")
     private static let uselessCode = OAuthError(
         .invalidGrant,
-        "the code is unknown, used or too old, or for another client, redirect_uri or "
+        "the code is unknown, used or expired, or for another client, redirect_uri or "
             + "code_verifier")
     private static let uselessRefresh = OAuthError(
         .invalidGrant,
-        "the refresh token is unknown, used or too old, or for another client or key")
+        "the refresh token is unknown, used or expired, or for another client or key")
 }

@@ -37,7 +37,7 @@ package struct ClientAssertion: Sendable {
             claims.iss == claims.sub, (1...256).contains(claims.jti.utf8.count)
         else {
             throw OAuthError(
-                .invalidClient, "client_assertion is no JWT with iss, sub, aud, exp and jti")
+                .invalidClient, "client_assertion must be a JWT with iss, sub, aud, exp and jti")
         }
         self.parts = parts
         self.header = header
@@ -71,12 +71,12 @@ package struct ClientAssertion: Sendable {
                 .invalidClient, "client_assertion is not signed by a registered key (ES384, RS384)")
         }
         guard claims.aud.names.contains(audience) else {
-            throw OAuthError(.invalidClient, "client_assertion is for another aud than \(audience)")
+            throw OAuthError(.invalidClient, "the aud of client_assertion must be \(audience)")
         }
         let last = nowSeconds + ClientAssertion.lifetimeSecondsMax + ClientAssertion.skewSeconds
         guard claims.exp > Double(nowSeconds), claims.exp <= Double(last) else {
             throw OAuthError(
-                .invalidClient, "client_assertion has expired, or exp lies over 5 minutes ahead")
+                .invalidClient, "client_assertion has expired, or exp is over 5 minutes ahead")
         }
     }
 }

@@ -38,7 +38,8 @@ package struct DPoPProof: Sendable {
             (1...256).contains(claims.jti.utf8.count),
             let created = Int64(exactly: claims.iat.rounded(.down))
         else {
-            throw OAuthError(.invalidProof, "the DPoP proof is no JWT with jti, htm, htu and iat")
+            throw OAuthError(
+                .invalidProof, "the DPoP proof must be a JWT with jti, htm, htu and iat")
         }
         guard header.typ == "dpop+jwt", header.alg == "ES256", let signer = header.jwk.p256,
             signer.key.isValid(parts.signature, for: parts.signed, lowSRequired: false)
@@ -47,11 +48,12 @@ package struct DPoPProof: Sendable {
         }
         let target = claims.htu.prefix { $0 != "?" && $0 != "#" }
         guard claims.htm == method, target == url else {
-            throw OAuthError(.invalidProof, "the DPoP proof is for another request")
+            throw OAuthError(
+                .invalidProof, "the DPoP proof's htm or htu does not match the request")
         }
         let hash = token.map { Base64.encodeURL(Digest.sha256(Array($0.utf8)).bytes) }
         guard hash == nil || claims.ath == hash else {
-            throw OAuthError(.invalidProof, "the DPoP proof is for another token")
+            throw OAuthError(.invalidProof, "the DPoP proof's ath does not match the access token")
         }
         key = signer.thumbprint
         id = claims.jti
@@ -63,7 +65,7 @@ package struct DPoPProof: Sendable {
         let window = ReplayGuard.windowSeconds
         guard (nowSeconds - window...nowSeconds + window).contains(createdSeconds) else {
             throw OAuthError(
-                .invalidProof, "the DPoP proof is too old, or its clock is ahead")
+                .invalidProof, "the DPoP proof's iat is too old or in the future")
         }
     }
 }

@@ -19,13 +19,13 @@ package enum TimestampError: String, Error, Sendable, CaseIterable, CustomString
     /// One line for a person.
     package var description: String {
         switch self {
-        case .malformed: "the answer is no RFC 3161 timestamp"
+        case .malformed: "the response is not a valid RFC 3161 timestamp"
         case .refused: "the authority refused the request"
-        case .wrongImprint: "the timestamp is over something else"
-        case .wrongNonce: "the timestamp answers another request"
-        case .wrongSignature: "the timestamp's signature does not hold"
+        case .wrongImprint: "the timestamp covers a different digest"
+        case .wrongNonce: "the timestamp's nonce does not match the request"
+        case .wrongSignature: "the timestamp's signature is invalid"
         case .untrusted:
-            "the timestamp's certificate does not lead to a configured one, is not for timestamps, "
+            "the timestamp's certificate does not chain to a trusted one, is not for timestamping, "
                 + "or had expired"
         case .wrongTime: "the timestamp's time is too far from this node's clock"
         }

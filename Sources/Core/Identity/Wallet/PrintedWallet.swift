@@ -42,7 +42,8 @@ package struct PrintedWallet: Sendable {
             secret, passphrase: Self.plain(pin), cost: cost, context: PrintedWallet.head)
         guard let box else {
             throw KeyFileError(
-                .io, path: "-", "the keys could not be sealed", hint: "free some memory (128 MiB)")
+                .io, path: "-", "the keys could not be encrypted",
+                hint: "free some memory (128 MiB)")
         }
         self.box = box
         path = "-"
@@ -84,8 +85,8 @@ package struct PrintedWallet: Sendable {
         let context = Self.head(box.cost, box.salt)
         guard let secret = try? box.open(passphrase: Self.plain(pin), context: context) else {
             throw KeyFileError(
-                .wrongPIN, path: path, "does not open with this PIN",
-                hint: "try again; where the PIN is lost, register another key")
+                .wrongPIN, path: path, "cannot be decrypted with this PIN",
+                hint: "try again; if the PIN is lost, register another key")
         }
         guard let network = Digest(secret.prefix(32)),
             let person = Identifier(secret.dropFirst(32).prefix(16))
@@ -116,7 +117,7 @@ package struct PrintedWallet: Sendable {
 
     private static func damaged(_ path: String) -> KeyFileError {
         KeyFileError(
-            .damaged, path: path, "holds no digits of a printed wallet, or a wrong one among them",
+            .damaged, path: path, "is not a printed wallet, or contains a wrong digit",
             hint: "compare them with the paper")
     }
 }

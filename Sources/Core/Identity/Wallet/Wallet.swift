@@ -58,7 +58,7 @@ package struct Wallet: Sendable {
         }
         if unprintable || label.utf8.count > labelBytesMax {
             return invalid(
-                "label is over \(labelBytesMax) bytes or holds control characters",
+                "label is over \(labelBytesMax) bytes or contains control characters",
                 "use a short name on one line")
         }
         guard let server else { return nil }
@@ -68,7 +68,7 @@ package struct Wallet: Sendable {
         guard let scheme, printable, server.utf8.count > scheme.utf8.count,
             server.utf8.count <= serverBytesMax
         else {
-            return invalid("server is no address", "write it as https://host:port")
+            return invalid("server is not a valid URL", "write it as https://host:port")
         }
         return nil
     }

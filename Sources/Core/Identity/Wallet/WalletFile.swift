@@ -71,8 +71,8 @@ package struct WalletFile: Sendable {
             let context = WalletFile.context(publicLines, box.cost, box.salt)
             guard let opened = try? box.open(passphrase: passphrase, context: context) else {
                 throw KeyFileError(
-                    .wrongPassphrase, path: path, "does not open with this passphrase",
-                    hint: "try again; a lost passphrase needs the recovery of the key")
+                    .wrongPassphrase, path: path, "cannot be decrypted with this passphrase",
+                    hint: "try again; if the passphrase is lost, use key recovery")
             }
             bytes = opened
         }
@@ -167,7 +167,7 @@ extension Wallet {
         }
         guard let box else {
             throw KeyFileError(
-                .io, path: path, "could not be locked", hint: "free some memory (128 MiB)")
+                .io, path: path, "could not be encrypted", hint: "free some memory (128 MiB)")
         }
         return WalletFile(wallet: self, path: path, secrets: .locked(box))
     }

@@ -8,10 +8,10 @@ import LedgerCore
 struct AccessLogCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "access-log",
-        abstract: "Show who read a patient's records, and check that nothing is left out.",
+        abstract: "Show who read a patient's records, and verify that the list is complete.",
         discussion: """
-            A patient sees their own; others need the role auditor or privacy-officer, and leave a \
-            receipt themselves. docs/guides/audit-log.md says what is kept.
+            A patient sees their own; others need the role auditor or privacy-officer, and are \
+            audited too. See docs/guides/audit-log.md for what is recorded.
 
 
             """
@@ -38,7 +38,7 @@ struct AccessListCommand: AsyncParsableCommand {
     @Argument(help: "The patient's id.")
     var patient: String
 
-    @Option(help: "How many at most.")
+    @Option(help: "The maximum number of audit events to list.")
     var count = 50
 
     @OptionGroup package var server: ServerOptions
@@ -48,7 +48,7 @@ struct AccessListCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard (1...500).contains(count) else {
-            throw ValidationError("--count is a number from 1 to 500")
+            throw ValidationError("--count must be a number from 1 to 500")
         }
     }
 
@@ -61,7 +61,9 @@ struct AccessListCommand: AsyncParsableCommand {
                     "/fhir/AuditEvent?patient=\(RequestTarget.segment(patient))&_count=\(count)"))
             guard !asJSON else { return Output.json(answer.body) }
             let root = try JSONDocument(parsing: answer.body).root
-            guard let entries = root["entry"]?.elements else { return Output.line("nobody yet") }
+            guard let entries = root["entry"]?.elements else {
+                return Output.line("no audit events")
+            }
             for event in entries.compactMap({ $0["resource"] }) {
                 Output.line(AccessListCommand.line(event))
             }
@@ -95,7 +97,7 @@ struct AccessListCommand: AsyncParsableCommand {
 struct AccessSaveCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "save",
-        abstract: "Save all reads of a patient's records, with the proof that none is left out.",
+        abstract: "Save a patient's audit events with a proof of completeness.",
         discussion: CommandStatus.discussion(
             examples: "  cairn access-log save 41 --out 41.access"))
 
@@ -116,10 +118,11 @@ struct AccessSaveCommand: AsyncParsableCommand {
             let answer = try await client.send(
                 ClientRequest(.get, "/patients/\(RequestTarget.segment(patient))/access/list"))
             guard let list = try? AccessListFile.read(answer.body) else {
-                throw ClientError.unexpected(what: "it is no list of reads")
+                throw ClientError.unexpected(what: "it is not an audit event list")
             }
             try FileWriting.write(answer.body, to: out, isPrivate: true)
-            output.tell("\(out): \(Counted.text(list.entries.count, "receipt"))", [("file", out)])
+            output.tell(
+                "\(out): \(Counted.text(list.entries.count, "audit event"))", [("file", out)])
         }
     }
 }
@@ -128,17 +131,17 @@ struct AccessSaveCommand: AsyncParsableCommand {
 struct AccessCheckCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "check",
-        abstract: "Check offline that a saved list is whole, and print it.",
+        abstract: "Verify offline that a saved list is complete, and print it.",
         discussion: CommandStatus.discussion(
             examples: """
                   cairn access-log check 41.access --trust members.keys
                   cairn access-log check 41.access --earlier may.access --trust members.keys
                 """))
 
-    @Argument(help: "The file.")
+    @Argument(help: "The saved list.")
     var file: String
 
-    @Option(help: "A list that was saved earlier: nothing of it may be missing in this one.")
+    @Option(help: "An earlier saved list, all of whose events must be in this one.")
     var earlier: String?
 
     @Option(help: "A file of members' checkpoint keys, or the genesis file.")
@@ -160,8 +163,8 @@ struct AccessCheckCommand: ParsableCommand {
         } catch let refusal as AccessListRefusal {
             throw CommandFailure(
                 .checkFailed, refusal.reason.rawValue,
-                "the list does not hold: \(refusal.message)",
-                hint: "do not rely on it; ask the node for a new one, and its members why")
+                "the list failed verification: \(refusal.message)",
+                hint: "do not rely on it; save a new list, and report this to the node's operator")
         }
         guard !output.json else { return Output.json(AccessCheckCommand.json(found)) }
         for entry in found.entries {
@@ -173,7 +176,7 @@ struct AccessCheckCommand: ParsableCommand {
                 // Who has a node's keys is no person on the ledger.
                 let words = [Hex.encode(receipt.person), receipt.roles.joined(separator: ",")]
                     .filter { !$0.isEmpty }
-                let reader = words.isEmpty ? "not told" : words.joined(separator: "  ")
+                let reader = words.isEmpty ? "undisclosed" : words.joined(separator: "  ")
                 let isThere = Identifier(receipt.member) != found.member
                 let place = isThere ? "  at \(Hex.encode(receipt.member))" : ""
                 let basis = AccessText.basis(receipt.rule)
@@ -182,12 +185,12 @@ struct AccessCheckCommand: ParsableCommand {
         }
         let until = Instant.format(Int64(clamping: found.committedMs))
         Output.line(
-            "nothing is left out: \(Counted.text(found.entries.count, "receipt")) of node "
+            "the list is complete: \(Counted.text(found.entries.count, "audit event")) of node "
                 + "\(found.node) up to \(until)")
         if found.restarts > 0 {
             let times = Counted.text(Int(found.restarts), "time")
             Output.line(
-                "its journal went on from an older one \(times): reads before that may be lost")
+                "the node's audit journal was restored \(times): earlier reads may be missing")
         }
     }
 

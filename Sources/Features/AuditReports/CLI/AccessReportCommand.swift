@@ -6,14 +6,14 @@ import FHIR
 struct AccessReportCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "report",
-        abstract: "List reads that somebody should look at, each with the reasons.",
+        abstract: "List suspicious reads for review, with the reasons.",
         discussion: """
-            They are questions to ask, not findings: docs/reference/access-rules.md says what the \
-            reasons mean. It takes the role auditor or privacy-officer.
+            Entries need review and do not prove misuse. docs/guides/audit-log.md explains the \
+            reasons. Requires the role auditor or privacy-officer.
 
             """ + CommandStatus.discussion(examples: "  cairn access-log report --days 30"))
 
-    @Option(help: "How many days back, 31 at most.")
+    @Option(help: "The number of days to cover, up to 31.")
     var days = 7
 
     @OptionGroup package var server: ServerOptions
@@ -23,7 +23,7 @@ struct AccessReportCommand: AsyncParsableCommand {
 
     func validate() throws {
         guard (1...31).contains(days) else {
-            throw ValidationError("--days is a number from 1 to 31")
+            throw ValidationError("--days must be a number from 1 to 31")
         }
     }
 

@@ -5,14 +5,15 @@ extension APIOperation {
     static var patientAccess: APIOperation {
         let problems = [404, 410]
         return one(
-            "Who looked, for the patient.", "text/html", APISchema.string, problems: problems,
+            "The page that shows who accessed a patient's records.", "text/html", APISchema.string,
+            problems: problems,
             form: .page)
     }
 
     static var accessList: APIOperation {
         let problems = [404, 410]
         return one(
-            "All of it as a file that shows that nothing is left out.",
+            "A patient's audit events as a file, with a proof of completeness.",
             "application/octet-stream", APISchema.binary, problems: problems)
     }
 
@@ -24,12 +25,12 @@ extension APIOperation {
             ("receipts", APISchema.list(APISchema.integer)),
         ])
         return one(
-            "Reads that somebody should look at, each with its reasons "
-                + "(docs/reference/access-rules.md).",
+            "Suspicious reads for review, with the reasons "
+                + "(docs/guides/audit-log.md).",
             "application/json", APISchema.object([("reads", APISchema.list(read))]),
             query: [
                 Parameter(
-                    name: "days", summary: "How far back; 7 by default.",
+                    name: "days", summary: "The number of days to cover; 7 by default.",
                     schema: APISchema.number(1, 31))
             ])
     }
@@ -42,13 +43,14 @@ extension APIOperation {
                 Parameter(
                     name: "patient", summary: "The patient's id.", schema: APISchema.string),
                 Parameter(
-                    name: "date", summary: "When, as ge2026-03-01; may stand twice.",
+                    name: "date",
+                    summary: "A date filter such as ge2026-03-01; may be given twice.",
                     schema: APISchema.string),
                 Parameter(
-                    name: "_count", summary: "How many at most.",
+                    name: "_count", summary: "The maximum number of audit events.",
                     schema: APISchema.number(1, 500)),
                 Parameter(
-                    name: "_cursor", summary: "As the link to the next page has it.",
+                    name: "_cursor", summary: "The cursor from the next-page link.",
                     schema: APISchema.string),
             ],
             answers: [(200, [("application/fhir+json", APISchema.named("Resource"))])],

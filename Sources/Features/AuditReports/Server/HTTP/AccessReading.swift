@@ -41,7 +41,8 @@ extension Handlers {
                 .roles(Permissions.readers), caller, subject: nil, home: home)
             guard search == .permitted else {
                 throw patient == nil
-                    ? NodeError(.badRequest, "whose reads?", hint: "patient=ID of a patient")
+                    ? NodeError(
+                        .badRequest, "the patient parameter is required", hint: "add patient=ID")
                     : NodeError(
                         .forbidden, "your roles do not allow this",
                         hint: "a patient sees their own; others need the role auditor or "
@@ -198,7 +199,7 @@ extension Handlers {
     ) throws -> UInt64? {
         try parameters.value(name).map { text in
             guard let number = UInt64(text), (1...most).contains(number) else {
-                throw NodeError(.badRequest, "\(name) is a number from 1 to \(most)")
+                throw NodeError(.badRequest, "\(name) must be a number from 1 to \(most)")
             }
             return number
         }

@@ -20,7 +20,7 @@ extension Handlers {
         try parameters.requireOnly(["days"])
         let days = try parameters.value("days").map { text in
             guard let days = UInt64(text), Handlers.reportedDays.contains(days) else {
-                throw NodeError(.badRequest, "days is a number from 1 to 31")
+                throw NodeError(.badRequest, "days must be a number from 1 to 31")
             }
             return days
         }

@@ -58,8 +58,8 @@ extension Handlers {
                     html.element(
                         "p",
                         trace.unseen.isEmpty
-                            ? "\(later) of them a law demanded. You see these later, or never."
-                            : "\(later) of them are not for a guardian to see, or not yet.")
+                            ? "\(later) of them were required by law and are shown later or never."
+                            : "\(later) of them are hidden from guardians, or not shown yet.")
                 }
                 html.element("p") { html in
                     html.element(
@@ -68,7 +68,7 @@ extension Handlers {
                             ("href", "/patients/\(patient)/access/list"),
                             ("download", "reads.access"),
                         ],
-                        "Save all of it, with the proof that nothing is left out")
+                        "Download the full list, with proof that it is complete")
                 }
             })
     }
@@ -89,12 +89,12 @@ private struct Looker {
     /// In the order in which they are told.
     private static let kinds = [
         ("opening", "opened records"), ("listing", "found them in lists"),
-        ("export", "took some along"), ("refusal", "was refused"),
-        ("erasure", "had some erased for good"),
+        ("export", "exported records"), ("refusal", "was refused"),
+        ("erasure", "had records permanently erased"),
     ]
 
     static func lead(_ found: AccessLog.Page) -> String {
-        let all = "\(found.total) \(found.total == 1 ? "look" : "looks") at these records"
+        let all = "\(found.total) \(found.total == 1 ? "access" : "accesses") to these records"
         let shown = found.receipts.count
         return found.total > UInt64(shown) ? "\(all), the last \(shown) of them below" : all
     }
