@@ -14,10 +14,18 @@ function line(place, key) {
   const code = document.createElement("code");
   code.textContent = `cairn person add-key ${own.person} ${key}`;
   const words = new DocumentFragment();
-  words.append(`It is ${place}. Send this line to an administrator, who registers it: `, code,
-    ". If you have other keys it is good after some days, or at once if you run the line with one "
-    + "of them, and the administrator agrees.");
+  words.append(`The key is stored ${place}. Have an administrator register it: `, code,
+    ". If you have other keys, it becomes valid after a delay, or at once if you run the command "
+    + "with one of them and an administrator approves.");
   return words;
+}
+
+/** Browsers report a missing algorithm and a cancelled prompt alike, so the message names both. */
+function explain(error) {
+  if (!["NotAllowedError", "NotSupportedError"].includes(error.name)) throw error;
+  throw new Error("No passkey was created: the request was cancelled, or the device is not "
+    + "supported. Cairn accepts only ES256 passkeys, and older versions of Windows Hello offer "
+    + "only RS256. Try again, or use a phone or a security key.");
 }
 
 async function make() {
@@ -32,7 +40,7 @@ async function make() {
       pubKeyCredParams: [{ type: "public-key", alg: -7 }],
       authenticatorSelection: { residentKey: "required", userVerification: "required" },
     },
-  });
+  }).catch(explain);
   // The last of the key's DER form: 4, then x and y of the point (RFC 5480).
   const point = new Uint8Array(response.getPublicKey()).slice(-65);
   return line("on this device", `webauthn:${base64url(compressed(point))}`

@@ -23,8 +23,8 @@ extension Handlers {
                 json: try FileSystem.read(path, limitBytes: ClientRegistry.bytesMax))
         } catch {
             throw NodeError(
-                .unavailable, "the list of applications cannot be read",
-                hint: "tell the operator: cairn client list")
+                .unavailable, "the client registry cannot be read",
+                hint: "ask the operator to run `cairn client list`")
         }
     }
 
@@ -32,7 +32,7 @@ extension Handlers {
     func publicBase(_ call: Call) throws -> String {
         guard let base = authenticator.address.base(call.head) else {
             throw NodeError(
-                .notFound, "applications cannot sign in here: the node does not know its address",
+                .notFound, "applications cannot sign in: the node has no public URL",
                 hint: "start it with --public-url https://HOST")
         }
         return base
@@ -82,14 +82,15 @@ extension Handlers {
         case "refresh_token":
             issued = try applications.refresh(
                 try form.require("refresh_token"), client: client.id, key: key,
-                isProven: client.isConfidential, nowMs: nowMs)
+                isProven: client.isConfidential, scope: form["scope"], isSearch: records.limits,
+                nowMs: nowMs)
         case "client_credentials":
             issued = try applications.issue(
                 try serviceGrant(client, form["scope"] ?? "", key), nowMs: nowMs)
         default:
             throw OAuthError(
                 .unsupportedGrantType,
-                "grant_type is authorization_code, refresh_token or client_credentials")
+                "grant_type must be authorization_code, refresh_token or client_credentials")
         }
         let grant = issued.grant
         // Tokens that open nothing would have the application ask for the next ones, on and on.
@@ -99,8 +100,8 @@ extension Handlers {
             try applications.end(issued.access, client: client.id)
             throw OAuthError(
                 .invalidGrant,
-                "its person, or the key that let it in, is no longer known here, or the "
-                    + "application was registered anew")
+                "the user or key that authorised this grant is no longer active, or the "
+                    + "client was registered again")
         }
         var writer = JSONWriter()
         writer.beginObject()
@@ -146,12 +147,14 @@ extension Handlers {
         guard client.isConfidential, let id = client.person.flatMap({ Identifier(hex: $0) }),
             let person = try node.people.person(id), person.member == node.identity.member
         else {
-            throw OAuthError(.unauthorizedClient, "the client acts for nobody at this member")
+            throw OAuthError(
+                .unauthorizedClient,
+                "client_credentials requires a client with keys and a --person at this member")
         }
         let asked = AskedScopes(scopes, for: .service, isSearch: records.limits)
         guard !asked.grants.isEmpty else {
             throw OAuthError(
-                .invalidScope, "ask for something like system/*.read: nothing in scope is that")
+                .invalidScope, "scope must include a system scope, such as system/*.read")
         }
         return ApplicationGrant(
             person: id, scope: TokenScope(client: client.id, grants: asked.grants, patient: nil),
@@ -161,7 +164,7 @@ extension Handlers {
     /// POST /oauth/introspect: what a token is worth; of others' where the client proves who it is,
     /// for services to which applications show them.
     func introspect(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
-        let client = try await client(form, call)
+        let client = try await introspectingClient(form, call)
         let grant = applications.grant(ofAccess: try form.require("token"), nowMs: clock())
         var writer = JSONWriter()
         writer.beginObject()
@@ -199,6 +202,27 @@ extension Handlers {
         return writer.bytes
     }
 
+    /// The client that calls introspect. It authenticates in the form or, as SMART App Launch 2.2
+    /// requires, with one of its access tokens; its rights are the same either way.
+    private func introspectingClient(_ form: OAuthForm, _ call: Call) async throws -> OAuthClient {
+        let clients = try clients()
+        let isPublic = form["client_id"].flatMap(clients.client)?.isConfidential == false
+        guard !isPublic, form["client_assertion"] == nil,
+            let token = call.header(.authorization)?.split(separator: " ").last
+        else { return try await client(form, call) }
+        let nowMs = clock()
+        guard try authenticator.authenticate(call.head, at: nil, nowMs: nowMs).caller.scope != nil,
+            let grant = applications.grant(ofAccess: String(token), nowMs: nowMs),
+            let client = clients.client(grant.scope.client),
+            client.registration == grant.registration
+        else {
+            throw NodeError(
+                .unauthorized, "introspection requires the access token of a registered client",
+                hint: "get one from /oauth/token, or send a client_assertion")
+        }
+        return client
+    }
+
     /// POST /oauth/revoke: ends all that hangs on a token; of others' tokens it says nothing.
     func revoke(_ form: OAuthForm, _ call: Call) async throws -> [UInt8] {
         let client = try await client(form, call)
@@ -211,7 +235,7 @@ extension Handlers {
     private func client(_ form: OAuthForm, _ call: Call) async throws -> OAuthClient {
         let clients = try clients()
         let refusal = OAuthError(
-            .invalidClient, "the client is not registered here, or did not prove who it is")
+            .invalidClient, "unknown client, or client authentication failed")
         guard let text = form["client_assertion"] else {
             guard let client = clients.client(try clientID(form)), !client.isConfidential else {
                 throw refusal
@@ -220,7 +244,7 @@ extension Handlers {
         }
         guard form["client_assertion_type"] == ClientAssertion.type else {
             throw OAuthError(
-                .invalidRequest, "client_assertion_type is not \(ClientAssertion.type)")
+                .invalidRequest, "client_assertion_type must be \(ClientAssertion.type)")
         }
         let assertion = try ClientAssertion(text)
         guard let client = clients.client(assertion.client),
@@ -254,14 +278,15 @@ extension Handlers {
         // Whoever makes an assertion does not choose where this node looks.
         guard assertion.keysURL == nil || assertion.keysURL == client.keysURL else {
             throw OAuthError(
-                .invalidClient, "jku is not the address that is registered for the client's keys")
+                .invalidClient, "jku does not match the client's registered JWKS URL")
         }
         guard let url = client.keysURL else { return client.keys }
         let keys = await authenticator.publishedKeys.keys(
             at: url, for: assertion.keyID, over: configuration.outside, nowMs: clock())
         guard !keys.isEmpty else {
             throw OAuthError(
-                .invalidClient, "no keys for ES384 or RS384 can be read at the client's address")
+                .invalidClient, "no ES384 or RS384 keys could be fetched from the client's JWKS URL"
+            )
         }
         return keys
     }

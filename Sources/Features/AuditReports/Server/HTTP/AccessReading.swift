@@ -1,6 +1,8 @@
 import AccessAudit
 import AccessPolicy
+import ConsoleKit
 import Contracts
+import Directory
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -39,7 +41,8 @@ extension Handlers {
                 .roles(Permissions.readers), caller, subject: nil, home: home)
             guard search == .permitted else {
                 throw patient == nil
-                    ? NodeError(.badRequest, "whose reads?", hint: "patient=ID of a patient")
+                    ? NodeError(
+                        .badRequest, "the patient parameter is required", hint: "add patient=ID")
                     : NodeError(
                         .forbidden, "your roles do not allow this",
                         hint: "a patient sees their own; others need the role auditor or "
@@ -69,13 +72,19 @@ extension Handlers {
             .searchset, total: times.criteria.isEmpty ? Int(clamping: page.total) : nil,
             selfLink: links.own, nextLink: page.nextBefore.map { links.next("\($0)") },
             capacityBytes: 64 << 10)
+        // An AuditEvent scope does not cover the resources that names come from.
+        let showsNames = trace.readers == .name && caller.scope == nil
+        let people = showsNames ? page.receipts.compactMap { Identifier($0.person) } : []
+        let names = try await names(of: people, for: call)
         for receipt in page.receipts {
             // It counts, and shows later.
             if try isWithheld(receipt, trace) { continue }
             let event = AuditEvent(
                 receipt: receipt, patient: patient, node: node.identity.node,
                 address: call.origin, member: try place(of: receipt),
-                showsPerson: trace.readers == .name, unit: try unit(of: receipt, trace),
+                showsPerson: trace.readers == .name,
+                personName: Identifier(receipt.person).flatMap { names[$0] },
+                unit: try unit(of: receipt, trace),
                 references: try references(receipt))
             bundle.append(BundleWriter.Entry(resource: event.json, searchMode: .match))
         }
@@ -131,6 +140,17 @@ extension Handlers {
         return trace.readers == .department ? try node.engine.state.unit(of: receipt) : nil
     }
 
+    /// The names of readers, from a local Practitioner or another member's directory. Only the
+    /// caller's own name can come from a Patient.
+    func names(of people: [Identifier], for call: Call) async throws -> [Identifier: String] {
+        var names: [Identifier: String] = [:]
+        for person in Set(people) {
+            let local = await name(of: person, isOwn: person == call.caller?.person)
+            names[person] = try local ?? node.access.listings.name(of: person)
+        }
+        return names
+    }
+
     /// What another member is called where somebody read copies, or that got records; `nil` for
     /// what was read here.
     func place(of receipt: WireAccessReceipt) throws -> String? {
@@ -179,7 +199,7 @@ extension Handlers {
     ) throws -> UInt64? {
         try parameters.value(name).map { text in
             guard let number = UInt64(text), (1...most).contains(number) else {
-                throw NodeError(.badRequest, "\(name) is a number from 1 to \(most)")
+                throw NodeError(.badRequest, "\(name) must be a number from 1 to \(most)")
             }
             return number
         }

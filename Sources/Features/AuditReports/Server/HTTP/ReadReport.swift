@@ -20,7 +20,7 @@ extension Handlers {
         try parameters.requireOnly(["days"])
         let days = try parameters.value("days").map { text in
             guard let days = UInt64(text), Handlers.reportedDays.contains(days) else {
-                throw NodeError(.badRequest, "days is a number from 1 to 31")
+                throw NodeError(.badRequest, "days must be a number from 1 to 31")
             }
             return days
         }
@@ -32,6 +32,7 @@ extension Handlers {
             .prefix(Handlers.reportedMax)
         try await node.access.log.keep(
             request, Set(found.map(\.subject)).sorted().map { AccessNote(.listing, of: $0, nil) })
+        let names = try await names(of: found.map(\.person), for: call)
         var writer = JSONWriter(capacityBytes: 4_096)
         writer.beginObject()
         writer.key("reads")
@@ -39,6 +40,7 @@ extension Handlers {
         for read in found {
             writer.beginObject()
             writer.member("person", "\(read.person)")
+            if let name = names[read.person] { writer.member("personName", name) }
             if let patient = try node.reference(ofSubject: read.subject) {
                 writer.member("patient", patient)
             }

@@ -2,7 +2,6 @@ import AccessAudit
 import AccessPolicy
 import ConsoleKit
 import Contracts
-import Directory
 import FHIR
 import FeatureKit
 import HTTPKit
@@ -38,12 +37,14 @@ extension Handlers {
             let place = lookers.firstIndex(where: looker.isSame) ?? lookers.count
             if place == lookers.count { lookers.append(looker) }
             lookers[place].counts[receipt.kind, default: 0] += 1
+            if receipt.rule == AccessStep.emergency.rawValue {
+                lookers[place].usedBreakGlass = true
+            }
         }
+        let names = try await names(of: lookers.compactMap(\.person), for: call)
         for place in lookers.indices {
             guard let person = lookers[place].person else { continue }
-            let here = await name(of: person, isOwn: person == call.caller?.person)
-            lookers[place].name =
-                try here ?? node.access.listings.name(of: person) ?? "Person \(person)"
+            lookers[place].name = names[person] ?? "Person \(person)"
         }
         let page = await page(call, title: "Who looked", kind: "access")
         return Answer.page(
@@ -57,8 +58,8 @@ extension Handlers {
                     html.element(
                         "p",
                         trace.unseen.isEmpty
-                            ? "\(later) of them a law demanded. You see these later, or never."
-                            : "\(later) of them are not for a guardian to see, or not yet.")
+                            ? "\(later) of them were required by law and are shown later or never."
+                            : "\(later) of them are hidden from guardians, or not shown yet.")
                 }
                 html.element("p") { html in
                     html.element(
@@ -67,7 +68,7 @@ extension Handlers {
                             ("href", "/patients/\(patient)/access/list"),
                             ("download", "reads.access"),
                         ],
-                        "Save all of it, with the proof that nothing is left out")
+                        "Download the full list, with proof that it is complete")
                 }
             })
     }
@@ -81,18 +82,19 @@ private struct Looker {
     let member: String?
     let lastMs: Int64
     var name = ""
+    var usedBreakGlass = false
     /// By kind of receipt.
     var counts: [String: Int] = [:]
 
     /// In the order in which they are told.
     private static let kinds = [
         ("opening", "opened records"), ("listing", "found them in lists"),
-        ("export", "took some along"), ("refusal", "was refused"),
-        ("erasure", "had some erased for good"),
+        ("export", "exported records"), ("refusal", "was refused"),
+        ("erasure", "had records permanently erased"),
     ]
 
     static func lead(_ found: AccessLog.Page) -> String {
-        let all = "\(found.total) \(found.total == 1 ? "look" : "looks") at these records"
+        let all = "\(found.total) \(found.total == 1 ? "access" : "accesses") to these records"
         let shown = found.receipts.count
         return found.total > UInt64(shown) ? "\(all), the last \(shown) of them below" : all
     }
@@ -114,6 +116,7 @@ private struct Looker {
             }
             html.element(
                 "p", acts.joined(separator: ", ") + "; last on \(FHIRTime.minute(lastMs))")
+            if usedBreakGlass { html.element("p", "Used emergency (break-glass) access.") }
         }
     }
 }
