@@ -31,7 +31,7 @@ struct BitFlipTests {
         Target(folder: "providers", times: 60, part: "fragments") {
             // providers/N/ab/cdef… is the fragment abcdef… at provider N.
             let parts = $0.split(separator: "/")
-            return "provider \(parts[1]), fragment \(parts[2])\(parts[3])"
+            return "storage backend \(parts[1]), fragment \(parts[2])\(parts[3])"
         },
         Target(folder: "state", suffix: ".sst", times: 30, part: "state", isTable: true) { _ in
             "/state"

@@ -32,7 +32,7 @@ struct CommandServeTests {
         let folder = try TempFolder("serve")
         try folder.write(Data("x".utf8), to: "thesis.txt")
         expect(
-            try await serve(folder.path), 2, "is no data directory", "thesis.txt", "hint: name the")
+            try await serve(folder.path), 2, "not a data directory", "thesis.txt", "hint: specify")
         let names = try FileManager.default.contentsOfDirectory(atPath: folder.path)
         #expect(names == ["thesis.txt"])
     }
@@ -89,18 +89,18 @@ struct CommandServeTests {
         let result = try await CairnBinary.run(
             ["serve", "--data", data, "--config", folder.url("config.json").path],
             timeoutSeconds: 20)
-        expect(result, 2, "each would be late", "hint: set timestampWindowSeconds well above")
+        expect(result, 2, "all would be overdue", "hint: set timestampWindowSeconds well above")
         #expect(!FileManager.default.fileExists(atPath: data + "/genesis.cairn"))
     }
 
     /// Before anything is founded.
     @Test(arguments: [
-        (#"{"reserveMiB": "100"}"#, "reserveMiB is of another kind"),
-        (#"{"timestampRequired": 1}"#, "timestampRequired is of another kind"),
+        (#"{"reserveMiB": "100"}"#, "reserveMiB has the wrong type"),
+        (#"{"timestampRequired": 1}"#, "timestampRequired has the wrong type"),
         (#"{"cacheGiB": 1.5}"#, "cacheGiB"),
-        (#"{"logLevel": "verbose"}"#, "logLevel is one of: trace, debug, info"),
-        (#"{"reserveMB": 100}"#, "there is no setting reserveMB"),
-        (#"{"reserveMiB": 100"#, "it is no JSON"),
+        (#"{"logLevel": "verbose"}"#, "logLevel must be one of: trace, debug, info"),
+        (#"{"reserveMB": 100}"#, "unknown setting reserveMB"),
+        (#"{"reserveMiB": 100"#, "invalid JSON"),
     ])
     func aWrongSettingIsNamed(_ text: String, _ words: String) async throws {
         let folder = try TempFolder("serve")
@@ -109,7 +109,7 @@ struct CommandServeTests {
         let result = try await CairnBinary.run(
             ["serve", "--data", data, "--config", folder.url("config.json").path],
             timeoutSeconds: 20)
-        expect(result, 2, words, "hint: it is one JSON object with any of: ")
+        expect(result, 2, words, "hint: expected a JSON object with any of: ")
         #expect(!FileManager.default.fileExists(atPath: data + "/genesis.cairn"))
     }
 
@@ -135,7 +135,7 @@ struct CommandServeTests {
             let server = try await RunningServer.start(
                 data, arguments: ["--config", folder.url("config.json").path])
             #expect(try await server.stop().exit == 0)
-            return server.stderr.split(separator: "\n").filter { $0.contains("have no effect") }
+            return server.stderr.split(separator: "\n").filter { $0.contains("are ignored") }
         }
         #expect(try await said(#"{"sharing": "opt-in"}"#).isEmpty)
         #expect(try await said(#"{"sharing": "opt-in", "silenceSeconds": 3600}"#).isEmpty)
@@ -164,7 +164,7 @@ struct CommandServeTests {
         let unknown = try await serve(folder.url("two").path, listen: "nobody.invalid:0")
         expect(unknown, 4, "error: cannot listen on nobody.invalid:0: the name does not", "hint: ")
         let elsewhere = try await serve(folder.url("two").path, listen: "192.0.2.1:0")
-        expect(elsewhere, 4, "error: cannot listen on 192.0.2.1:0: ", "hint: name an address of")
+        expect(elsewhere, 4, "error: cannot listen on 192.0.2.1:0: ", "hint: specify an address")
     }
 
     /// An address that stands for all of them is none that a client can use.

@@ -40,7 +40,7 @@ struct CommandSnapshotTests {
         let joining = try network.join(
             link, data: data, name: "Laboratory", arguments: ["--snapshot", file])
         let laboratory = try await RunningServer.ready(joining, data: data)
-        #expect(laboratory.stderr.contains("the snapshot holds"), "\(laboratory.stderr)")
+        #expect(laboratory.stderr.contains("snapshot verified"), "\(laboratory.stderr)")
         let third = Writer("laboratory", seed: 5)
         try await Network.eventually("the laboratory writes") {
             let answer = try await laboratory.client().send(

@@ -48,7 +48,7 @@ struct CommandVaultTests {
         #expect(unknown.exit == 3, "\(unknown)")
         #expect(try await server.stop().exit == 0)
         let log = try String(contentsOfFile: data + "/log/cairn.log", encoding: .utf8)
-        #expect(log.contains("a fragment was rotten") && log.contains("looked all fragments over"))
+        #expect(log.contains("a fragment was rotten") && log.contains("scrub finished"))
     }
 
     /// A provider is emptied while writes run, the node is killed on the way, and goes on. Then the

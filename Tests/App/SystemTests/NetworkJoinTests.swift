@@ -28,7 +28,7 @@ struct NetworkJoinTests {
         let link = try await network.invite()
         let cases = [
             (0, "genesis-mismatch", "genesis mismatch"),
-            (1, "peer-key-not-on-ledger", "not the one that invited"),
+            (1, "peer-key-not-on-ledger", "did not issue the invitation"),
             (2, "invitation-wrong", "not issued by this node"),
         ]
         for (part, name, words) in cases {

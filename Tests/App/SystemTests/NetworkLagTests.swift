@@ -160,7 +160,7 @@ struct NetworkLagTests {
         try await write(network.hospital, 30)
         #expect(try await gauge("cairn_follower_waits_for_space", clinic) == 1)
         try await Network.eventually("the log names it") {
-            (clinic.stderr.contains("no space is left"), String(clinic.stderr.suffix(1_000)))
+            (clinic.stderr.contains("no disk space for"), String(clinic.stderr.suffix(1_000)))
         }
 
         try disk.remove("ballast")

@@ -28,7 +28,7 @@ struct ProviderLossTests {
             #expect(damaged.exit == 1)
             for provider in [first, second] {
                 #expect(
-                    damaged.damage.contains { $0.place.contains("provider \(provider)") },
+                    damaged.damage.contains { $0.place.contains("backend \(provider)") },
                     "\(damaged)")
             }
             #expect(damaged.damage.allSatisfy { $0.part == "fragments" }, "\(damaged)")
@@ -94,7 +94,7 @@ struct ProviderLossTests {
         for name in ["notes.txt", digest] {
             #expect(
                 found.warnings.contains {
-                    $0.place.contains("provider 3") && $0.place.contains(name)
+                    $0.place.contains("backend 3") && $0.place.contains(name)
                 }, "\(found)")
         }
         try await node.readsEverything()

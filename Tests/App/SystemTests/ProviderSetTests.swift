@@ -61,13 +61,13 @@ struct ProviderSetTests {
         #expect(figures.contains(metric) && !figures.contains(metric + "0"), "\(figures)")
         #expect(try await second.stop().exit == 0)
         let log = try String(contentsOfFile: data + "/log/cairn.log", encoding: .utf8)
-        #expect(log.contains("a provider gave wrong bytes") && log.contains("cloud4"), "\(log)")
+        #expect(log.contains("returned corrupt data") && log.contains("cloud4"), "\(log)")
         #expect(!log.contains("testing"))
     }
 
     /// What is wrong with the file is said before anything is founded.
     @Test(arguments: [
-        (#"{"providers": []}"#, "6 fragments need as many providers"),
+        (#"{"providers": []}"#, "6 fragments need as many backends"),
         (#"{"providers": [], "margin": 2}"#, "unknown setting margin"),
         (#"{"providers": [{"name": "a", "directory": "x", "bucket": "y"}]}"#, "not both"),
         (#"{"providers": [{"name": "a b", "directory": "x"}]}"#, "must have 1 to 64 letters"),

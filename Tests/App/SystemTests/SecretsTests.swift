@@ -97,7 +97,7 @@ struct SecretsTests {
         let wrong = try await CairnBinary.run([
             "serve", "--data", server.data, "--listen", "127.0.0.1:0", "--secrets-from", first,
         ])
-        expect(wrong, 2, "does not open with this passphrase", "hint: ")
+        expect(wrong, 2, "cannot be decrypted with this passphrase", "hint: ")
         let again = try await RunningServer.start(
             server.data, arguments: ["--secrets-from", second])
         for writer in writers {
@@ -190,7 +190,7 @@ struct SecretsTests {
             ])
         }
         _ = try secret("314159", "pin", in: folder)
-        expect(try await serve(), 2, "the token cairn refuses the PIN", "hint: ")
+        expect(try await serve(), 2, "the token cairn rejected the PIN", "hint: ")
         // Started over and over, as by systemd, it does not use up the token's patience.
         expect(try await serve(), 2, "file has not changed since", "hint: ")
         _ = try secret("271828", "pin", in: folder)
@@ -206,7 +206,7 @@ struct SecretsTests {
         #expect(try await writer.acknowledged.problems(try await server.client()) == [])
         #expect(try await server.stop().exit == 0)
         try token.remove()
-        expect(try await serve(), 2, "the token cairn is not there", "hint: ")
+        expect(try await serve(), 2, "the token cairn was not found", "hint: ")
     }
 }
 

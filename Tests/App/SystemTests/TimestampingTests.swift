@@ -137,7 +137,7 @@ struct TimestampingTests {
             return (answer.status == 201, answer.text)
         }
         #expect(try await stamped.open("/readyz").status == 200)
-        #expect(stamped.node.stderr.contains("no timestamp from outside has come in time"))
+        #expect(stamped.node.stderr.contains("the external timestamp is overdue"))
     }
 
     /// A member that follows names no authority: the node that orders refuses what it hands in.

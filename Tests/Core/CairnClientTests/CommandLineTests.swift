@@ -172,7 +172,7 @@ import Testing
         }
         let text = CommandFailure(ended: Full()).text(asJSON: false)
         #expect(text.contains("/data/state: No space left on device"))
-        #expect(text.contains("\nhint: check that the disks "))
+        #expect(text.contains("\nhint: check that the data disks "))
     }
 
     @Test func failuresAreJSONWhereAsked() throws {

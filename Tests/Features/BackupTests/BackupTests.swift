@@ -240,7 +240,7 @@ struct BackupTests {
         try exchange()
         let refused = await #expect(throws: NodeError.self) { try await TestNode(path) }
         #expect(refused?.code == .damaged)
-        #expect(refused?.message.contains("an older one lies in its place") == true)
+        #expect(refused?.message.contains("this is an older copy") == true)
         try exchange()
         try await TestNode(path).stop()
 

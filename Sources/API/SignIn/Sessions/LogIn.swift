@@ -191,7 +191,7 @@ struct LinkRequest {
 
     private static func object(_ body: [UInt8], only name: String, hint: String) throws -> JSONView
     {
-        guard let root = try? JSONDocument(parsing: body).root, root.kind == .object,
+        guard let root = try? JSONDocument(input: body).root, root.kind == .object,
             root.members.allSatisfy({ $0.key.string == name })
         else {
             throw NodeError(

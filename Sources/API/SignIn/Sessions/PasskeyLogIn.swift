@@ -73,7 +73,7 @@ struct PasskeyAnswer {
     static let names = ["challenge", "person", "data", "client", "signature"]
 
     init(body: [UInt8]) throws {
-        let root = try? JSONDocument(parsing: body).root
+        let root = try? JSONDocument(input: body).root
         let parts = Self.names.compactMap { root?[$0]?.string.flatMap(Hex.decode) }
         guard parts.count == Self.names.count, let person = Identifier(parts[1]) else {
             throw NodeError(

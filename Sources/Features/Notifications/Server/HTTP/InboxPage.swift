@@ -35,7 +35,7 @@ extension Handlers {
                             patients.count == 1 ? "Who looked" : "Who looked at \(patient)")
                         html.text(" · ")
                     }
-                    html.element("a", [("href", "/releases")], "Asked for")
+                    html.element("a", [("href", "/releases")], "Release requests")
                     html.text(" · ")
                     html.element("a", [("href", "/keys")], "Your keys")
                 }

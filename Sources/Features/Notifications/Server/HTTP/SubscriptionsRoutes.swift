@@ -65,7 +65,7 @@ extension Handlers {
         var draft = try await call.body.collect(
             limitBytes: GatewayLimits.subscriptionBodyBytesMax
         ) { body in
-            guard let document = try? JSONDocument(parsing: body) else {
+            guard let document = try? JSONDocument(input: body) else {
                 throw NodeError(
                     .badRequest, "the body is not valid JSON", hint: "send a Subscription")
             }
@@ -95,7 +95,7 @@ extension Handlers {
             guard !body.isEmpty else { return [] }
             try ContentNegotiation.requireJSONBody(call)
             let hint = "send a Parameters resource, or no body"
-            guard let root = try? JSONDocument(parsing: body).root else {
+            guard let root = try? JSONDocument(input: body).root else {
                 throw NodeError(.badRequest, "the body is not valid JSON", hint: hint)
             }
             let issues = ResourceValidator().validate(root, expectedType: "Parameters")
