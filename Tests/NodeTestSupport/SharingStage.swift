@@ -93,7 +93,7 @@ struct SharingParty: Sendable {
     func prepare(
         _ subject: String, _ records: [String] = [], with other: Identifier, untilMs: UInt64 = 0
     ) throws -> [UInt8] {
-        let prepared = try node.sharing.giver.prepare(subject: subject, records: records)
+        let prepared = try node.sharing.sender.prepare(subject: subject, records: records)
         var command = WireSharingCommand()
         command.share.grantee = other.bytes.field
         command.share.handles = prepared.handles.map { $0.bytes.field }

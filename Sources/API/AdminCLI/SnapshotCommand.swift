@@ -75,7 +75,7 @@ struct SnapshotExportCommand: AsyncParsableCommand {
         } catch let refusal as SnapshotRefusal {
             throw CommandFailure(refusal)
         }
-        SnapshotTelling.tell(summary, [("file", out)], output)
+        SnapshotOutput.tell(summary, [("file", out)], output)
     }
 
     private static func offline(_ data: String, to file: FileStreaming) async throws {
@@ -138,7 +138,7 @@ struct SnapshotVerifyCommand: AsyncParsableCommand {
         let report = try SnapshotChecking.check(
             file, trust: try SnapshotChecking.trust(trust),
             known: try checkpoint.map(SnapshotChecking.checkpoint))
-        SnapshotTelling.tell(
+        SnapshotOutput.tell(
             report.summary,
             [("cosigned", report.cosigned), ("membership", "\(report.membership) replayed")], output
         )
@@ -146,7 +146,7 @@ struct SnapshotVerifyCommand: AsyncParsableCommand {
 }
 
 /// What a snapshot says, for a person or a script.
-enum SnapshotTelling {
+enum SnapshotOutput {
     static func tell(
         _ summary: SnapshotWalk.Summary, _ more: [(String, String)], _ output: OutputOptions
     ) {

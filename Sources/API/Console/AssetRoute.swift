@@ -21,10 +21,10 @@ extension Handlers {
         let isKnown = call.header(.ifNoneMatch)?.contains(file.etag) ?? false
         var response =
             isKnown
-            ? Answer.empty(.notModified, headers: headers)
-            : Answer.bytes(file.bytes, mediaType: file.mediaType, headers: headers)
+            ? Response.empty(.notModified, headers: headers)
+            : Response.bytes(file.bytes, mediaType: file.mediaType, headers: headers)
         // Asked for again each time, and answered with 304: a new version counts at once.
         response.headers[.cacheControl] = "no-cache"
-        return Answer.guarded(response)
+        return Response.guarded(response)
     }
 }

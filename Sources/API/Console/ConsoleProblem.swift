@@ -82,7 +82,7 @@ package enum ConsoleProblem {
                 }
                 for section in sections { section(&html) }
             }
-            response = Answer.page(html, status: answer.status)
+            response = Response.page(html, status: answer.status)
         }
         if let wait = answer.headers[.retryAfter] { response.headers[.retryAfter] = wait }
         return response

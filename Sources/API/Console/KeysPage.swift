@@ -19,7 +19,7 @@ extension Handlers {
         let applications = (try? lastingApplications(of: person.id)) ?? []
         let nowMs = clock()
         let page = await page(call, title: "Your keys", kind: "keys")
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("h1", "Your keys")
                 html.element(

@@ -25,7 +25,7 @@ extension Handlers {
         let body = node.identity.genesis.body
         let sections = try sections(.network, for: call.caller)
         let page = await page(call, title: "Network", kind: "network")
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("h1", body.name)
                 html.element("p", [("class", "lead"), ("data-live", "sentence")]) { html in
@@ -212,7 +212,7 @@ enum NetworkPage {
         }
     }
 
-    private static func name(_ provider: StorageReport.Provider) -> String {
+    private static func name(_ provider: StorageReport.Backend) -> String {
         (provider.isFolder ? "Folder " : provider.isPeer ? "Member's node " : "Bucket ")
             + provider.name
             + (provider.jurisdiction.map { " (\($0))" } ?? "")
@@ -237,7 +237,7 @@ enum NetworkPage {
         if let problem = scrub.fileProblem { html.element("p", [("class", "bad")], problem) }
     }
 
-    private static func state(_ provider: StorageReport.Provider) -> String {
+    private static func state(_ provider: StorageReport.Backend) -> String {
         if provider.isDrained { return "drained: no longer used" }
         if provider.isDraining { return "draining" }
         guard provider.isThere else { return "missing: records are read from the other backends" }

@@ -31,7 +31,7 @@ extension Handlers {
         let isOwn = stored.sidecar.patient.map(reader.request.own.contains) == true
         let page = await page(
             call, title: name, kind: "patient", preload: "/patients/\(row.fhirID)/timeline")
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("article", [("data-patient", row.fhirID)]) { html in
                     html.element("header", [("class", "who")]) { html in

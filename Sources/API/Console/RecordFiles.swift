@@ -77,8 +77,8 @@ extension Handlers {
             guard let bytes = Base64.decode(data) else {
                 throw NodeError(.unprocessable, "the record's data is not valid base64")
             }
-            let type = attachment["contentType"]?.filled ?? Answer.octets
-            let answer = Answer.file(
+            let type = attachment["contentType"]?.filled ?? Response.octets
+            let answer = Response.file(
                 mediaType: type, status: .ok, headers: [:],
                 body: ResponseBody(byteBuffer: ByteBuffer(bytes: bytes)))
             return wantsShown ? try shown(answer, first: bytes.prefix(8)) : answer
@@ -108,9 +108,9 @@ extension Handlers {
             file.row.record, isOpened: true, version: file.row.version)
         let bytes = try await node.proofs.proof(
             of: file.row.record, version: file.row.version, opening: true)
-        var answer = Answer.bytes(bytes, mediaType: Answer.octets)
+        var answer = Response.bytes(bytes, mediaType: Response.octets)
         answer.headers[.cairnRecord] = "\(file.row.record)"
-        return Answer.guarded(answer)
+        return Response.guarded(answer)
     }
 
     /// The record that the path names, as it is served.
@@ -119,7 +119,7 @@ extension Handlers {
         let patient = try await patientRow(call)
         let row = try reader.row(
             ofPatient: patient.record, type: call.argument(1), id: try call.resourceID(2))
-        return try JSONDocument(parsing: try ResourceAnswer.json(try await reader.opened(row)))
+        return try JSONDocument(parsing: try ResourceResponse.json(try await reader.opened(row)))
     }
 
     /// The attachment that the path's number names.

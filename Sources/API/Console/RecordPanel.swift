@@ -22,7 +22,7 @@ extension Handlers {
         let reader = try reader(call)
         let row = try await recordRow(call)
         let stored = try await reader.opened(row)
-        let served = try ResourceAnswer.json(stored)
+        let served = try ResourceResponse.json(stored)
         let history = try reader.ledgerHistory(of: row.record)
         guard let newest = history.first,
             let found = try node.reader.accepted(newest.place.transaction)
@@ -43,7 +43,7 @@ extension Handlers {
         writer.key("resource")
         writer.raw(served)
         writer.endObject()
-        return Answer.guarded(Answer.json(writer.bytes, isFHIR: false))
+        return Response.guarded(Response.json(writer.bytes, isFHIR: false))
     }
 
     /// GET /patients/{id}/records/{type}/{rid}/proof: with its content, for the browser to check.
@@ -59,7 +59,7 @@ extension Handlers {
         }
         try await reader(call).requireProvable(row.record, isOpened: true, version: version)
         let bytes = try await node.proofs.proof(of: row.record, version: version, opening: true)
-        return Answer.guarded(Answer.bytes(bytes, mediaType: Answer.octets))
+        return Response.guarded(Response.bytes(bytes, mediaType: Response.octets))
     }
 
     /// The record that the path names, if it is this patient's.

@@ -274,7 +274,7 @@ extension Handlers {
         for part in try await points(rows, reader) {
             for point in part { timeline.add(point) }
         }
-        return Answer.guarded(Answer.json(timeline.json(birth: birth), isFHIR: false))
+        return Response.guarded(Response.json(timeline.json(birth: birth), isFHIR: false))
     }
 
     /// Reads versions on all cores, in order.

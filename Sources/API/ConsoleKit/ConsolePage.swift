@@ -194,7 +194,7 @@ package struct ConsolePage {
     }
 }
 
-extension Answer {
+extension Response {
     static let html = "text/html; charset=utf-8"
 
     /// What the console's pages may load: themselves, and nothing from anywhere else.

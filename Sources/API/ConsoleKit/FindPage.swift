@@ -29,7 +29,7 @@ extension Handlers {
             try words.isEmpty && problem == nil
             ? [] : sections(.patientSearch(words: words, isEmpty: found.isEmpty), for: call.caller)
         let hold = try node.access.hold(on: call.requireCaller().person)
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("h1", "Find a patient")
                 if let problem {

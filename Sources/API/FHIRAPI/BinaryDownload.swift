@@ -11,14 +11,14 @@ extension Handlers {
     func readBinary(_ call: Call) async throws -> Response {
         try call.body.requireNone()
         let file = try await reader(call).file(id: try call.resourceID(0))
-        return ResourceAnswer.marked(try await binary(file, call), file.sidecar)
+        return ResourceResponse.marked(try await binary(file, call), file.sidecar)
     }
 
     func vreadBinary(_ call: Call) async throws -> Response {
         try call.body.requireNone()
         let id = try call.resourceID(0)
         let file = try await reader(call).file(id: id, version: call.argument(1))
-        return ResourceAnswer.marked(try await binary(file, call), file.sidecar)
+        return ResourceResponse.marked(try await binary(file, call), file.sidecar)
     }
 
     /// The answer with a file's bytes.
@@ -29,9 +29,9 @@ extension Handlers {
         guard file.sidecar.form.isFile else {
             return try json(try await reader.opened(file.row), call)
         }
-        let headers = ResourceAnswer.headers(file.row)
+        let headers = ResourceResponse.headers(file.row)
         if Conditions.isUnchanged(file.row, call) {
-            return Answer.empty(.notModified, headers: headers)
+            return Response.empty(.notModified, headers: headers)
         }
         if ContentNegotiation.namesFHIRJSON(call, format: parameters.format) {
             return try embedded(file, headers, reader)
@@ -41,7 +41,7 @@ extension Handlers {
             sizeBytes: file.sizeBytes
         ) { range in
             transfer(
-                Answer.stream(try reader.stream(file, range: range), lengthBytes: range.count),
+                Response.stream(try reader.stream(file, range: range), lengthBytes: range.count),
                 call)
         }
     }
@@ -51,20 +51,20 @@ extension Handlers {
         _ row: VersionRow, _ call: Call, mediaType: String, sizeBytes size: Int,
         _ body: (Range<Int>) throws -> ResponseBody
     ) throws -> Response {
-        var headers = ResourceAnswer.headers(row)
+        var headers = ResourceResponse.headers(row)
         headers[.acceptRanges] = "bytes"
         do {
             let asked = Conditions.allowsRange(row, call) ? call.header(.range) : nil
             guard let range = try ByteRange.parse(asked, sizeBytes: size) else {
-                return Answer.file(
+                return Response.file(
                     mediaType: mediaType, status: .ok, headers: headers, body: try body(0..<size))
             }
             headers[.contentRange] = "bytes \(range.lowerBound)-\(range.upperBound - 1)/\(size)"
-            return Answer.file(
+            return Response.file(
                 mediaType: mediaType, status: .partialContent, headers: headers,
                 body: try body(range))
         } catch let error as NodeError where error.code == .rangeNotSatisfiable {
-            var response = ProblemAnswer.response(error, isFHIR: true)
+            var response = ProblemResponse.response(error, isFHIR: true)
             response.headers[.contentRange] = "bytes */\(size)"
             return response
         }
@@ -85,7 +85,7 @@ extension Handlers {
         let body = embeddedBody(
             try reader.stream(file, range: 0..<file.sizeBytes), frame.before, frame.after,
             sizeBytes: file.sizeBytes)
-        var response = Answer.json([], isFHIR: true, headers: headers)
+        var response = Response.json([], isFHIR: true, headers: headers)
         response.body = body
         return response
     }
@@ -94,18 +94,18 @@ extension Handlers {
         _ pieces: Pieces, _ before: [UInt8], _ after: [UInt8], sizeBytes: Int
     ) -> ResponseBody where Pieces.Element == [UInt8] {
         let encoded = Base64Pieces(pieces: pieces, before: before, after: after)
-        return Answer.stream(encoded, lengthBytes: encoded.lengthBytes(sizeBytes: sizeBytes))
+        return Response.stream(encoded, lengthBytes: encoded.lengthBytes(sizeBytes: sizeBytes))
     }
 
     /// A Binary that was sent as FHIR JSON: as it is, or its data under its own media type.
     private func json(_ stored: StoredVersion, _ call: Call) throws -> Response {
         let format = FHIRParameters(try call.parameters()).format
         if ContentNegotiation.namesFHIRJSON(call, format: format) {
-            return try ResourceAnswer.version(stored, call)
+            return try ResourceResponse.version(stored, call)
         }
-        let headers = ResourceAnswer.headers(stored.row)
+        let headers = ResourceResponse.headers(stored.row)
         if Conditions.isUnchanged(stored.row, call) {
-            return Answer.empty(.notModified, headers: headers)
+            return Response.empty(.notModified, headers: headers)
         }
         let content = try BinaryResource.content(stored.content)
         return try ranged(

@@ -1,6 +1,7 @@
 import FHIR
 import FoundationEssentials
 import HTTPKit
+import Hummingbird
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -51,7 +52,7 @@ package enum BinaryResource {
 
     /// The media type as a header can have it.
     static func mediaType(_ sidecar: Sidecar) -> String {
-        isPlain(sidecar.mediaType) ? sidecar.mediaType : Answer.octets
+        isPlain(sidecar.mediaType) ? sidecar.mediaType : Response.octets
     }
 
     /// The data and media type of a Binary that was sent as JSON.
@@ -66,7 +67,7 @@ package enum BinaryResource {
                 .notAcceptable, "the Binary's data is not valid base64",
                 hint: "send Accept: application/fhir+json")
         }
-        return ([UInt8](data), isPlain(type) ? type : Answer.octets)
+        return ([UInt8](data), isPlain(type) ? type : Response.octets)
     }
 
     /// Whether a stored media type can stand in a header.

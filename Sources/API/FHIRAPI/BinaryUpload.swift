@@ -30,7 +30,7 @@ extension Handlers {
                 .badRequest, "a file cannot be created conditionally",
                 hint: "use Idempotency-Key to make retries safe")
         }
-        let mediaType = call.header(.contentType) ?? Answer.octets
+        let mediaType = call.header(.contentType) ?? Response.octets
         guard BinaryResource.isPlain(mediaType) else {
             throw NodeError(.badRequest, "Content-Type is longer than 255 bytes or not plain text")
         }

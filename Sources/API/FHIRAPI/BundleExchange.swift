@@ -21,7 +21,7 @@ extension Handlers {
             if outcome.isReplay { headers[.idempotencyReplayed] = "true" }
             let answer = BundleAnswer(
                 base: base, reader: try reader(call).together(), preference: preference)
-            return Answer.json(try await answer.json(outcome), isFHIR: true, headers: headers)
+            return Response.json(try await answer.json(outcome), isFHIR: true, headers: headers)
         }
     }
 }
@@ -47,7 +47,7 @@ struct BundleAnswer {
         case .read(let stored):
             return BundleWriter.Entry(
                 fullUrl: "\(base)/\(stored.row.reference)",
-                resource: try ResourceAnswer.json(stored),
+                resource: try ResourceResponse.json(stored),
                 response: .init(
                     status: "200 OK", etag: stored.row.etag,
                     lastModifiedMs: stored.row.lastUpdatedMs))
@@ -81,11 +81,12 @@ struct BundleAnswer {
             fullUrl: "\(base)/\(row.reference)",
             response: .init(
                 status: outcome.effect == .created ? "201 Created" : "200 OK",
-                location: ResourceAnswer.location(row), etag: row.etag,
+                location: ResourceResponse.location(row), etag: row.etag,
                 lastModifiedMs: row.lastUpdatedMs))
         if preference == .representation {
             do {
-                entry.resource = try ResourceAnswer.json(try await reader.stored(by: outcome, row))
+                entry.resource = try ResourceResponse.json(
+                    try await reader.stored(by: outcome, row))
             } catch let error as NodeError where [.tooLarge, .busy].contains(error.code) {
                 // It was written all the same, and its location says where it is.
             }

@@ -11,7 +11,7 @@ extension Handlers {
         let parameters = try call.fhirParameters()
         // Clients ask for a part of it to learn the version of FHIR. All of it tells them, too.
         try parameters.requireOnly(["mode", "_summary", "_elements"])
-        return Answer.json(
+        return Response.json(
             CapabilityStatement.json(
                 baseURL: call.fhirBase, softwareVersion: configuration.version,
                 dateMs: Int64(clamping: startedMs),

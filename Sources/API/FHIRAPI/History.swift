@@ -18,7 +18,7 @@ extension Handlers {
             type: type, id: id, count: query.count, before: query.before)
         let links = SearchLinks(
             base: "\(call.fhirBase)/\(type)/\(id)/_history", query: call.query ?? "")
-        return Answer.json(
+        return Response.json(
             try HistoryBundle.json(page, base: call.fhirBase, links: links), isFHIR: true)
     }
 }
@@ -42,7 +42,7 @@ enum HistoryBundle {
         let method = Self.method(row)
         return BundleWriter.Entry(
             fullUrl: "\(base)/\(row.reference)",
-            resource: try version.stored.map { try ResourceAnswer.json($0) },
+            resource: try version.stored.map { try ResourceResponse.json($0) },
             request: .init(method: method, url: method == .post ? row.type : row.reference),
             response: .init(
                 status: row.deleted ? "204 No Content" : isFirst ? "201 Created" : "200 OK",
@@ -56,7 +56,7 @@ enum HistoryBundle {
             request: .init(method: .delete, url: erased.reference),
             response: .init(
                 status: "410 Gone", lastModifiedMs: Int64(clamping: erased.decidedMs),
-                outcome: ProblemAnswer.bytes(NodeError(erased: erased.erasure), isFHIR: true)))
+                outcome: ProblemResponse.bytes(NodeError(erased: erased.erasure), isFHIR: true)))
     }
 
     /// What wrote the version. An id that the server gave is the record's own; under any other one,

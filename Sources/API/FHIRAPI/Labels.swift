@@ -52,7 +52,7 @@ extension Handlers {
         writer.endArray()
         if let last { writer.member("last", "\(last)") }
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     private static func wanted(_ body: [UInt8]) throws -> Wanted {
@@ -113,7 +113,7 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     private func write(

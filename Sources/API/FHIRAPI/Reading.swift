@@ -9,7 +9,7 @@ extension Handlers {
         try call.fhirParameters().requireOnly([])
         let stored = try await reader(call).read(
             type: try call.resourceType(), id: try call.resourceID())
-        return try ResourceAnswer.version(stored, call)
+        return try ResourceResponse.version(stored, call)
     }
 
     func vread(_ call: Call) async throws -> Response {
@@ -17,6 +17,6 @@ extension Handlers {
         try call.fhirParameters().requireOnly([])
         let stored = try await reader(call).read(
             type: try call.resourceType(), id: try call.resourceID(), version: call.argument(2))
-        return try ResourceAnswer.version(stored, call)
+        return try ResourceResponse.version(stored, call)
     }
 }

@@ -41,7 +41,7 @@ extension Handlers {
     /// `OPTIONS /fhir/Binary`
     func uploadLimits(_ call: Call) throws -> Response {
         try call.body.requireNone()
-        return Answer.empty(
+        return Response.empty(
             .noContent,
             headers: [
                 .allow: "GET, HEAD, OPTIONS, POST",
@@ -56,7 +56,7 @@ extension Handlers {
             try uploadID(call), try writeRequest(call), interrupt: call.body.interrupt)
         var headers = UploadFields.headers(status, records.files)
         headers[.cairnStamp] = status.stamp
-        return Answer.empty(.noContent, headers: headers)
+        return Response.empty(.noContent, headers: headers)
     }
 
     /// `PATCH /api/v1/uploads/{id}`
@@ -82,7 +82,7 @@ extension Handlers {
         try call.body.requireNone()
         try await records.cancelUpload(
             try uploadID(call), try writeRequest(call), interrupt: call.body.interrupt)
-        return Answer.empty(.noContent)
+        return Response.empty(.noContent)
     }
 
     private func uploadID(_ call: Call) throws -> Identifier {
@@ -103,17 +103,17 @@ extension Handlers {
             case .more(let status):
                 var headers = UploadFields.headers(status, records.files)
                 guard call.operation != "appendToUpload" else {
-                    return Answer.empty(.noContent, headers: headers)
+                    return Response.empty(.noContent, headers: headers)
                 }
                 headers[.location] = Self.path(id)
-                return Answer.empty(.created, headers: headers)
+                return Response.empty(.created, headers: headers)
             case .finished(let outcome):
                 var response = try await self.answer(outcome, call, isFile: true)
                 response.headers[.uploadComplete] = "?1"
                 return response
             }
         } catch let problem as UploadProblem {
-            var response = ProblemAnswer.response(
+            var response = ProblemResponse.response(
                 problem.error, isFHIR: call.operation != "appendToUpload")
             response.headers[.uploadComplete] = problem.isOver ? "?1" : "?0"
             response.headers[.uploadOffset] = problem.sizeBytes.map { String($0) }

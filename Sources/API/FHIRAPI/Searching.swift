@@ -52,7 +52,7 @@ extension Handlers {
         }
         let page = try await reader(call).search(search)
         let links = SearchLinks(base: "\(call.fhirBase)/\(type)", query: query)
-        return Answer.json(
+        return Response.json(
             try SearchBundle.json(page, base: call.fhirBase, links: links), isFHIR: true)
     }
 }
@@ -102,7 +102,7 @@ enum SearchBundle {
             writer.append(
                 BundleWriter.Entry(
                     fullUrl: "\(base)/\(version.row.reference)",
-                    resource: try ResourceAnswer.json(version), searchMode: .match))
+                    resource: try ResourceResponse.json(version), searchMode: .match))
         }
         if let withheld = page.withheld {
             let issue = Issue(

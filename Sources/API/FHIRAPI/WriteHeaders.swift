@@ -39,10 +39,10 @@ extension Handlers {
     func answer(
         _ outcome: WriteOutcome, _ call: Call, isFile: Bool = false
     ) async throws -> Response {
-        var headers = outcome.row.map(ResourceAnswer.headers) ?? HTTPFields()
+        var headers = outcome.row.map(ResourceResponse.headers) ?? HTTPFields()
         if let row = outcome.row {
             headers[.cairnRecord] = row.record.description
-            if !row.deleted { headers[.location] = "/fhir/\(ResourceAnswer.location(row))" }
+            if !row.deleted { headers[.location] = "/fhir/\(ResourceResponse.location(row))" }
         }
         if let receipt = outcome.receipt {
             headers[.cairnTransaction] = receipt.transaction.description
@@ -53,22 +53,22 @@ extension Handlers {
         let preference = Preference(call)
         if preference == .outcome {
             headers[.preferenceApplied] = "return=OperationOutcome"
-            return Answer.json(
+            return Response.json(
                 OperationOutcome.json([]), status: status, isFHIR: true, headers: headers)
         }
         guard let row = outcome.row, !row.deleted else {
-            return Answer.empty(.noContent, headers: headers)
+            return Response.empty(.noContent, headers: headers)
         }
         guard preference != .minimal, !isFile else {
-            return Answer.empty(status, headers: headers)
+            return Response.empty(status, headers: headers)
         }
         do {
             let stored = try await reader(call).stored(by: outcome, row)
-            return Answer.json(
-                try ResourceAnswer.json(stored), status: status, isFHIR: true, headers: headers)
+            return Response.json(
+                try ResourceResponse.json(stored), status: status, isFHIR: true, headers: headers)
         } catch let error as NodeError where error.code == .busy {
             // It was written all the same, and its location says where it is.
-            return Answer.empty(status, headers: headers)
+            return Response.empty(status, headers: headers)
         }
     }
 }

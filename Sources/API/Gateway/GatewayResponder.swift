@@ -47,13 +47,13 @@ package struct GatewayResponder: HTTPResponder {
             }
         } catch is BodyInterrupted {
             record.isInterrupted = true
-            response = ProblemAnswer.response(
+            response = ProblemResponse.response(
                 NodeError(
                     .badRequest, "the body is truncated or its framing is invalid",
                     hint: "send the complete body with the correct Content-Length or chunk sizes"),
                 isFHIR: target.isFHIR)
         } catch {
-            response = ProblemAnswer.response(
+            response = ProblemResponse.response(
                 error, isFHIR: target.isFHIR, requestID: requestID, observer: observer)
             if ConsoleProblem.isPage(request, target, handlers.routes) {
                 response = ConsoleProblem.page(

@@ -29,7 +29,7 @@ package struct GatewayServer: Service {
     private let clock: @Sendable () -> UInt64
     private let replays: ReplayGuard
     private let connections: OpenConnections
-    let answers = AnswerBudget()
+    let answers = ResponseMemoryBudget()
     /// Everything that is counted; the command may make it swift-metrics' backend too.
     package let metrics: PrometheusRegistry
 

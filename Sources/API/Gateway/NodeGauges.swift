@@ -76,7 +76,7 @@ enum NodeGauges {
             registry.gauge("cairn_disk_free_bytes").set(Double(free))
         }
         registry.gauge("cairn_disk_reserve_bytes").set(Double(node.configuration.reserveBytes))
-        func each(_ name: String, _ value: (StorageReport.Provider) -> Int) {
+        func each(_ name: String, _ value: (StorageReport.Backend) -> Int) {
             let values = storage.providers.map { ($0.name, Double(value($0))) }
             registry.gauges("cairn_provider_" + name, by: "provider", values)
         }

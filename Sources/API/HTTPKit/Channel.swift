@@ -24,7 +24,7 @@ extension Handlers {
 
     /// The file that founded the network.
     package func genesis() -> Response {
-        Answer.bytes(node.identity.genesis.bytes, mediaType: Answer.octets)
+        Response.bytes(node.identity.genesis.bytes, mediaType: Response.octets)
     }
 
     /// Where the channel stands, with its newest checkpoint.
@@ -55,6 +55,6 @@ extension Handlers {
         }
         writer.member("checkpoint", head.checkpoint.note)
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 }

@@ -47,7 +47,7 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// What speaks for the member on the ledger: its checkpoint key, and its nodes' stamp keys.

@@ -17,7 +17,7 @@ extension Handlers {
     private static let reminderMs: UInt64 = 365 * 86_400_000
 
     /// The process answers.
-    func livez() -> Response { Answer.bytes(Array("ok\n".utf8), mediaType: Answer.text) }
+    func livez() -> Response { Response.bytes(Array("ok\n".utf8), mediaType: Response.text) }
 
     /// Whether the node takes work. One that follows says how far it is behind; while it only
     /// lags, or the ordering node is away, reads go on and it is ready.
@@ -83,12 +83,12 @@ extension Handlers {
     }
 
     private func ready(_ text: String) -> Response {
-        Answer.bytes(Array("\(text)\n".utf8), mediaType: Answer.text)
+        Response.bytes(Array("\(text)\n".utf8), mediaType: Response.text)
     }
 
     private func unready(_ text: String) -> Response {
-        Answer.bytes(
-            Array("\(text)\n".utf8), mediaType: Answer.text, status: .serviceUnavailable)
+        Response.bytes(
+            Array("\(text)\n".utf8), mediaType: Response.text, status: .serviceUnavailable)
     }
 
     /// Which network, member and node this is, and with which keys its checkpoints are checked.
@@ -116,13 +116,13 @@ extension Handlers {
         for key in node.publication.keys { writer.string(key.text) }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// The figures, as Prometheus reads them.
     func scrape(_ call: Call) throws -> Response {
         try requireNoQuery(call)
-        return Answer.bytes(
+        return Response.bytes(
             metrics.text(), mediaType: "text/plain; version=0.0.4; charset=utf-8")
     }
 }

@@ -41,10 +41,10 @@ extension PeerResponder {
         let peer = try await peer(call.certificate, on: channel)
         let lease = try await sharingRoom.budget(of: peer.member).lease(limitBytes)
         let answer = try await reply([UInt8](buffer: request.body.collect(upTo: limitBytes)), peer)
-        var response = Answer.bytes([], mediaType: Answer.protobuf)
+        var response = Response.bytes([], mediaType: Response.protobuf)
         response.body = ResponseBody(contentLength: answer.count) { writer in
             defer { withExtendedLifetime(lease) {} }
-            try await Answer.write(ByteBuffer(bytes: answer), to: &writer, on: channel)
+            try await Response.write(ByteBuffer(bytes: answer), to: &writer, on: channel)
             try await writer.finish(nil)
         }
         return response

@@ -21,11 +21,11 @@ extension PeerResponder {
             return try await node.answer(fragmentCall: call, from: peer)
         }
         return Response(
-            status: .ok, headers: [.contentType: Answer.octets, .cacheControl: "no-store"],
+            status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],
             body: ResponseBody(contentLength: reply.count) { writer in
                 try await room.holding(reply.count) {
                     let bytes = ByteBuffer(bytes: try await reply.bytes())
-                    try await Answer.write(bytes, to: &writer, on: channel)
+                    try await Response.write(bytes, to: &writer, on: channel)
                 }
                 try await writer.finish(nil)
             })

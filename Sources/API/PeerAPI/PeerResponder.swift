@@ -112,7 +112,7 @@ package struct PeerResponder: HTTPResponder {
                 let bytes = try await body(request, limitBytes: limitBytes)
                 try await node.take(submission: bytes, from: peer)
             }
-            return Answer.empty(.accepted)
+            return Response.empty(.accepted)
         case .checkpoint: return try checkpoint()
         case .cosignature:
             let bytes = try await body(request, limitBytes: Checkpoint.noteBytesMax)
@@ -120,11 +120,11 @@ package struct PeerResponder: HTTPResponder {
                 throw MalformedBytes("checkpoint", .badField)
             }
             try node.take(note: note)
-            return Answer.empty(.noContent)
+            return Response.empty(.noContent)
         case .lost:
             let block = try await body(request, limitBytes: CairnNode.signedHeaderBytesMax)
             try node.take(lost: block, from: peer)
-            return Answer.empty(.noContent)
+            return Response.empty(.noContent)
         case .fragments: return try await fragments(request, of: peer, on: context.channel)
         case .genesis, .knock, .joining:
             throw NodeError(.notFound, "no peer endpoint exists at this path")
@@ -149,7 +149,7 @@ package struct PeerResponder: HTTPResponder {
     {
         switch route {
         case .genesis:
-            return Answer.bytes(node.identity.genesis.bytes, mediaType: Answer.octets)
+            return Response.bytes(node.identity.genesis.bytes, mediaType: Response.octets)
         case .joining(let member):
             return knockAnswer(member, isAdmitted: try node.engine.state.member(member) != nil)
         default:
@@ -177,7 +177,7 @@ package struct PeerResponder: HTTPResponder {
         var answer = WireKnockAnswer()
         answer.member = member.bytes.field
         answer.state = isAdmitted ? .admitted : .pending
-        return Answer.bytes(Wire.encode(answer), mediaType: Answer.protobuf)
+        return Response.bytes(Wire.encode(answer), mediaType: Response.protobuf)
     }
 
     // MARK: Members
@@ -195,7 +195,7 @@ package struct PeerResponder: HTTPResponder {
             return (try? state.node(peer.id))?.retired != false
         }
         return Response(
-            status: .ok, headers: [.contentType: Answer.octets, .cacheControl: "no-store"],
+            status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],
             body: ResponseBody { [node] writer in
                 try await node.feed.run(from: height, isOver: isOver) { bytes in
                     try await writer.write(ByteBuffer(bytes: bytes))
@@ -208,7 +208,7 @@ package struct PeerResponder: HTTPResponder {
         var answer = WireCheckpointAnswer()
         answer.newest = Array(try node.finality.toCosign().note.utf8).field
         if let final = try node.finality.final() { answer.final = Array(final.note.utf8).field }
-        return Answer.bytes(Wire.encode(answer), mediaType: Answer.protobuf)
+        return Response.bytes(Wire.encode(answer), mediaType: Response.protobuf)
     }
 }
 
@@ -218,12 +218,12 @@ enum PeerProblem {
         switch error {
         case let error as PeerRefusal:
             return response(.forbidden, error.code.rawValue, error.message, error.hint)
-        case let error as NodeError: return ProblemAnswer.response(error, isFHIR: false)
+        case let error as NodeError: return ProblemResponse.response(error, isFHIR: false)
         case let error as MalformedBytes:
-            return ProblemAnswer.response(
+            return ProblemResponse.response(
                 NodeError(.badRequest, error.description), isFHIR: false)
         default:
-            return ProblemAnswer.response(
+            return ProblemResponse.response(
                 NodeError(.damaged, "internal error"), isFHIR: false)
         }
     }
@@ -240,7 +240,7 @@ enum PeerProblem {
     private static func response(
         _ status: HTTPResponse.Status, _ code: String, _ message: String, _ hint: String
     ) -> Response {
-        Answer.json(
-            ProblemAnswer.json(code, message, hint: hint), status: status, isFHIR: false)
+        Response.json(
+            ProblemResponse.json(code, message, hint: hint), status: status, isFHIR: false)
     }
 }

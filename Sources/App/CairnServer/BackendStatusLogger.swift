@@ -6,7 +6,7 @@ import RecordStore
 /// lost fragments.
 struct BackendStatusLogger {
     let logger: Logger
-    private var before: [String: StorageReport.Provider] = [:]
+    private var before: [String: StorageReport.Backend] = [:]
     /// Why the holder of the token index does not have what it should.
     private var unheld: String?
 
@@ -25,7 +25,7 @@ struct BackendStatusLogger {
         }
     }
 
-    private func tell(_ provider: StorageReport.Provider, _ last: StorageReport.Provider?) {
+    private func tell(_ provider: StorageReport.Backend, _ last: StorageReport.Backend?) {
         let who: Logger.Metadata = ["provider": "\(provider.name)"]
         func tell(_ what: String, _ now: Int, _ last: Int?) {
             guard now > last ?? 0 else { return }

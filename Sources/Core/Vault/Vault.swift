@@ -33,8 +33,10 @@ package final class Vault: Sendable {
     /// Reasons to look for fragments that nothing names.
     let untidiness: Mutex<Int>
     /// Places for the packs of uploads.
-    let growing = PackRoom(places: Limits.growingPacks, waitSeconds: Limits.placeWaitSeconds)
-    let storing = PackRoom(places: Limits.storingPacks, waitSeconds: Limits.placeWaitSeconds)
+    let growing = PackMemoryBudget(
+        places: Limits.growingPacks, waitSeconds: Limits.placeWaitSeconds)
+    let storing = PackMemoryBudget(
+        places: Limits.storingPacks, waitSeconds: Limits.placeWaitSeconds)
     /// Packs of which a part was read alone.
     let glanced = Mutex<Set<Identifier>>([])
     /// One fetch from fragments at a time for each pack.

@@ -13,8 +13,8 @@ import Vault
 package enum SharingFeature: NodeFeature {
     package static func open(_ context: NodeContext) async throws {
         let exchange = try ShareExchange(context)
-        try await exchange.taker.reindex()
-        try exchange.taker.noteFiles()
+        try await exchange.receiver.reindex()
+        try exchange.receiver.noteFiles()
         context.services.add(exchange)
         context.services.add(ShareWakeUp(table: context.access.shares))
     }
@@ -71,9 +71,9 @@ extension ShareExchange: RecordHolderSource {
         let names = Set(rows.map(\.record))
         let subjects = Set(try rows.compactMap { try access.records.index.subject(of: $0.record) })
         var members: Set<Identifier> = []
-        for (id, share) in giver.table.given() where !share.isOver(atMs: giver.clock()) {
+        for (id, share) in sender.table.given() where !share.isOver(atMs: sender.clock()) {
             let basis = try access.state.basis(id)?.opened
-            guard let given = try ShareSender.Given(id, share, basis, giver.vault.keystore),
+            guard let given = try ShareSender.Given(id, share, basis, sender.vault.keystore),
                 let patient = given.patient, let grantee = Identifier(share.grantee),
                 let subject = try access.records.index.subject(of: patient),
                 subjects.contains(subject),

@@ -34,7 +34,7 @@ package struct RecordReader: Sendable {
     /// What officers leave who look by their office, whatever the decision says.
     var byOffice = AccessNote(.listing, of: nil, nil)
     /// Room for what is read; `nil` sets no bound.
-    package var room: AnswerMemoryBudget?
+    package var room: ResponseMemoryBudget?
     /// Where prescriptions say what a medicine is called that is a record of its own: those that
     /// were looked up.
     private(set) var medicines: KnownMedicines?
@@ -42,7 +42,7 @@ package struct RecordReader: Sendable {
     /// The same for several answers that are in memory together.
     package func together() -> RecordReader {
         var reader = self
-        reader.room = AnswerMemoryBudget(isShared: true, room?.make)
+        reader.room = ResponseMemoryBudget(isShared: true, room?.make)
         return reader
     }
 

@@ -58,10 +58,10 @@ package final class ShareTable: Sendable {
     private func keep(_ share: WireShareState, _ id: Digest) {
         let members = [Identifier(share.custodian), Identifier(share.grantee)].compactMap { $0 }
         guard members.contains(member) else { return }
-        let giver = Identifier(share.grantee) == member ? Identifier(share.custodian) : nil
+        let sender = Identifier(share.grantee) == member ? Identifier(share.custodian) : nil
         state.withLock {
             $0.shares[id] = share
-            if let giver { $0.had[giver, default: []].insert(id) }
+            if let sender { $0.had[sender, default: []].insert(id) }
             $0.partners.formUnion(members.filter { $0 != member })
         }
         if share.isByEmergency { call() }
@@ -284,9 +284,9 @@ package final class ShareTable: Sendable {
             let share = state.shares.removeValue(forKey: id)
             state.withheld.remove(id)
             state.forbidden[id] = nil
-            guard let giver = share.flatMap({ Identifier($0.custodian) }) else { return }
-            state.had[giver]?.remove(id)
-            if state.had[giver]?.isEmpty == true { state.had[giver] = nil }
+            guard let sender = share.flatMap({ Identifier($0.custodian) }) else { return }
+            state.had[sender]?.remove(id)
+            if state.had[sender]?.isEmpty == true { state.had[sender] = nil }
         }
     }
 }

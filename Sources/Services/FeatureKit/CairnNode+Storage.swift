@@ -91,7 +91,7 @@ extension CairnNode {
         return RecordPlaces(
             records: rows.count, versions: locators.count, packs: placed.packs,
             providers: placed.providers.map { place in
-                RecordPlaces.Provider(
+                RecordPlaces.Backend(
                     name: place.name, jurisdiction: standings[place.name]?.jurisdiction,
                     kind: StorageReport.kind(
                         isFolder: standings[place.name]?.isNear ?? false,

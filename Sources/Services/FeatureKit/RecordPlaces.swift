@@ -3,7 +3,7 @@ package import LedgerCore
 /// Where sealed records lie.
 package struct RecordPlaces: Sendable {
     /// A provider that has fragments of them.
-    package struct Provider: Sendable {
+    package struct Backend: Sendable {
         package let name: String
         package let jurisdiction: String?
         /// `folder` of this machine, `bucket`, or `node` of another member.
@@ -23,7 +23,7 @@ package struct RecordPlaces: Sendable {
     package let records: Int
     package let versions: Int
     package let packs: Int
-    package let providers: [Provider]
+    package let providers: [Backend]
     /// The member whose node has keys, search entries and copies, and whose law it is under.
     package let member: Identifier
     package let jurisdiction: String?

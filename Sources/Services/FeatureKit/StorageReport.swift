@@ -6,7 +6,7 @@ import Vault
 
 /// The providers of a node: how they have answered, and what lies at those that are folders.
 package struct StorageReport: Sendable {
-    package let providers: [Provider]
+    package let providers: [Backend]
     /// Fragments of a pack, and how many of them give it back.
     package let fragments: Int
     package let needed: Int
@@ -15,7 +15,7 @@ package struct StorageReport: Sendable {
     package let scrub: ScrubReport
 
     /// One place that keeps fragments.
-    package struct Provider: Sendable {
+    package struct Backend: Sendable {
         package let name: String
         package let jurisdiction: String?
         /// A folder of this machine, or another member's node; otherwise a bucket.
@@ -56,7 +56,7 @@ package struct StorageReport: Sendable {
         let scrub = node.upkeep.report
         self.scrub = scrub
         providers = node.vault.providers.map { standing in
-            var provider = Provider(
+            var provider = Backend(
                 name: standing.name, jurisdiction: standing.jurisdiction,
                 isFolder: standing.isNear, isPeer: standing.isPeer,
                 isThere: standing.problem == nil,

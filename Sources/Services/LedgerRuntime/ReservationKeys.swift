@@ -71,7 +71,8 @@ package final class ReservationKeys: Sendable {
     }
 
     /// Of an author's idempotency key; `entry` tells the entries of a batch apart.
-    package func idempotency(author: Identifier, key: String, entry: Int) -> IdempotencyClaim {
+    package func idempotency(author: Identifier, key: String, entry: Int) -> IdempotencyReservation
+    {
         let entry = withUnsafeBytes(of: UInt32(truncatingIfNeeded: entry).bigEndian) {
             [UInt8]($0)
         }
@@ -81,12 +82,12 @@ package final class ReservationKeys: Sendable {
                 ReservationKeys.id($0, .idempotency, [author.bytes, Array(key.utf8), entry])
             }
         }
-        return IdempotencyClaim(taken: ids(keys.taking), earlier: ids(keys.earlier))
+        return IdempotencyReservation(taken: ids(keys.taking), earlier: ids(keys.earlier))
     }
 }
 
 /// What makes a repeated request find the first one.
-package struct IdempotencyClaim: Sendable {
+package struct IdempotencyReservation: Sendable {
     /// What a transaction claims, the newest key's first.
     package let taken: [Digest]
     /// What one may have claimed under earlier keys.

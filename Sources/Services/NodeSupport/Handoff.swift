@@ -9,8 +9,8 @@ package final class Handoff<Element: Sendable>: Sendable {
     private struct State {
         var waiting: [Element] = []
         var closed = false
-        var taker: CheckedContinuation<Void, Never>?
-        var givers: [CheckedContinuation<Void, Never>] = []
+        var receiver: CheckedContinuation<Void, Never>?
+        var senders: [CheckedContinuation<Void, Never>] = []
     }
 
     /// At most `limit` elements wait.
@@ -22,15 +22,15 @@ package final class Handoff<Element: Sendable>: Sendable {
             let given: Bool = state.withLock { state in
                 guard state.waiting.count < limit || state.closed else { return false }
                 state.waiting.append(element)
-                state.taker?.resume()
-                state.taker = nil
+                state.receiver?.resume()
+                state.receiver = nil
                 return true
             }
             if given { return }
             await withCheckedContinuation { continuation in
                 let room = state.withLock { state in
                     if state.waiting.count < limit || state.closed { return true }
-                    state.givers.append(continuation)
+                    state.senders.append(continuation)
                     return false
                 }
                 if room { continuation.resume() }
@@ -44,8 +44,8 @@ package final class Handoff<Element: Sendable>: Sendable {
         state.withLock { state in
             guard state.waiting.count < limit, !state.closed else { return false }
             state.waiting.append(element)
-            state.taker?.resume()
-            state.taker = nil
+            state.receiver?.resume()
+            state.receiver = nil
             return true
         }
     }
@@ -56,8 +56,8 @@ package final class Handoff<Element: Sendable>: Sendable {
         state.withLock { state in
             guard state.waiting.count + elements.count <= limit, !state.closed else { return false }
             state.waiting += elements
-            state.taker?.resume()
-            state.taker = nil
+            state.receiver?.resume()
+            state.receiver = nil
             return true
         }
     }
@@ -70,15 +70,15 @@ package final class Handoff<Element: Sendable>: Sendable {
                 if state.waiting.isEmpty { return state.closed ? .some(nil) : nil }
                 let all = state.waiting
                 state.waiting.removeAll()
-                for giver in state.givers { giver.resume() }
-                state.givers.removeAll()
+                for sender in state.senders { sender.resume() }
+                state.senders.removeAll()
                 return .some(all)
             }
             if let taken { return taken }
             await withCheckedContinuation { continuation in
                 let ready = state.withLock { state in
                     if !state.waiting.isEmpty || state.closed { return true }
-                    state.taker = continuation
+                    state.receiver = continuation
                     return false
                 }
                 if ready { continuation.resume() }
@@ -90,10 +90,10 @@ package final class Handoff<Element: Sendable>: Sendable {
     package func close() {
         state.withLock { state in
             state.closed = true
-            state.taker?.resume()
-            state.taker = nil
-            for giver in state.givers { giver.resume() }
-            state.givers.removeAll()
+            state.receiver?.resume()
+            state.receiver = nil
+            for sender in state.senders { sender.resume() }
+            state.senders.removeAll()
         }
     }
 }

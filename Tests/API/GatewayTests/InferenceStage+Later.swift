@@ -57,7 +57,7 @@ extension InferenceStage {
     /// Lets another member have the hidden patient's records. The bare server knows nothing of the
     /// terms, and so not whose they are.
     func share() async throws {
-        let prepared = try full.server.node.sharing.giver.prepare(subject: "parent", records: [])
+        let prepared = try full.server.node.sharing.sender.prepare(subject: "parent", records: [])
         for side in [full, bare] { try await side.share(prepared) }
     }
 

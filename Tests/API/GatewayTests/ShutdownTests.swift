@@ -166,7 +166,7 @@ import Testing
     /// Who asks for large answers and reads none fills their own share of the room alone, and who
     /// reads in an emergency waits for nobody.
     @Test func unreadAnswersKeepNobodyOut() async throws {
-        let budget = AnswerBudget(capacity: 16 << 20, waitSeconds: 0)
+        let budget = ResponseMemoryBudget(capacity: 16 << 20, waitSeconds: 0)
         let (slow, other, third) = (Fresh.identifier(), Fresh.identifier(), Fresh.identifier())
         func take(
             _ bytes: Int, for person: Identifier, isUrgent: Bool = false
@@ -177,7 +177,7 @@ import Testing
         }
         var held = [try await take(4 << 20, for: slow), try await take(4 << 20, for: slow)]
         await #expect(throws: NodeError.self) { try await take(2 << 20, for: slow) }
-        held.append(try await take(AnswerMemoryBudget.smallBytes, for: slow))
+        held.append(try await take(ResponseMemoryBudget.smallBytes, for: slow))
         held.append(try await take(8 << 20, for: other))
         try await held[3].reserve(5 << 20)
         #expect(budget.taken == 16 << 20, "what a request holds it does not take again")

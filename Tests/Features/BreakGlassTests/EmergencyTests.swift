@@ -91,10 +91,10 @@ struct EmergencyTests {
         #expect(!other.isPermitted)
         // An emergency set that opens after the custodian has answered changes nothing.
         let subject = try required(hospital.records.index.subject(of: patient))
-        let made = try await hospital.node.sharing.giver.emergencySet(of: subject)
+        let made = try await hospital.node.sharing.sender.emergencySet(of: subject)
         let glass = try required(
             clinic.node.access.emergencies.asking().first { $0.id == opened.id })
-        try await clinic.node.sharing.taker.take(
+        try await clinic.node.sharing.receiver.take(
             try required(made).set, for: glass, of: hospital.member)
         #expect(try clinic.node.records.emergencyNote(of: opened.id) == nil)
         // There the patient hears of it, and those who look after emergencies.
@@ -156,7 +156,7 @@ struct EmergencyTests {
             #expect(opened.patients.isEmpty)
         }
         let subject = try required(hospital.records.index.subject(of: patient))
-        let set = try await hospital.node.sharing.giver.emergencySet(of: subject)
+        let set = try await hospital.node.sharing.sender.emergencySet(of: subject)
         #expect(try required(set).identifiers.isEmpty)
         try await nodes.stop()
     }
@@ -191,14 +191,14 @@ struct EmergencyTests {
         desk.note(given: opened.id, hasMore: true, by: hospital.member, isAsked: true)
         #expect(desk.problem(of: opened.id) != nil)
         // The other node may begin to hand something over meanwhile.
-        let beginning = Wire.encode(hospital.node.sharing.giver.nothing(for: clinic.member))
-        let answer: [UInt8] = try await clinic.node.sharing.taker.take(
+        let beginning = Wire.encode(hospital.node.sharing.sender.nothing(for: clinic.member))
+        let answer: [UInt8] = try await clinic.node.sharing.receiver.take(
             beginning, from: hospital.member)
         #expect(!answer.isEmpty)
         #expect(desk.problem(of: opened.id) != nil)
         var (progress, peer) = try hospital.question(opened.id, by: clinic)
         progress.shares[0].files = [WireWantedFile()]
-        let batch = try await hospital.node.sharing.giver.answer(Wire.encode(progress), to: peer)
+        let batch = try await hospital.node.sharing.sender.answer(Wire.encode(progress), to: peer)
         #expect(!batch.file && batch.versions.count == 1)
         // Asked from both sides at once it may get two keys, and each goes with what it opens.
         let glass = try required(desk.asking().first { $0.id == opened.id })
@@ -209,9 +209,9 @@ struct EmergencyTests {
             try there.take([glass.signed], from: peer)
             return try keystore.terms(terms) != nil
         }
-        let next = try await hospital.node.sharing.giver.answer(Wire.encode(progress), to: peer)
+        let next = try await hospital.node.sharing.sender.answer(Wire.encode(progress), to: peer)
         #expect(next.versions.count == 1 && next.keyring != batch.keyring)
-        _ = try await clinic.node.sharing.taker.take(next, from: hospital.member)
+        _ = try await clinic.node.sharing.receiver.take(next, from: hospital.member)
         nodes.link.isSilent = false
         #expect(try await nodes.stopAndVerify() == [])
     }
@@ -225,15 +225,15 @@ struct EmergencyTests {
         let share = try await clinic.share("\(own)", with: hospital.member)
         try await nodes.agree()
         let (progress, peer) = try clinic.question(share, by: hospital)
-        let (desk, giver) = (clinic.node.access.emergencies, clinic.node.sharing.giver)
+        let (desk, sender) = (clinic.node.access.emergencies, clinic.node.sharing.sender)
         nodes.link.isSilent = true
         async let opened = Self.breakGlass(clinic, "4720", at: hospital.member)
         try await TwoNodes.eventually("somebody waits") { desk.isUrgent }
-        #expect(try await giver.answer(Wire.encode(progress), to: peer).share.isEmpty)
+        #expect(try await sender.answer(Wire.encode(progress), to: peer).share.isEmpty)
         nodes.link.isSilent = false
         _ = try await opened
         try await TwoNodes.eventually("nobody waits any more") { !desk.isUrgent }
-        #expect(try await giver.answer(Wire.encode(progress), to: peer).versions.count == 1)
+        #expect(try await sender.answer(Wire.encode(progress), to: peer).versions.count == 1)
         #expect(try await nodes.stopAndVerify() == [])
     }
 

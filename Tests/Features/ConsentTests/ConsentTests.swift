@@ -40,10 +40,10 @@ struct ConsentTests {
 
     /// How many versions a member's node gives under a share to another that has none.
     static func given(
-        _ share: Digest, by giver: SharingParty, to grantee: SharingParty
+        _ share: Digest, by sender: SharingParty, to grantee: SharingParty
     ) async throws -> Int {
-        let (progress, peer) = try giver.question(share, by: grantee)
-        let bytes = try await giver.node.share(Wire.encode(progress), with: peer)
+        let (progress, peer) = try sender.question(share, by: grantee)
+        let bytes = try await sender.node.share(Wire.encode(progress), with: peer)
         return try Wire.decode(
             WireShareBatch.self, from: bytes, what: "batch",
             limitBytes: ShareSender.messageBytesMax

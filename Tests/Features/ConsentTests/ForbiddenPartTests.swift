@@ -84,16 +84,16 @@ struct ForbiddenPartTests {
     private static func itIsToldOnceMore(
         _ hospital: SharingParty, _ clinic: SharingParty
     ) async throws {
-        let (giver, taker) = (hospital.node.sharing.giver, clinic.node.sharing.taker)
+        let (sender, receiver) = (hospital.node.sharing.sender, clinic.node.sharing.receiver)
         let peer = try required(hospital.node.peers.nodes().first { $0.member == clinic.member })
-        var progress = try taker.progress(for: hospital.member)
-        while try await !giver.answer(Wire.encode(progress), to: peer).share.isEmpty {
+        var progress = try receiver.progress(for: hospital.member)
+        while try await !sender.answer(Wire.encode(progress), to: peer).share.isEmpty {
             try await Task.sleep(for: .milliseconds(5))
-            progress = try taker.progress(for: hospital.member)
+            progress = try receiver.progress(for: hospital.member)
         }
         let place = try required(progress.shares.indices.first)
         progress.shares[place].withheld = true
-        let batch = try await giver.answer(Wire.encode(progress), to: peer)
+        let batch = try await sender.answer(Wire.encode(progress), to: peer)
         #expect(batch.share == progress.shares[place].share && !batch.withheld)
     }
 }

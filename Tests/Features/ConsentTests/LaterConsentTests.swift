@@ -98,11 +98,11 @@ struct LaterConsentTests {
 
     /// Whether a node lets another one read again what rests there by an objection.
     private static func lifts(
-        _ share: Digest, _ giver: SharingParty, for grantee: SharingParty
+        _ share: Digest, _ sender: SharingParty, for grantee: SharingParty
     ) async throws -> Bool {
-        var (progress, peer) = try giver.question(share, by: grantee)
+        var (progress, peer) = try sender.question(share, by: grantee)
         progress.shares[0].withheld = true
-        let answer = try await giver.node.share(Wire.encode(progress), with: peer)
+        let answer = try await sender.node.share(Wire.encode(progress), with: peer)
         return try !Wire.decode(
             WireShareBatch.self, from: answer, what: "batch",
             limitBytes: ShareSender.messageBytesMax
@@ -233,7 +233,7 @@ struct LaterConsentTests {
             try await TwoNodes.eventually("it is noted") {
                 hospital.node.access.shares.news.withLock { $0.height } >= height
             }
-            let early = try await hospital.node.sharing.giver.answer(
+            let early = try await hospital.node.sharing.sender.answer(
                 Wire.encode(progress), to: peer)
             #expect(!early.withheld)
             nodes.clocks.set(firstMs: 7_200_000, secondMs: 7_200_000)
@@ -241,7 +241,7 @@ struct LaterConsentTests {
         let end = ContinuousClock.now + .seconds(20)
         var batch = WireShareBatch()
         while !batch.withheld, ContinuousClock.now < end {
-            batch = try await hospital.node.sharing.giver.answer(Wire.encode(progress), to: peer)
+            batch = try await hospital.node.sharing.sender.answer(Wire.encode(progress), to: peer)
         }
         #expect(batch.withheld && batch.share == progress.shares[1].share)
         nodes.link.isSilent = false

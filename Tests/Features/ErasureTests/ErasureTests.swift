@@ -310,7 +310,7 @@ struct ErasureTests {
         progress.receipts = [WireSignedReceipt()]
         progress.receipts[0].receipt = Data([0xff])
         let peer = try required(clinic.node.peers.nodes().first { $0.member == hospital.member })
-        _ = try await clinic.node.sharing.giver.give(Wire.encode(progress), to: peer)
+        _ = try await clinic.node.sharing.sender.give(Wire.encode(progress), to: peer)
 
         try await clinic.end(share)
         let folder = clinic.node.configuration.directory.erasures

@@ -131,7 +131,7 @@ struct EmergencySetTests {
             medicine("MedicationStatement", "active"),
         ]
         let name = try required(hospital.records.index.subject(of: patient))
-        let made = try await hospital.node.sharing.giver.emergencySet(of: name)
+        let made = try await hospital.node.sharing.sender.emergencySet(of: name)
         let records = try required(made).set.batch.versions.compactMap { Identifier($0.record) }
         #expect(records == wanted)
         try await test.stop()

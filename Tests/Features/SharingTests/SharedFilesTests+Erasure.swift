@@ -20,15 +20,15 @@ extension SharedFilesTests {
     private static func begin(
         _ share: Digest, from hospital: SharingParty, to clinic: SharingParty
     ) async throws {
-        let taker = clinic.node.sharing.taker
+        let receiver = clinic.node.sharing.receiver
         let peer = try required(
             hospital.node.peers.nodes().first { $0.member == clinic.member })
-        while taker.arriving[share] == nil {
-            var progress = try taker.progress(for: hospital.member)
+        while receiver.arriving[share] == nil {
+            var progress = try receiver.progress(for: hospital.member)
             progress.shares.removeAll { $0.share != share.bytes.field }
-            let batch = try await hospital.node.sharing.giver.answer(
+            let batch = try await hospital.node.sharing.sender.answer(
                 Wire.encode(progress), to: peer)
-            _ = try await taker.take(batch, from: hospital.member)
+            _ = try await receiver.take(batch, from: hospital.member)
             try await Task.sleep(for: .milliseconds(5))
         }
     }
@@ -52,10 +52,10 @@ extension SharedFilesTests {
         let all = try await hospital.share("\(patient)", with: clinic.member)
         let some = try await hospital.share(
             "\(patient)", ["DocumentReference/\(document)"], with: clinic.member)
-        let taker = clinic.node.sharing.taker
+        let receiver = clinic.node.sharing.receiver
         for share in [all, some] { try await Self.begin(share, from: hospital, to: clinic) }
         // One at a time, or a partner could take all memory.
-        #expect(taker.arriving[all] == nil)
+        #expect(receiver.arriving[all] == nil)
 
         let act = ErasureAct.request(
             records: [document, file], ground: "unlawful", reason: "checked")
@@ -64,7 +64,7 @@ extension SharedFilesTests {
         try await TwoNodes.eventually("both members have reported") {
             try state.erasure(id)?.standing == .done
         }
-        #expect(taker.arriving.isEmpty)
+        #expect(receiver.arriving.isEmpty)
         nodes.link.isSilent = false
         #expect(try await nodes.stopAndVerify() == [])
     }

@@ -158,14 +158,14 @@ struct SharedFilesTests {
         nodes.link.isSilent = true
         let share = try await hospital.share("\(patient)", with: clinic.member)
         try await nodes.agree()
-        let (keystore, taker) = (clinic.node.vault.keystore, clinic.node.sharing.taker)
+        let (keystore, receiver) = (clinic.node.vault.keystore, clinic.node.sharing.receiver)
         let peer = try required(
             hospital.node.peers.nodes().first { $0.member == clinic.member })
         var isBegun = false
         while try !isBegun || keystore.kept(share)?.progress.files.isEmpty == false {
-            let progress = Wire.encode(try taker.progress(for: hospital.member))
-            let batch = try await hospital.node.sharing.giver.answer(progress, to: peer)
-            for _ in 0..<2 { _ = try await taker.take(batch, from: hospital.member) }
+            let progress = Wire.encode(try receiver.progress(for: hospital.member))
+            let batch = try await hospital.node.sharing.sender.answer(progress, to: peer)
+            for _ in 0..<2 { _ = try await receiver.take(batch, from: hospital.member) }
             isBegun = isBegun || !batch.versions.isEmpty
             try await Task.sleep(for: .milliseconds(5))
         }
@@ -189,19 +189,19 @@ struct SharedFilesTests {
         let share = try await hospital.share("mistaken", ["Observation/x"], with: clinic.member)
         try await nodes.agree()
         var (progress, peer) = try hospital.question(share, by: clinic)
-        let giver = hospital.node.sharing.giver
-        let first = try await giver.answer(Wire.encode(progress), to: peer)
+        let sender = hospital.node.sharing.sender
+        let first = try await sender.answer(Wire.encode(progress), to: peer)
         #expect(first.versions.count == 1)
         progress.shares[0].height = first.height
         progress.shares[0].locator = first.locator
-        #expect(try await giver.answer(Wire.encode(progress), to: peer).share.isEmpty)
+        #expect(try await sender.answer(Wire.encode(progress), to: peer).share.isEmpty)
         try await hospital.put("Observation", "x", finding("meant"))
         progress.ledgerHeight = hospital.node.engine.head.tip.height
-        let next = try await giver.answer(Wire.encode(progress), to: peer)
+        let next = try await sender.answer(Wire.encode(progress), to: peer)
         #expect(next.withdrawn == [record.bytes.field])
         // Who was away meanwhile gets nothing of it.
         progress = try hospital.question(share, by: clinic).progress
-        #expect(try await giver.answer(Wire.encode(progress), to: peer).versions.isEmpty)
+        #expect(try await sender.answer(Wire.encode(progress), to: peer).versions.isEmpty)
         nodes.link.isSilent = false
         #expect(try await nodes.stopAndVerify() == [])
     }
@@ -216,7 +216,7 @@ struct SharedFilesTests {
         let share = try await hospital.share("\(patient)", with: clinic.member)
         try await nodes.agree()
         let (progress, peer) = try hospital.question(share, by: clinic)
-        var batch = try await hospital.node.sharing.giver.answer(Wire.encode(progress), to: peer)
+        var batch = try await hospital.node.sharing.sender.answer(Wire.encode(progress), to: peer)
 
         let row = try required(hospital.records.index.version(record: patient, 1))
         let sidecar = try await hospital.records.open(row).sidecar
@@ -231,12 +231,12 @@ struct SharedFilesTests {
             Wire.encode(beside), row.locator
         ).field
         await #expect(throws: NodeError.self) {
-            _ = try await clinic.node.sharing.taker.take(batch, from: hospital.member)
+            _ = try await clinic.node.sharing.receiver.take(batch, from: hospital.member)
         }
         // Nor does anybody hand over so much at once that others wait.
         batch.versions = Array(repeating: batch.versions[place], count: 129)
         let refused = await #expect(throws: NodeError.self) {
-            _ = try await clinic.node.sharing.taker.take(batch, from: hospital.member)
+            _ = try await clinic.node.sharing.receiver.take(batch, from: hospital.member)
         }
         #expect(refused?.code == .tooLarge)
         #expect(try clinic.records.vault.keystore.copies().isEmpty)
@@ -254,7 +254,7 @@ struct SharedFilesTests {
         let share = try await hospital.share("\(patient)", with: clinic.member)
         try await nodes.agree()
         let (progress, peer) = try hospital.question(share, by: clinic)
-        var batch = try await hospital.node.sharing.giver.answer(Wire.encode(progress), to: peer)
+        var batch = try await hospital.node.sharing.sender.answer(Wire.encode(progress), to: peer)
 
         let row = try required(hospital.records.index.version(record: patient, 1))
         let sidecar = try await hospital.records.open(row).sidecar
@@ -269,7 +269,7 @@ struct SharedFilesTests {
         batch.versions[place].beside = try hospital.records.vault.sealBeside(
             Wire.encode(beside), row.locator
         ).field
-        _ = try await clinic.node.sharing.taker.take(batch, from: hospital.member)
+        _ = try await clinic.node.sharing.receiver.take(batch, from: hospital.member)
         let copy = try required(clinic.records.index.current(record: patient))
         #expect(copy.lastUpdatedMs == Int64(Genesis.timeMsMax))
         nodes.link.isSilent = false
@@ -295,7 +295,7 @@ struct SharedFilesTests {
         progress.shares[0].segments = 1
         var sent: [Data] = []
         while true {
-            let batch = try await hospital.node.sharing.giver.answer(
+            let batch = try await hospital.node.sharing.sender.answer(
                 Wire.encode(progress), to: peer)
             guard !batch.share.isEmpty else { break }
             sent += batch.versions.map(\.record)
@@ -338,7 +338,7 @@ struct SharedFilesTests {
         var (progress, peer) = try hospital.question(share, by: clinic)
         var counts: [Int] = []
         while true {
-            let batch = try await hospital.node.sharing.giver.answer(
+            let batch = try await hospital.node.sharing.sender.answer(
                 Wire.encode(progress), to: peer)
             guard !batch.share.isEmpty else { break }
             counts.append(batch.versions.count)

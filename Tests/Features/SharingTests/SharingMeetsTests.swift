@@ -272,7 +272,7 @@ struct SharingMeetsTests {
         for _ in 0..<2 {
             shares.append(try await hospital.share("\(patient)", with: clinic.member))
         }
-        let (keystore, taker) = (clinic.node.vault.keystore, clinic.node.sharing.taker)
+        let (keystore, receiver) = (clinic.node.vault.keystore, clinic.node.sharing.receiver)
         try await TwoNodes.eventually("the clinic has gone through both") {
             try shares.allSatisfy { try keystore.kept($0)?.progress.height ?? 0 > 0 }
         }
@@ -282,17 +282,17 @@ struct SharingMeetsTests {
         try await TwoNodes.eventually("the clinic asks") { nodes.link.isWaitedFor }
         _ = try await hospital.create("Observation", Self.about(patient))
         try await nodes.agree()
-        var progress = try taker.progress(for: hospital.member)
+        var progress = try receiver.progress(for: hospital.member)
         progress.shares.removeAll { $0.share == ended.bytes.field }
         let peer = try #require(
             try hospital.node.peers.nodes().first { $0.member == clinic.member })
-        let batch = try await hospital.node.sharing.giver.answer(Wire.encode(progress), to: peer)
+        let batch = try await hospital.node.sharing.sender.answer(Wire.encode(progress), to: peer)
         #expect(batch.versions.count == 1)
         try await hospital.end(ended)
         try await TwoNodes.eventually("the copies are purged") {
             try clinic.node.engine.state.share(ended)?.receipt.isEmpty == false
         }
-        _ = try await taker.take(batch, from: hospital.member)
+        _ = try await receiver.take(batch, from: hospital.member)
         nodes.link.isSilent = false
         _ = try await clinic.wait(for: "Patient", patient)
         #expect(try await nodes.stopAndVerify() == [])

@@ -31,22 +31,22 @@ struct SharingTests {
         let nodes = try await TwoNodes()
         let (hospital, clinic) = try await nodes.parties()
         for (number, pair) in [(hospital, clinic), (clinic, hospital)].enumerated() {
-            let (giver, reader) = pair
+            let (sender, reader) = pair
             // An id of its own that means somebody else at the other member.
             let (id, name) = ("4\(number)", "Quetzal\(number)")
-            let patient = try await giver.put("Patient", id, #","name":[{"family":"\#(name)"}]"#)
+            let patient = try await sender.put("Patient", id, #","name":[{"family":"\#(name)"}]"#)
             try await reader.put("Patient", id, #","name":[{"family":"Other"}]"#)
-            let other = try await giver.create("Patient")
-            let finding = try await giver.create("Observation", Self.about(id))
-            let elsewhere = try await giver.create("Observation", Self.about("gone"))
-            _ = try await giver.share(id, with: reader.member)
+            let other = try await sender.create("Patient")
+            let finding = try await sender.create("Observation", Self.about(id))
+            let elsewhere = try await sender.create("Observation", Self.about("gone"))
+            _ = try await sender.share(id, with: reader.member)
 
             let served = try await reader.wait(for: "Observation", finding)
             #expect(served.contains("Patient/\(patient)") && !served.contains("Patient/\(id)\""))
-            #expect(served.contains("urn:cairn:member:\(giver.member)"))
-            let holders = try await giver.node.holders(ofPatient: id)
+            #expect(served.contains("urn:cairn:member:\(sender.member)"))
+            let holders = try await sender.node.holders(ofPatient: id)
             #expect(holders.map(\.has) == ["copies"] && holders.first?.member == reader.member)
-            #expect(try await giver.node.holders(ofPatient: "\(other)").isEmpty)
+            #expect(try await sender.node.holders(ofPatient: "\(other)").isEmpty)
             #expect(try await reader.served("Patient", "\(patient)")?.contains(name) == true)
             #expect(try await reader.count("Patient", "name=\(name)") == 1)
             #expect(try await reader.count("Observation", "patient=\(patient)") == 1)
@@ -56,10 +56,10 @@ struct SharingTests {
             }
 
             // What comes later comes, too; what is deleted there is deleted here.
-            let later = try await giver.create("Observation", Self.about(id))
+            let later = try await sender.create("Observation", Self.about(id))
             _ = try await reader.wait(for: "Observation", later)
-            _ = try await giver.records.delete(
-                type: "Observation", id: "\(later)", WriteRequest(caller: giver.caller))
+            _ = try await sender.records.delete(
+                type: "Observation", id: "\(later)", WriteRequest(caller: sender.caller))
             try await TwoNodes.eventually("the deletion arrives") {
                 try reader.records.ledgerHistory(of: later).count == 2
             }
@@ -76,7 +76,7 @@ struct SharingTests {
         let share = try await hospital.share("\(patient)", with: clinic.member)
         _ = try await clinic.wait(for: "Patient", patient)
         // Nothing on the ledger tells that two shares are of one patient.
-        let others = try hospital.node.sharing.giver.prepare(subject: "\(patient)", records: [])
+        let others = try hospital.node.sharing.sender.prepare(subject: "\(patient)", records: [])
         let shown = try #require(try hospital.node.engine.state.share(share)).handles
         #expect(!shown.contains { Identifier($0).map(others.handles.contains) ?? true })
         let grantee = clinic.node.identity
@@ -177,7 +177,7 @@ struct SharingTests {
         #expect(own.effect == .created)
         // Nobody passes on what is not theirs.
         #expect(throws: NodeError.self) {
-            try clinic.node.sharing.giver.prepare(subject: "\(patient)", records: [])
+            try clinic.node.sharing.sender.prepare(subject: "\(patient)", records: [])
         }
         // In this network whoever treats her there reads more than who she is.
         let finding = try await hospital.create("Observation", Self.about("\(patient)"))

@@ -50,7 +50,7 @@ struct ReplacedPatientTests {
 
         for (patient, numbers) in [(old, [String]()), (kept, ["4711"])] {
             let subject = try required(records.index.subject(of: patient))
-            let made = try await hospital.node.sharing.giver.emergencySet(of: subject)
+            let made = try await hospital.node.sharing.sender.emergencySet(of: subject)
             #expect(try required(made).identifiers == numbers)
         }
         try await nodes.agree()

@@ -150,7 +150,7 @@ import struct LedgerCore.Digest
         let asked = Mutex<[Int]>([])
         var reader = try access.reader(
             AccessRequest(node.caller, purpose: .treat, workstation: ""), access.trail(), records)
-        reader.room = AnswerMemoryBudget { bytes in asked.withLock { $0.append(bytes) } }
+        reader.room = ResponseMemoryBudget { bytes in asked.withLock { $0.append(bytes) } }
         try await reader.requireProvable(file.record, isOpened: true, version: nil)
         _ = try await reader.read(type: "DocumentReference", id: document.fhirID)
         #expect(asked.withLock { $0 } == [3, body.count])

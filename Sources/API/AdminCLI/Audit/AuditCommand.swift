@@ -95,7 +95,7 @@ struct AuditDiffCommand: AsyncParsableCommand {
                 throw AuditDiffCommand.contradicted(answer.code, answer.message)
             }
         }
-        AuditTelling.tell(try work.finish(), output)
+        AuditOutput.tell(try work.finish(), output)
     }
 
     private static func offline(

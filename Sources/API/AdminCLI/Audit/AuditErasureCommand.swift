@@ -61,7 +61,7 @@ struct AuditErasureCommand: AsyncParsableCommand {
             let answers = try await HolderAnswer.ask(server, about: erasure.id)
             findings = erasure.holders.map { HolderFinding($0, answers) }
         }
-        ErasureTelling.tell(erasure, findings, output)
+        ErasureOutput.tell(erasure, findings, output)
         let isWhole =
             server.isEmpty
             ? erasure.holders.allSatisfy(\.unasked.isEmpty)

@@ -39,7 +39,7 @@ package struct CORSPolicy {
     /// where it does not ask, or for a site that may not.
     package var permission: Response? {
         guard isPreflight, reader != nil else { return nil }
-        return Answer.empty(
+        return Response.empty(
             .noContent,
             headers: [
                 .accessControlAllowMethods: "GET, HEAD, POST, PUT, DELETE",

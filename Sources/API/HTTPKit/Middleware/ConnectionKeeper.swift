@@ -1,4 +1,5 @@
 import HTTPTypes
+import Hummingbird
 import NIOCore
 import NIOHTTPTypes
 import NodeSupport
@@ -66,9 +67,9 @@ package final class ConnectionKeeper: ChannelDuplexHandler, RemovableChannelHand
         let problem = NodeError(
             .badRequest, "malformed HTTP request",
             hint: "check the method, and that the headers are within 48 KiB and 100 fields")
-        let answer = ProblemAnswer.bytes(problem, isFHIR: true)
+        let answer = ProblemResponse.bytes(problem, isFHIR: true)
         var head = HTTPResponse(status: .badRequest)
-        head.headerFields[.contentType] = Answer.fhirJSON
+        head.headerFields[.contentType] = Response.fhirJSON
         head.headerFields[.contentLength] = String(answer.count)
         head.headerFields[.connection] = "close"
         context.write(wrapOutboundOut(.head(head)), promise: nil)

@@ -53,7 +53,7 @@ extension Handlers {
                 workstation: try call.workstation() ?? call.sight.address)
             var reader = try node.access.reader(request, trail, records)
             if let lease = call.sight.lease {
-                reader.room = AnswerMemoryBudget { try await lease.reserve($0) }
+                reader.room = ResponseMemoryBudget { try await lease.reserve($0) }
             }
             return reader
         }

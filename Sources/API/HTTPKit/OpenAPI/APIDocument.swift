@@ -182,7 +182,7 @@ extension Handlers {
     /// GET /api/v1/openapi.json: the same for everyone.
     package func openAPI(_ call: Call) throws -> Response {
         try requireNoQuery(call)
-        return Answer.bytes(
+        return Response.bytes(
             APIDocument.json(routes, version: configuration.version),
             mediaType: "application/json; charset=utf-8")
     }

@@ -28,7 +28,7 @@ extension Handlers {
         }
         let range = try node.audit.range(from: from, to: try place("to", "toSize") ?? .newest)
         return Response(
-            status: .ok, headers: [.contentType: Answer.octets, .cacheControl: "no-store"],
+            status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],
             body: ResponseBody { writer in
                 try await range.run { try await writer.write(ByteBuffer(bytes: $0)) }
                 try await writer.finish(nil)

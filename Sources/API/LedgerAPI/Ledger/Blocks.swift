@@ -30,7 +30,7 @@ extension Handlers {
             writer.integer(Int(clamping: start))
         }
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// One block's header: its fields, and its exact bytes, of which the hash is made.
@@ -63,7 +63,7 @@ extension Handlers {
         writer.member("batch", "\(header.batch)")
         writer.member("header", Base64.encode(block.headerBytes))
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// A block's transactions in order, refused ones with their reason; 410 where it lies before
@@ -110,7 +110,7 @@ extension Handlers {
             writer.integer(end)
         }
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// The height of the block that a height or a hash names.

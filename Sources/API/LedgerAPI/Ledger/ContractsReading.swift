@@ -68,7 +68,7 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     private func write(_ pending: WireActivate, to writer: inout JSONWriter) {

@@ -18,8 +18,8 @@ extension Handlers {
     func logCheckpoint(_ call: Call) throws -> Response {
         try requireChannel(call)
         try requireNoQuery(call)
-        return Answer.bytes(
-            Array(try node.publication.newest().note.utf8), mediaType: Answer.text)
+        return Response.bytes(
+            Array(try node.publication.newest().note.utf8), mediaType: Response.text)
     }
 
     /// Hashes of the tree: of leaves at level 0, of whole tiles of the level below above it.
@@ -78,7 +78,7 @@ extension Handlers {
         writer.member("toRoot", Base64.encode(root.bytes))
         LogPath.write(path, to: &writer)
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// Where a leaf lies in the log of `size` leaves (RFC 6962 section 2.1.1).
@@ -102,7 +102,7 @@ extension Handlers {
         writer.member("root", Base64.encode(root.bytes))
         LogPath.write(path, to: &writer)
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// An accepted transaction's place in the log of a checkpoint that a quorum cosigned. Of one
@@ -130,7 +130,7 @@ extension Handlers {
         LogPath.write(path, to: &writer)
         writer.member("checkpoint", checkpoint.note)
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// The published checkpoint, or, for a newer leaf, the next one that a quorum cosigns.
@@ -189,7 +189,7 @@ enum LogPath {
 
     /// What never changes may be kept; what takes a role to see, by its reader alone.
     static func immutable(_ bytes: [UInt8], shared: Bool) -> Response {
-        var response = Answer.bytes(bytes, mediaType: Answer.octets)
+        var response = Response.bytes(bytes, mediaType: Response.octets)
         response.headers[.cacheControl] =
             (shared ? "public" : "private") + ", max-age=31536000, immutable"
         return response

@@ -31,7 +31,7 @@ extension Handlers {
         writer.key("expiresMs")
         writer.integer(Int(clamping: clock() + Invitations.lifetimeMs))
         writer.endObject()
-        return Answer.json(writer.bytes, status: .created, isFHIR: false)
+        return Response.json(writer.bytes, status: .created, isFHIR: false)
     }
 
     /// Who has knocked and waits to be admitted.
@@ -52,6 +52,6 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 }

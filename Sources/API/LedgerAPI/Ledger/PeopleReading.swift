@@ -20,7 +20,7 @@ extension Handlers {
         for person in try node.people.all() { write(person, names, to: &writer) }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     func oneself(_ call: Call) throws -> Response {
@@ -45,7 +45,7 @@ extension Handlers {
         }
         var writer = JSONWriter(capacityBytes: 1_024)
         write(person, try memberNames(), policy, to: &writer)
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     private func memberNames() throws -> [Identifier: String] {

@@ -46,9 +46,9 @@ extension Handlers {
                     ? "use parameters/network" : "expected \(2 * kind.idBytes) lowercase hex digits"
             )
         }
-        return Answer.bytes(
+        return Response.bytes(
             try await node.proofs.proof(ofState: key, height: height, since: since),
-            mediaType: Answer.octets)
+            mediaType: Response.octets)
     }
 
     private func number(_ name: String, _ parameters: FHIRParameters) throws -> UInt64? {
@@ -80,6 +80,6 @@ extension Handlers {
         let bytes = try await node.proofs.proof(
             of: record, version: version, opening: opening,
             state: parameters.value("state") == "true", since: try number("since", parameters))
-        return Answer.bytes(bytes, mediaType: Answer.octets)
+        return Response.bytes(bytes, mediaType: Response.octets)
     }
 }

@@ -22,7 +22,7 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     func proposal(_ call: Call) throws -> Response {
@@ -40,7 +40,7 @@ extension Handlers {
         }
         var writer = JSONWriter(capacityBytes: 2_048)
         try write(proposal, id, to: &writer)
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     private func write(

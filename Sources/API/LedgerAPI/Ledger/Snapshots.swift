@@ -12,7 +12,7 @@ extension Handlers {
         try requireNoQuery(call)
         let prepared = try await node.snapshots.prepare()
         return Response(
-            status: .ok, headers: [.contentType: Answer.octets, .cacheControl: "no-store"],
+            status: .ok, headers: [.contentType: Response.octets, .cacheControl: "no-store"],
             body: ResponseBody { writer in
                 _ = try await prepared.run { bytes in
                     try await writer.write(ByteBuffer(bytes: bytes))

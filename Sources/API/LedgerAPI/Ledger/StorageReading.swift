@@ -36,7 +36,7 @@ extension Handlers {
             write(round, to: &writer)
         }
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// Has every fragment looked at now, and not within days.
@@ -47,7 +47,7 @@ extension Handlers {
         writer.beginObject()
         write("beganMs", Int(clamping: node.upkeep.scrub()), to: &writer)
         writer.endObject()
-        return Answer.json(writer.bytes, status: .accepted, isFHIR: false)
+        return Response.json(writer.bytes, status: .accepted, isFHIR: false)
     }
 
     /// What of a record, or of all that is said of a patient, lies where.
@@ -94,10 +94,10 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
-    private func write(_ provider: StorageReport.Provider, to writer: inout JSONWriter) {
+    private func write(_ provider: StorageReport.Backend, to writer: inout JSONWriter) {
         writer.beginObject()
         writer.member("name", provider.name)
         writer.member("kind", provider.kind)

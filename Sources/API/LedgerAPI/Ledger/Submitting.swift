@@ -16,7 +16,7 @@ extension Handlers {
         try requireNoQuery(call)
         let caller = try call.requireCaller()
         let type = call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
-        guard type == Answer.protobuf else {
+        guard type == Response.protobuf else {
             throw NodeError(
                 .unsupportedMediaType, "the body must be a SubmitRequest in Protobuf",
                 hint: "send Content-Type: application/x-protobuf (proto/cairn/v1/api.proto)")
@@ -32,7 +32,7 @@ extension Handlers {
             }
             let items = try wire.items.map { try SubmissionReader.item($0) }
             let answers = await carryOut(items, caller, try reader(call))
-            return Answer.bytes(Wire.encode(response(answers)), mediaType: Answer.protobuf)
+            return Response.bytes(Wire.encode(response(answers)), mediaType: Response.protobuf)
         }
     }
 

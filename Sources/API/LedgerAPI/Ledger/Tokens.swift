@@ -29,6 +29,6 @@ extension Handlers {
         writer.key("expires_in")
         writer.integer(Int(TokenIssuer.lifetimeSecondsStandard))
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 }

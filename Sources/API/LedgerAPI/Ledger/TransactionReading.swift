@@ -20,10 +20,10 @@ extension Handlers {
             throw NodeError(.notFound, "the channel has no accepted transaction with this id")
         }
         let accept = call.header(.accept).map(MediaRange.list) ?? []
-        if accept.contains(where: { $0.type == Answer.protobuf }) {
-            return Answer.bytes(found.transaction.bytes, mediaType: Answer.protobuf)
+        if accept.contains(where: { $0.type == Response.protobuf }) {
+            return Response.bytes(found.transaction.bytes, mediaType: Response.protobuf)
         }
-        return Answer.json(try transactionJSON(found), isFHIR: false)
+        return Response.json(try transactionJSON(found), isFHIR: false)
     }
 
     /// What an accepted transaction says.

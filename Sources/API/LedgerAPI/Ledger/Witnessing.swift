@@ -24,8 +24,8 @@ extension Handlers {
             }
             do {
                 let line = try node.witness.add(request)
-                return Answer.bytes(
-                    Array(Checkpoint.lines([line]).utf8), mediaType: Answer.text)
+                return Response.bytes(
+                    Array(Checkpoint.lines([line]).utf8), mediaType: Response.text)
             } catch let refusal as Witness.Refusal {
                 return try answer(refusal)
             }
@@ -45,7 +45,7 @@ extension Handlers {
             throw NodeError(
                 .unprocessable, "the consistency proof from the old size is invalid")
         case .otherSize(let size), .otherRoot(let size):
-            return Answer.bytes(
+            return Response.bytes(
                 Array("\(size)\n".utf8), mediaType: "text/x.tlog.size", status: .conflict)
         }
     }
@@ -68,19 +68,19 @@ extension Handlers {
             writer.integer(Int(clamping: last))
         }
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// The signed note that was stamped, to the byte.
     func stampedCheckpoint(_ call: Call) throws -> Response {
-        var response = Answer.bytes(try kept(call).note, mediaType: Answer.text)
+        var response = Response.bytes(try kept(call).note, mediaType: Response.text)
         response.headers[.cacheControl] = "public, max-age=31536000, immutable"
         return response
     }
 
     /// The authority's response over the SHA-256 of that note (RFC 3161).
     func timestamp(_ call: Call) throws -> Response {
-        var response = Answer.bytes(
+        var response = Response.bytes(
             try kept(call).response, mediaType: "application/timestamp-reply")
         response.headers[.cacheControl] = "public, max-age=31536000, immutable"
         return response

@@ -50,14 +50,14 @@ extension Handlers {
                 return try await answer(try OAuthForm(text), call)
             }
             // SMART App Launch asks for it beside Cache-Control, and tests of conformance look.
-            return Answer.json(body, isFHIR: false, headers: [.own("Pragma"): "no-cache"])
+            return Response.json(body, isFHIR: false, headers: [.own("Pragma"): "no-cache"])
         } catch let error as OAuthError {
             var writer = JSONWriter()
             writer.beginObject()
             writer.member("error", error.code.rawValue)
             writer.member("error_description", error.message)
             writer.endObject()
-            return Answer.json(
+            return Response.json(
                 writer.bytes, status: error.code == .busy ? .tooManyRequests : .badRequest,
                 isFHIR: false)
         }

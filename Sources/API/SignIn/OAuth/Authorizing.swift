@@ -25,7 +25,7 @@ extension Handlers {
         } catch let back as SentBack {
             // A script asked, which goes there by itself.
             guard call.operation != "answerApplication" else { return place(back.location) }
-            return Answer.redirect(back.location, status: .found)
+            return Response.redirect(back.location, status: .found)
         }
     }
 
@@ -63,7 +63,7 @@ extension Handlers {
             }
             return leadOn(to: "/oauth/request?\(query)")
         } catch let back as SentBack {
-            return Answer.redirect(back.location, status: .seeOther)
+            return Response.redirect(back.location, status: .seeOther)
         }
     }
 
@@ -74,7 +74,7 @@ extension Handlers {
     func leadOn(to next: String) -> Response {
         let page = ConsolePage(
             title: "One moment", kind: "login", network: node.identity.genesis.body.name)
-        var response = Answer.page(
+        var response = Response.page(
             page.html { html in
                 html.element("section", [("class", "notice")]) { html in
                     html.element("p") { $0.element("a", [("href", next)], "Continue") }
@@ -90,7 +90,7 @@ extension Handlers {
         if let page = try await choosePatient(call) { return page }
         let (request, asked) = try await requested(call)
         let page = await page(call, title: request.client.name, kind: "application")
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("section", [("class", "notice")]) { html in
                     html.element("h1", "Allow access for \(request.client.name)?")
@@ -167,7 +167,7 @@ extension Handlers {
         writer.beginObject()
         writer.member("location", location)
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// Where a patient's page opens applications: their names and addresses.

@@ -26,7 +26,7 @@ extension Handlers {
         let link = question.map { "\($0.name)=\(SearchLinks.encoded($0.value))" }
             .joined(separator: "&")
         let page = await page(call, title: request.client.name, kind: "find")
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("h1", "Choose a patient for \(request.client.name)")
                 html.element("form", [("action", "/oauth/request"), ("class", "stack")]) { html in

@@ -38,7 +38,7 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// DELETE /api/v1/people/{id}/applications/{grant}: it is out at once.
@@ -56,7 +56,7 @@ extension Handlers {
         do throws(OAuthError) {
             try applications.end(name)
         } catch { throw NodeError(.busy, error.message) }
-        return Answer.empty(.noContent)
+        return Response.empty(.noContent)
     }
 
     /// What goes on for a person, but for applications that were removed since.

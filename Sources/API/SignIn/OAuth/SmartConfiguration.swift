@@ -27,13 +27,13 @@ extension Handlers {
             writer.endArray()
         }
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// GET /oauth/keys: by which ID tokens are signed.
     func signingKeys(_ call: Call) throws -> Response {
         try call.body.requireNone()
-        return Answer.json(try authenticator.idTokens.keys(), isFHIR: false)
+        return Response.json(try authenticator.idTokens.keys(), isFHIR: false)
     }
 
     private static let smartLists = [

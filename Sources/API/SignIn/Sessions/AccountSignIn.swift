@@ -50,7 +50,7 @@ extension Handlers {
         if call.query != nil { _ = try applicationQuestion(call) }
         let (provider, back) = try requireProvider(call)
         let attempt = OpenIDAttempt()
-        var response = Answer.redirect(Handlers.place(of: attempt, at: provider, back))
+        var response = Response.redirect(Handlers.place(of: attempt, at: provider, back))
         response.headers[.setCookie] = cookie.away.setAway(
             attempt.secret, question: call.query, isSecure: call.isSecure)
         return response

@@ -36,7 +36,7 @@ extension Handlers {
         writer.key("expiresInSeconds")
         writer.integer(Int(Sessions.linkLifetimeMs / 1_000))
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// Whom a caller may make a link for. Whoever could make one for somebody else could act as
@@ -82,7 +82,7 @@ extension Handlers {
                 sessions.end(session)
                 throw SessionProblem.unknownLink
             }
-            return Answer.empty(
+            return Response.empty(
                 .noContent,
                 headers: [.setCookie: cookie.set(secret, isSecure: call.isSecure)])
         } catch SessionProblem.busy {
@@ -112,7 +112,7 @@ extension Handlers {
     func closeSession(_ call: Call) throws -> Response {
         try requireNoQuery(call)
         if let session = call.session { sessions.end(session) }
-        return Answer.empty(
+        return Response.empty(
             .noContent, headers: [.setCookie: cookie.removal(isSecure: call.isSecure)])
     }
 
@@ -125,16 +125,16 @@ extension Handlers {
         }
         let isHere = caller.member == node.identity.member
         if isHere, caller.roles.contains(where: Permissions.authors.contains) {
-            return Answer.redirect("/patients")
+            return Response.redirect("/patients")
         }
         if isHere, caller.holds(.guardian), let wards = try await wards(call) { return wards }
         if isHere, caller.holds(.patient) {
             let own = try records.patients(ofPerson: caller.person)
             // Whoever was registered twice has something in each.
             if own.count > 1, let all = try await wards(call) { return all }
-            if let first = own.first { return Answer.redirect("/patients/\(first.fhirID)") }
+            if let first = own.first { return Response.redirect("/patients/\(first.fhirID)") }
         }
-        return Answer.redirect("/network")
+        return Response.redirect("/network")
     }
 
     /// Leads to whom somebody acts for, and to their own record where they are a patient, too;
@@ -142,9 +142,9 @@ extension Handlers {
     private func wards(_ call: Call) async throws -> Response? {
         let found = try await found("", try reader(call)).versions
         guard let first = found.first else { return nil }
-        guard found.count > 1 else { return Answer.redirect("/patients/\(first.row.fhirID)") }
+        guard found.count > 1 else { return Response.redirect("/patients/\(first.row.fhirID)") }
         let page = await page(call, title: "Whose records?", kind: "find")
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("h1", "Whose records?")
                 FindPage.list(&html, found, nowMs: clock())
@@ -238,6 +238,6 @@ package enum LogInPage {
                 html.raw("it keeps the link's secret out of server logs.</p></noscript>")
             }
         }
-        return Answer.page(html, status: problem == nil ? .ok : .unauthorized)
+        return Response.page(html, status: problem == nil ? .ok : .unauthorized)
     }
 }

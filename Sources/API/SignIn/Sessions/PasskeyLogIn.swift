@@ -16,7 +16,7 @@ extension Handlers {
         writer.beginObject()
         writer.member("challenge", Hex.encode(sessions.challenges.make(nowMs: clock())))
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// POST /console/passkey: begins a session with the answer. Only a good one uses its challenge
@@ -42,7 +42,7 @@ extension Handlers {
         // An emergency may come next: a copy keeps nobody out, and the pages tell of it.
         node.passkeys.take(answer.evidence, of: key)
         let secret = try beginSession(of: person.id, by: key)
-        return Answer.empty(
+        return Response.empty(
             .noContent, headers: [.setCookie: cookie.set(secret, isSecure: call.isSecure)])
     }
 

@@ -96,7 +96,7 @@ final class HostedPlace: Sendable {
         _ name: Digest, _ change: @escaping @Sendable (_ before: Int) async throws -> Bool
     ) async throws -> Bool {
         guard let turn = Identifier(name.bytes.prefix(Identifier.size)) else { return false }
-        return try await Unbroken.run { [self] in
+        return try await withCancellationShield { [self] in
             try await turns.withTurn(turn) {
                 try await change(try await folder.head("\(name)").map(Self.taken) ?? 0)
             } ?? false

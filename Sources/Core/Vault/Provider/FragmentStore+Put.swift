@@ -28,7 +28,9 @@ extension FragmentStore {
                 failures: ["\(places.count) backends are eligible for \(code.count) fragments"])
         }
         let shards = Fragment.cut(pack.bytes, id: pack.id, code: code)
-        let (digests, failures) = try await Unbroken.run { await write(shards, to: places) }
+        let (digests, failures) = try await withCancellationShield {
+            await write(shards, to: places)
+        }
         let record = PackRecord(
             pack, code: code,
             fragments: zip(digests, places).map { .init(provider: $1.name, digest: $0) })

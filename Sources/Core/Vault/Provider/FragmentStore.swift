@@ -118,7 +118,7 @@ struct FragmentStore: Sendable {
         let places = record.fragments.indices.compactMap { index in
             provider(record.fragments[index]).map { (provider: $0, name: record.name(index)) }
         }.filter { name == nil || $0.provider.name == name }
-        let late = try? await Unbroken.run { await delete(places, isHasty: isHasty) }
+        let late = try? await withCancellationShield { await delete(places, isHasty: isHasty) }
         return late ?? Set(places.map(\.provider.name))
     }
 

@@ -12,12 +12,12 @@ struct GrowingContent: Sendable {
     /// Packs that are durable and that the catalogue does not name.
     private(set) var stored: [PackRecord] = []
     /// The pack before, on its way to the providers.
-    private var leaving: Unbroken.Started<PackRecord>?
+    private var leaving: ShieldedTask<PackRecord>?
     /// The chunk that comes next, sealed once it is known whether more follows.
     private var pending: [UInt8] = []
     private var builder: PackBuilder?
     /// Held while the pack under way has more than one chunk.
-    private var place: PackRoom.Place?
+    private var place: PackMemoryBudget.Place?
 
     /// - Parameter segment: how many segments are stored already; each holds a whole pack.
     init(locator: Identifier, keys: VersionKeys, segment: UInt32 = 0) {
@@ -111,7 +111,7 @@ struct GrowingContent: Sendable {
         try await settle()
         let isInner = segment > 0 && sidecar == nil
         segment += 1
-        leaving = Unbroken.start { [place] in
+        leaving = ShieldedTask { [place] in
             try await vault.store(pack, isInner: isInner, holding: place)
         }
         place = nil
@@ -121,7 +121,7 @@ struct GrowingContent: Sendable {
 extension Vault {
     /// Writes a pack of an upload, which has its place in memory until then.
     fileprivate func store(
-        _ pack: Pack, isInner: Bool, holding place: PackRoom.Place?
+        _ pack: Pack, isInner: Bool, holding place: PackMemoryBudget.Place?
     ) async throws -> PackRecord {
         // A place by size: small files do not wait for large ones, nor count as them.
         let isLarge = pack.bytes.count > 4 * Limits.chunkBytes

@@ -82,7 +82,7 @@ struct EscrowSetCommand: AsyncParsableCommand {
                     holders, threshold: threshold, emergencySets: emergencySets,
                     nowMs: WallClock.nowMs()))
         }
-        EscrowTelling.tell(state, output)
+        EscrowOutput.tell(state, output)
     }
 }
 
@@ -102,7 +102,7 @@ struct EscrowStatusCommand: AsyncParsableCommand {
     func run() async throws {
         let files = EscrowFiles(.ofNode(data))
         let (state, sets) = try CommandFailure.telling { (try files.state(), try files.sets()) }
-        EscrowTelling.tell(state, sets: sets, output)
+        EscrowOutput.tell(state, sets: sets, output)
     }
 }
 
@@ -125,12 +125,12 @@ struct EscrowEndCommand: AsyncParsableCommand {
         let state = try CommandFailure.telling {
             try files.wait(for: try files.plan([], threshold: 0, nowMs: WallClock.nowMs()))
         }
-        EscrowTelling.tell(state, output)
+        EscrowOutput.tell(state, output)
     }
 }
 
 /// How it stands with a member's keys, for a person or a program.
-enum EscrowTelling {
+enum EscrowOutput {
     /// - Parameter sets: how it stands with emergency sets.
     static func tell(
         _ state: WireEscrowState?, sets: WireSetsState? = nil, _ output: OutputOptions

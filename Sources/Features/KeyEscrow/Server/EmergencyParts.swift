@@ -43,7 +43,7 @@ extension CairnNode {
     package func openEmergencySets(_ connect: @escaping HolderConnection.Connect) {
         access.emergencies.opener.withLock {
             $0 = EmergencySetOpener(
-                holdings: escrowHoldings, taker: sharing.taker, connect: connect)
+                holdings: escrowHoldings, receiver: sharing.receiver, connect: connect)
         }
     }
 }

@@ -23,7 +23,7 @@ import struct LedgerCore.Digest
 /// - The first time all patients' sets go out, group by group, and what changes goes before them.
 ///   Which groups a holder lacks is noted after each: a start goes on from there.
 package struct EmergencySetKeeper: Sendable {
-    let giver: ShareSender
+    let sender: ShareSender
     let draft: EscrowDraft
 
     private static let pause = Duration.milliseconds(500)
@@ -145,7 +145,7 @@ package struct EmergencySetKeeper: Sendable {
         guard var state = try files.sets() ?? (plan.holders.isEmpty ? nil : WireSetsState()) else {
             return nil
         }
-        let through = try giver.records.index.appliedHeight ?? 0
+        let through = try sender.records.index.appliedHeight ?? 0
         state.follow(plan, through: through)
         var work = Work(state: state, plan: plan, through: through)
         let asked = state.holders.filter {
@@ -174,7 +174,7 @@ package struct EmergencySetKeeper: Sendable {
         let lacked = Set(asked.flatMap(\.lacks))
         guard !lacked.isEmpty else { return }
         let next = try PatientGroup.next(
-            of: lacked, from: work.state.next, count: patientsAtOnce, in: giver.records.index)
+            of: lacked, from: work.state.next, count: patientsAtOnce, in: sender.records.index)
         (work.groups, work.others, work.state.next) = (next.groups, next.patients, next.end)
         // Parts of two sets do not fit: whoever misses the new ones lacks them from here on.
         for index in work.state.holders.indices {
@@ -204,17 +204,17 @@ package struct EmergencySetKeeper: Sendable {
     private func patients(
         after start: UInt64, through end: UInt64
     ) async throws -> Set<Identifier> {
-        let index = giver.records.index
+        let index = sender.records.index
         var subjects: Set<Identifier> = []
         for height in (start + 1)...end {
-            let block = try giver.records.reader.whole(height)
+            let block = try sender.records.reader.whole(height)
             for bytes in try Batch(bytes: block.batchBytes).submissions {
                 // What did not decode was left out when the block was made, and is left out here.
                 guard let submission = try? Submission(bytes: bytes) else { continue }
                 for transaction in submission.transactions
                 where transaction.intent.contract == Contracts.Name.records.rawValue {
                     let writes = try? RecordsCommand.writes(transaction.intent.command)
-                    for write in writes ?? [] where try giver.isOwn(write.record) {
+                    for write in writes ?? [] where try sender.isOwn(write.record) {
                         try index.subject(of: write.record).map { _ = subjects.insert($0) }
                         let former = try await subject(of: write.record, write.previous)
                         former.map { _ = subjects.insert($0) }
@@ -228,8 +228,8 @@ package struct EmergencySetKeeper: Sendable {
     /// Whose a record was in one version; `nil` where that does not open any more.
     private func subject(of record: Identifier, _ version: UInt32) async throws -> Identifier? {
         guard version > 0,
-            let row = try giver.records.index.version(record: record, version),
-            let sidecar = try? await giver.vault.openSidecar(row.locator)
+            let row = try sender.records.index.version(record: record, version),
+            let sidecar = try? await sender.vault.openSidecar(row.locator)
         else { return nil }
         return try Sidecar(bytes: sidecar).patient
     }
@@ -297,7 +297,7 @@ package struct EmergencySetKeeper: Sendable {
         deposit.owner = draft.identity.member.bytes.field
         var deposits: [String: WireEscrowDeposit] = [:]
         let made: (set: WireEmergencySet, identifiers: [String])?
-        do { made = try await giver.emergencySet(of: subject) } catch {
+        do { made = try await sender.emergencySet(of: subject) } catch {
             work.unread.append(error)
             if EmergencySetKeeper.comesBack(error) {
                 work.left.insert(PatientGroup.number(of: subject))
@@ -349,7 +349,7 @@ extension CairnNode {
     package var emergencySets: EmergencySetKeeper {
         let keeper = escrowKeeper
         return EmergencySetKeeper(
-            giver: sharing.giver,
+            sender: sharing.sender,
             draft: EscrowDraft(
                 identity: keeper.identity, state: keeper.state, files: keeper.files,
                 keys: keeper.keys, clock: keeper.clock))

@@ -13,7 +13,7 @@ import struct LedgerCore.Digest
 /// nodes keep of it, put together out of as many parts as that takes.
 struct EmergencySetOpener: Sendable {
     let holdings: EscrowHoldings
-    let taker: ShareReceiver
+    let receiver: ShareReceiver
     let connect: HolderConnection.Connect
 
     private typealias Answer = (url: String, bytes: Result<[UInt8], any Error>)
@@ -60,7 +60,7 @@ struct EmergencySetOpener: Sendable {
         let parts = EscrowRecovery(
             plan: plan, network: holdings.identity.genesis.digest, key: try .generate())
         var request = parts.wire(id)
-        request.glass = try glass.asked(signingWith: taker.engine.stampKey)
+        request.glass = try glass.asked(signingWith: receiver.engine.stampKey)
         let asked = Wire.encode(request)
         let (answers, sink) = AsyncStream.makeStream(of: Answer.self)
         let isBegun = Watched(false)
@@ -163,7 +163,7 @@ extension EmergencySetOpener: EmergencySetSource {
             glass, of: custodian, at: start, unless: isAnswered,
             take: { set in
                 try await willStore()
-                try await taker.take(set, for: glass, of: custodian)
+                try await receiver.take(set, for: glass, of: custodian)
             })
     }
 }

@@ -44,7 +44,7 @@ struct Arrivals {
     private let share: Digest
     private let custodian: Identifier
     private let ring: Ring
-    private let taker: ShareReceiver
+    private let receiver: ShareReceiver
     /// Of a file that was asked for, the record that names it.
     private let namedBy: Identifier?
     /// The custodian's Patient whom the records are about.
@@ -65,18 +65,18 @@ struct Arrivals {
     /// Opens and checks all of them; refuses a batch of which any does not hold.
     init(
         _ batch: WireShareBatch, _ share: Digest, _ custodian: Identifier, _ ring: Ring,
-        _ taker: ShareReceiver, namedBy: Identifier?, patient: Identifier?
+        _ receiver: ShareReceiver, namedBy: Identifier?, patient: Identifier?
     ) async throws {
         self.share = share
         self.custodian = custodian
         self.ring = ring
-        self.taker = taker
+        self.receiver = receiver
         self.namedBy = namedBy
         self.patient = patient
         var intents: [Digest: (height: UInt64, writes: [RecordsCommand.Write])] = [:]
         for bytes in batch.intents {
             let intent = try ReceivedIntent(bytes: [UInt8](bytes))
-            guard let place = try taker.state.store.transaction(intent.id) else { continue }
+            guard let place = try receiver.state.store.transaction(intent.id) else { continue }
             intents[intent.id] = (place.height, try RecordsCommand.writes(intent.intent.command))
         }
         self.intents = intents
@@ -89,7 +89,7 @@ struct Arrivals {
     private mutating func take(_ wire: WireSharedVersion) async throws {
         let place = try place(wire)
         // It was erased while it was on its way.
-        guard let entry = try taker.state.record(place.record), entry.erasure.isEmpty else {
+        guard let entry = try receiver.state.record(place.record), entry.erasure.isEmpty else {
             return pass(wire, place)
         }
         guard Identifier(entry.custodian) == custodian, let segment = wire.segments.first else {
@@ -98,7 +98,7 @@ struct Arrivals {
         let keys = try ArrivingVersion(
             slot: [UInt8](wire.slot), locator: place.locator, ring: ring)
         // It came under another share. Files that it names may have gone with one that is over.
-        guard try taker.index.version(record: place.record, place.version) == nil else {
+        guard try receiver.index.version(record: place.record, place.version) == nil else {
             if segment.number == 0 {
                 let beside = try beside(wire, keys, place)
                 want(try sidecar(place).files(beside.references), namedBy: place.record)
@@ -133,7 +133,7 @@ struct Arrivals {
         CopySidecar(
             origin: Sidecar.Origin(
                 custodian: custodian, share: share, transaction: place.transaction),
-            record: place.record, version: place.version, about: patient, taker)
+            record: place.record, version: place.version, about: patient, receiver)
     }
 
     /// Finds what the ledger says of a version.
@@ -210,32 +210,32 @@ struct Arrivals {
         _ keys: ArrivingVersion, _ place: Place
     ) async throws {
         // It came before, and the next one is awaited by now.
-        if let arrival = taker.arriving[share], arrival.locator == place.locator,
+        if let arrival = receiver.arriving[share], arrival.locator == place.locator,
             segment.number < arrival.segments
         {
             isWhole = false
             return
         }
         if segment.number == 0 {
-            await taker.abandon(share)
+            await receiver.abandon(share)
             // A member has one under way, however many shares it opens: each takes memory.
-            await taker.abandon(allOf: custodian)
+            await receiver.abandon(allOf: custodian)
             let beside = try beside(wire, keys, place)
             let isFile = Sidecar.Form(rawValue: Int(beside.form))?.isFile ?? false
             let held = newCopy(place)
             let upload =
                 isFile
-                ? try taker.vault.beginUpload(
-                    locator: held.locator, compartment: try taker.compartment(of: share),
+                ? try receiver.vault.beginUpload(
+                    locator: held.locator, compartment: try receiver.compartment(of: share),
                     secret: keys.secret) : nil
-            taker.arriving[share] = LargeArrival(
+            receiver.arriving[share] = LargeArrival(
                 locator: place.locator, beside: beside, held: held, upload: upload)
         }
         // After a restart it begins anew.
-        guard var arrival = taker.arriving[share], arrival.locator == place.locator,
+        guard var arrival = receiver.arriving[share], arrival.locator == place.locator,
             arrival.segments == segment.number
         else {
-            await taker.abandon(share)
+            await receiver.abandon(share)
             isWhole = false
             return
         }
@@ -246,11 +246,11 @@ struct Arrivals {
         } else {
             arrival.content += content
             guard arrival.content.count <= Arrivals.contentBytesMax else {
-                await taker.abandon(share)
+                await receiver.abandon(share)
                 throw refusal(place, "it exceeds the maximum resource size")
             }
         }
-        taker.arriving[share] = arrival
+        receiver.arriving[share] = arrival
         isWhole = segment.final
         if segment.final { try await finish(arrival, keys, place) }
     }
@@ -261,7 +261,7 @@ struct Arrivals {
     private mutating func finish(
         _ arrival: LargeArrival, _ keys: ArrivingVersion, _ place: Place
     ) async throws {
-        taker.arriving[share] = nil
+        receiver.arriving[share] = nil
         guard let upload = arrival.upload else {
             return try add(place, keys, arrival.beside, arrival.content, held: arrival.held)
         }
@@ -275,7 +275,7 @@ struct Arrivals {
             guard sealed.commitment == place.commitment else {
                 throw refusal(place, "its content does not match its commitment")
             }
-            try taker.vault.keystore.note([copy.held])
+            try receiver.vault.keystore.note([copy.held])
             try await upload.finish()
         } catch {
             await upload.abandon()

@@ -13,7 +13,7 @@ extension CairnNode {
         _ progress: [UInt8], with peer: PeerDirectory.Node
     ) async throws -> [UInt8] {
         if let sealed = sealedRecords { throw sealed }
-        return try await sharing.giver.give(progress, to: peer)
+        return try await sharing.sender.give(progress, to: peer)
     }
 
     /// Takes what another member's node shares with this one, and says how far this one has come.
@@ -21,7 +21,7 @@ extension CairnNode {
         _ batch: [UInt8], from peer: PeerDirectory.Node
     ) async throws -> [UInt8] {
         do {
-            return try await sharing.taker.take(batch, from: peer.member)
+            return try await sharing.receiver.take(batch, from: peer.member)
         } catch let fault as KeyringFault {
             throw NodeError(.forbidden, "\(fault): the shared batch is refused")
         }

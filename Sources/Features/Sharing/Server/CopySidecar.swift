@@ -15,17 +15,17 @@ struct CopySidecar {
     let version: UInt32
     /// The custodian's Patient whom it is about, whatever it says itself.
     let about: Identifier?
-    let taker: ShareReceiver
+    let receiver: ShareReceiver
 
     init(
         origin: Sidecar.Origin, record: Identifier, version: UInt32, about: Identifier?,
-        _ taker: ShareReceiver
+        _ receiver: ShareReceiver
     ) {
         self.about = about
         self.origin = origin
         self.record = record
         self.version = version
-        self.taker = taker
+        self.receiver = receiver
     }
 
     /// `meta.source` of a copy.
@@ -41,8 +41,8 @@ struct CopySidecar {
             !form.isFile || beside.type == "Binary"
         else { throw refusal }
         // Under one type and id there is one record, which keeps its type.
-        let known = try taker.index.current(record: record)
-        let other = try taker.index.current(type: beside.type, fhirID: "\(record)")
+        let known = try receiver.index.current(record: record)
+        let other = try receiver.index.current(type: beside.type, fhirID: "\(record)")
         guard known == nil || known?.type == beside.type, other == nil || other?.record == record
         else { throw refusal }
         var sidecar = Sidecar(
@@ -110,9 +110,9 @@ struct CopySidecar {
     /// the order that it follows from.
     private func ownReference(_ target: String) throws -> String? {
         guard case .relative(let type, let id, _) = ReferenceTarget(target), type != "Binary",
-            let record = Identifier(hex: id), let entry = try taker.state.record(record),
-            Identifier(entry.custodian) == taker.identity.member,
-            let row = try taker.index.current(record: record), row.type == type, !row.deleted
+            let record = Identifier(hex: id), let entry = try receiver.state.record(record),
+            Identifier(entry.custodian) == receiver.identity.member,
+            let row = try receiver.index.current(record: record), row.type == type, !row.deleted
         else { return nil }
         return row.reference
     }
@@ -120,7 +120,7 @@ struct CopySidecar {
     /// What a target names, where it is a record of the custodian.
     private func custodians(_ target: String) throws -> (type: String, record: Identifier)? {
         guard case .relative(let type, let id, _) = ReferenceTarget(target),
-            let record = Identifier(hex: id), let entry = try taker.state.record(record),
+            let record = Identifier(hex: id), let entry = try receiver.state.record(record),
             Identifier(entry.custodian) == origin.custodian
         else { return nil }
         return (type, record)
@@ -128,7 +128,7 @@ struct CopySidecar {
 
     /// As for own records: whoever the resource is about.
     private func patient(of resource: JSONView, _ sidecar: Sidecar) throws -> Identifier? {
-        let keystore = taker.vault.keystore
+        let keystore = receiver.vault.keystore
         if PatientCompartment.isPatient(resource) {
             return try keystore.patient(named: sidecar.fhirID) { nil }
         }

@@ -94,7 +94,8 @@ final class RecordBases: Sendable {
         let opened = try before().terms
         var times = 0
         while true {
-            let secrets = records.claimKeys.idempotency(author: node, key: cause, entry: times)
+            let secrets = records.reservationKeys.idempotency(
+                author: node, key: cause, entry: times)
             let all = (secrets.taken + secrets.earlier).map { secret in
                 var terms = terms
                 terms.secret = secret.bytes.field

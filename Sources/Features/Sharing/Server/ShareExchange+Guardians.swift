@@ -11,10 +11,10 @@ extension ShareExchange {
     /// as much any more. What fails keeps nothing else back, and is tried again.
     func endGuardianships() async throws {
         var problem: (any Error)?
-        for (subject, change) in giver.changes.guarded {
+        for (subject, change) in sender.changes.guarded {
             do {
                 try await endGuardianships(of: subject)
-                giver.changes.settle(subject, change)
+                sender.changes.settle(subject, change)
             } catch { problem = problem ?? error }
         }
         if let problem { throw problem }
@@ -22,7 +22,7 @@ extension ShareExchange {
 
     private func endGuardianships(of subject: Identifier) async throws {
         // One that was deleted, too: what was said of them holds for other records.
-        for patient in try giver.records.index.records(ofSubject: subject, type: "Patient") {
+        for patient in try sender.records.index.records(ofSubject: subject, type: "Patient") {
             for id in access.consents.given(about: patient.record) {
                 guard try isByFormerGuardian(id, of: subject) else { continue }
                 try await eraser.end(id, because: "guardianship-over")
@@ -31,12 +31,12 @@ extension ShareExchange {
     }
 
     private func isByFormerGuardian(_ id: Digest, of subject: Identifier) throws -> Bool {
-        guard let basis = try giver.state.basis(id), !basis.isOver(atMs: giver.clock()),
+        guard let basis = try sender.state.basis(id), !basis.isOver(atMs: sender.clock()),
             basis.opened.capacity == Capacity.guardian.rawValue,
             let person = Identifier(basis.opener)
         else { return false }
         // Whoever gets new keys may lack the role for a while, and what ends here ends for good.
-        guard let speaker = try giver.records.guardian(person, for: subject) else { return true }
+        guard let speaker = try sender.records.guardian(person, for: subject) else { return true }
         guard speaker.untilMs >= basis.opened.untilMs else { return true }
         guard let terms = try access.consents.keystore.shareTerms(basis.opened.terms) else {
             return false
@@ -45,6 +45,6 @@ extension ShareExchange {
         // rest holds.
         let untouched = Choice<Sensitivity>(codes: terms.untouched) ?? Choice<Sensitivity>.none
         guard !speaker.except.isPermitted(by: untouched) else { return false }
-        return try giver.records.touches(speaker.except, basis.opened, terms)
+        return try sender.records.touches(speaker.except, basis.opened, terms)
     }
 }

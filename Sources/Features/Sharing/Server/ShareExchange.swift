@@ -19,8 +19,8 @@ import Vault
 /// Whichever node reaches the other speaks for both directions, so that a member whose node nobody
 /// can reach shares and is shared with all the same.
 package final class ShareExchange: Sendable {
-    package let giver: ShareSender
-    package let taker: ShareReceiver
+    package let sender: ShareSender
+    package let receiver: ShareReceiver
     package let access: AccessControl
     let eraser: Eraser
     let table: ShareTable
@@ -52,11 +52,11 @@ package final class ShareExchange: Sendable {
         receipts = try OthersReceipts(
             state: records.state, member: identity.member, folder: eraser.receipts)
         let reads = AuditEventForwarder(access)
-        giver = ShareSender(
+        sender = ShareSender(
             records: records, identity: identity, takesX25519: byX25519, receipts: receipts,
             table: table, rules: access.rules, emergencies: access.emergencies, reads: reads,
             clock: clock)
-        taker = ShareReceiver(
+        receiver = ShareReceiver(
             eraser, table: table, emergencies: access.emergencies, reads: reads,
             byX25519: byX25519, channel: records.committer.engine.channel,
             space: records.committer.space, clock: clock)
@@ -64,14 +64,14 @@ package final class ShareExchange: Sendable {
 
     /// Takes note of published blocks.
     package func note(_ blocks: [ExecutedBlock]) throws {
-        if access.consents.takeObjectionChange() { giver.lookAgain() }
+        if access.consents.takeObjectionChange() { sender.lookAgain() }
         try receipts.note(blocks)
-        try taker.note(blocks)
+        try receiver.note(blocks)
     }
 
     /// Why something that is shared does not arrive, or does not end; `nil` while all is well.
     package var problem: String? {
-        problems.withLock { $0.min { $0.key < $1.key }?.value } ?? giver.problem
+        problems.withLock { $0.min { $0.key < $1.key }?.value } ?? sender.problem
     }
 
     /// Works in the background until it is cancelled. A node that answers slowly, or never, keeps
@@ -154,11 +154,11 @@ package final class ShareExchange: Sendable {
     /// Gives new keys to what is not shared any more, has copies purged whose share is over, asks
     /// for files that were replaced, and ends what former guardians said.
     private func settle() async throws {
-        try giver.settle()
+        try sender.settle()
         var over: [Data] = []
-        let now = giver.engine.certainMs(giver.clock())
+        let now = sender.engine.certainMs(sender.clock())
         for (id, share) in table.had(where: { $0.isOver(atMs: now) }) {
-            await taker.abandon(id)
+            await receiver.abandon(id)
             guard !share.receipt.isEmpty else {
                 eraser.carryOutSoon(id)
                 continue
@@ -168,7 +168,7 @@ package final class ShareExchange: Sendable {
         }
         // Who could read the copies says nothing any more.
         try table.forget(over, eraser.vault.keystore)
-        try await taker.renewFiles()
+        try await receiver.renewFiles()
         try await endGuardianships()
     }
 
@@ -188,14 +188,14 @@ package final class ShareExchange: Sendable {
     private func fetch(
         from peer: PeerDirectory.Node, _ transport: SharingTransport
     ) async throws {
-        var progress = try taker.progress(for: peer.member)
+        var progress = try receiver.progress(for: peer.member)
         var hasBrought = false
         let end = ContinuousClock.now + ShareExchange.turn
         while !Task.isCancelled, ContinuousClock.now < end {
             let batch = try Wire.decode(
                 WireShareBatch.self, from: try await transport.fetch(Wire.encode(progress)),
                 what: "batch", limitBytes: ShareSender.messageBytesMax)
-            progress = try await taker.take(batch, from: peer.member)
+            progress = try await receiver.take(batch, from: peer.member)
             // Receipts that are refused are not brought for ever.
             let hasNews = !progress.receipts.isEmpty || !progress.reads.isEmpty
             let brings = hasNews && !hasBrought
@@ -206,12 +206,12 @@ package final class ShareExchange: Sendable {
 
     /// What this member shares with the other.
     private func hand(to peer: PeerDirectory.Node, _ transport: SharingTransport) async throws {
-        var batch = giver.nothing(for: peer.member)
-        giver.reads.mark(&batch, for: peer.id)
+        var batch = sender.nothing(for: peer.member)
+        sender.reads.mark(&batch, for: peer.id)
         let end = ContinuousClock.now + ShareExchange.turn
         while !Task.isCancelled, ContinuousClock.now < end {
             let progress = try await transport.hand(Wire.encode(batch))
-            batch = try await giver.answer(progress, to: peer)
+            batch = try await sender.answer(progress, to: peer)
             guard !batch.share.isEmpty else { return }
         }
     }

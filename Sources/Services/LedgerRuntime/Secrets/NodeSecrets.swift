@@ -54,7 +54,7 @@ package final class NodeSecrets: Sendable {
         verifier = TokenVerifier(
             network: identity.genesis.digest, keys: NodeSecrets.tokenKeys(keys))
         state = Mutex(State(issuer: NodeSecrets.issuer(keys, identity)))
-        moveClaims()
+        moveReservations()
         try takeBackStamp()
     }
 
@@ -105,7 +105,7 @@ package final class NodeSecrets: Sendable {
         // First: a wish that fails, for the disk is full, keeps none of this back.
         try endClaimKey()
         try forget()
-        moveClaims()
+        moveReservations()
         for kind in NodeKeys.Kind.allCases {
             let wish = KeyRenewal(kind, in: directory)
             guard wish.isWaiting else { continue }
@@ -175,11 +175,11 @@ package final class NodeSecrets: Sendable {
         let issuer = NodeSecrets.issuer(changed.keys, identity)
         identity.opened = changed
         state.withLock { $0.issuer = issuer }
-        moveClaims()
+        moveReservations()
     }
 
     /// Also as time goes by: some keys are in force for a while.
-    private func moveClaims() {
+    private func moveReservations() {
         let keys = self.keys
         claims.move(
             to: keys.claim, earlier: keys.earlier(.claim).map { ($0.secret, $0.endedMs) },

@@ -15,11 +15,11 @@ final class PreparedWrites: Sendable {
     /// What decides about the versions; `nil` where there are none.
     let naming: PendingCommit?
     /// The claim that makes a repetition find this transaction.
-    let idempotency: IdempotencyClaim?
+    let idempotency: IdempotencyReservation?
 
     init(
         intent: ReceivedIntent, stamps: [EStamp], writes: [PlannedWrite] = [],
-        naming: PendingCommit? = nil, idempotency: IdempotencyClaim? = nil
+        naming: PendingCommit? = nil, idempotency: IdempotencyReservation? = nil
     ) {
         self.intent = intent
         self.stamps = stamps

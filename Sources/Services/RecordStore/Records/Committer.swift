@@ -42,7 +42,7 @@ package struct Committer: Sendable {
         self.timestamps = timestamps
     }
 
-    var claimKeys: ReservationKeys { secrets.claims }
+    var reservationKeys: ReservationKeys { secrets.claims }
 
     /// Whether this node takes writes at the moment.
     ///
@@ -92,7 +92,7 @@ package struct Committer: Sendable {
     /// - Throws: `LedgerRefusal` where a contract refused, or would; `NodeError` otherwise.
     package func commit(
         _ writes: [PlannedWrite], intentBytes: [UInt8], stamps: [EStamp], caller: Caller,
-        idempotency: IdempotencyClaim?
+        idempotency: IdempotencyReservation?
     ) async throws -> CommittedTransaction {
         try requireOpen()
         let intent = try ReceivedIntent(bytes: intentBytes)
@@ -109,7 +109,7 @@ package struct Committer: Sendable {
     /// Hands writes in that are sealed, and waits for their block.
     private func submit(
         _ writes: [PlannedWrite], _ sizes: [UInt64], intent: ReceivedIntent, stamps: [EStamp],
-        caller: Caller, idempotency: IdempotencyClaim?
+        caller: Caller, idempotency: IdempotencyReservation?
     ) async throws -> CommittedTransaction {
         let transaction = try transaction(
             intent, stamps: stamps,
@@ -209,7 +209,7 @@ package struct Committer: Sendable {
     }
 
     func attachment(
-        _ writes: [PlannedWrite], _ sizes: [UInt64], idempotency: IdempotencyClaim?
+        _ writes: [PlannedWrite], _ sizes: [UInt64], idempotency: IdempotencyReservation?
     ) -> Attachment {
         var attachment = Attachment()
         for (index, write) in writes.enumerated() {

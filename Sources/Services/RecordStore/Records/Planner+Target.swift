@@ -16,14 +16,14 @@ extension Planner {
         package var position: Int
         package var lastUpdatedMs: Int64
         var claims: [(id: Digest, kind: Attachment.Claim.Kind)] = []
-        var held: [Sidecar.HeldClaim] = []
+        var held: [Sidecar.HeldReservation] = []
         var conditional = false
         var satisfiedBy: VersionRow?
 
         package init(
             record: Identifier, previous: UInt32, type: String, fhirID: String, position: Int,
             lastUpdatedMs: Int64, claims: [(id: Digest, kind: Attachment.Claim.Kind)] = [],
-            held: [Sidecar.HeldClaim] = [], conditional: Bool = false,
+            held: [Sidecar.HeldReservation] = [], conditional: Bool = false,
             satisfiedBy: VersionRow? = nil
         ) {
             self.record = record

@@ -11,7 +11,7 @@ import struct LedgerCore.Digest
 package struct Planner {
     let index: RecordIndex
     let state: LedgerState
-    let claimKeys: ReservationKeys
+    let reservationKeys: ReservationKeys
     let request: WriteRequest
     let nowMs: UInt64
     /// Whether the author stamps what is written, or signed the request for it.
@@ -52,7 +52,7 @@ package struct Planner {
         let isNamed = query.criteria.count == 1 && query.criteria.allSatisfy(\.isIdentifier)
         let known = request.reader?.scope ?? RecordIndex.everything
         let scope = isNamed ? RecordIndex.everything : known
-        var claims = claimKeys.condition(type: type, criteria: criteria)
+        var claims = reservationKeys.condition(type: type, criteria: criteria)
         var passed = 0
         // A claim whose row is not in the index yet belongs to a block that is being published.
         while let holder = try holder(of: claims), let row = try index.current(record: holder) {
@@ -72,7 +72,7 @@ package struct Planner {
             // for it: without any, two equal creates would tell of a hidden record.
             passed += 1
             let next = "\(criteria)&\(holder)"
-            claims = passed < 16 ? claimKeys.condition(type: type, criteria: next) : []
+            claims = passed < 16 ? reservationKeys.condition(type: type, criteria: next) : []
         }
         target.claims = claims.map { ($0, .condition) }
         target.held = claims.map { .init(id: $0, criteria: criteria) }
@@ -133,7 +133,7 @@ package struct Planner {
         var target = Target(
             record: record, previous: 0, type: type, fhirID: id, position: position,
             lastUpdatedMs: Int64(clamping: nowMs))
-        target.claims = claimKeys.name(type: type, id: id).map { ($0, .name) }
+        target.claims = reservationKeys.name(type: type, id: id).map { ($0, .name) }
         return target
     }
 

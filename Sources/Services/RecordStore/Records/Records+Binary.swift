@@ -54,7 +54,7 @@ extension Records {
     package func earlierFile(
         id: String?, mediaType: String, _ request: WriteRequest
     ) async throws -> RepeatedFile? {
-        guard let claim = try idempotencyClaim(request, entry: 0),
+        guard let claim = try idempotencyReservation(request, entry: 0),
             let outcome = try await replay(claim, of: RepeatedWrite(type: "Binary", id: id)),
             let row = outcome.row
         else { return nil }
@@ -216,10 +216,10 @@ package final class FileUpload {
                 [write], intentBytes: intent,
                 stamps: request.stamp?.stamps(intents: [Intent.id(of: intent)]) ?? [],
                 caller: request.caller,
-                idempotency: try records.idempotencyClaim(request, entry: 0))
+                idempotency: try records.idempotencyReservation(request, entry: 0))
             return records.outcome(write, committed)
         } catch let refusal as LedgerRefusal {
-            if let claim = try records.idempotencyClaim(request, entry: 0),
+            if let claim = try records.idempotencyReservation(request, entry: 0),
                 try await !records.replay(claim).isEmpty
             {
                 throw NodeError(

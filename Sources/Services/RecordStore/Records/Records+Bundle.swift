@@ -59,7 +59,7 @@ extension Records {
         _ bundle: BundleReader, _ request: WriteRequest
     ) async throws -> BundleOutcome {
         try validate(bundle, request)
-        let idempotency = try idempotencyClaim(request, entry: 0)
+        let idempotency = try idempotencyReservation(request, entry: 0)
         let start = ContinuousClock.now
         let turn = await turns.take(
             bundle.entries.compactMap { $0.request?.interaction.changedRecord })
@@ -157,7 +157,7 @@ extension Records {
 
     /// The answer of an earlier transaction under the same idempotency key.
     private func replayed(
-        _ bundle: BundleReader, _ claim: IdempotencyClaim, _ request: WriteRequest,
+        _ bundle: BundleReader, _ claim: IdempotencyReservation, _ request: WriteRequest,
         since start: ContinuousClock.Instant
     ) async throws -> BundleOutcome? {
         let earlier = try await replay(claim)
@@ -240,7 +240,7 @@ extension Records {
     private func write(
         _ entry: BundleEntry, _ position: Int, _ batch: BatchPlan, _ request: WriteRequest
     ) async throws -> WriteOutcome {
-        let idempotency = try idempotencyClaim(request, entry: entry.index)
+        let idempotency = try idempotencyReservation(request, entry: entry.index)
         let turn = await turns.take(entry.request?.interaction.changedRecord.map { [$0] } ?? [])
         defer { turn.end() }
         var attempt = 1

@@ -10,7 +10,7 @@ extension Records {
     /// The ledger knows of a transaction a moment before the index does: waits until both do.
     ///
     /// - Throws: `busy` where the index stays behind.
-    func replay(_ claim: IdempotencyClaim) async throws -> [WriteOutcome] {
+    func replay(_ claim: IdempotencyReservation) async throws -> [WriteOutcome] {
         for _ in 0..<Self.indexLooks {
             if let earlier = try indexed(claim) { return earlier }
             try await Task.sleep(for: .milliseconds(Self.indexLookMs))
@@ -24,7 +24,7 @@ extension Records {
     private static var indexLookMs: Int { 10 }
 
     /// The outcomes under a claim; `nil` while its block is on its way into the index.
-    private func indexed(_ claim: IdempotencyClaim) throws -> [WriteOutcome]? {
+    private func indexed(_ claim: IdempotencyReservation) throws -> [WriteOutcome]? {
         guard let id = try transaction(under: claim), let found = try reader.transaction(id) else {
             return []
         }
@@ -53,7 +53,7 @@ extension Records {
         return outcomes
     }
 
-    private func transaction(under claim: IdempotencyClaim) throws -> Digest? {
+    private func transaction(under claim: IdempotencyReservation) throws -> Digest? {
         for id in claim.taken + claim.earlier {
             let held = try state.claim(id, of: committer.member, nowMs: clock())
             if let held { return Digest(held.transaction) }
@@ -63,7 +63,9 @@ extension Records {
 
     /// The answer of an earlier single write under the same idempotency key; `nil` where there is
     /// none.
-    func replay(_ claim: IdempotencyClaim, of write: RepeatedWrite) async throws -> WriteOutcome? {
+    func replay(_ claim: IdempotencyReservation, of write: RepeatedWrite) async throws
+        -> WriteOutcome?
+    {
         guard let earlier = try await replay(claim).first else { return nil }
         try await check(earlier, repeats: write)
         return earlier

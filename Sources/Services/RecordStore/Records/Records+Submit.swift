@@ -113,7 +113,7 @@ extension Records {
         return PreparedWrites(
             intent: received, stamps: item.stamps, writes: planned,
             naming: try committer.naming(received),
-            idempotency: try idempotencyClaim(request, entry: 0))
+            idempotency: try idempotencyReservation(request, entry: 0))
     }
 
     private func plan(

@@ -94,7 +94,8 @@ extension Records {
     ///   has to be asked about how this is done.
     package func planner(_ request: WriteRequest, isCommitted: Bool = false) throws -> Planner {
         Planner(
-            index: index, state: state, claimKeys: claimKeys, request: request, nowMs: clock(),
+            index: index, state: state, reservationKeys: reservationKeys, request: request,
+            nowMs: clock(),
             isStamped: isCommitted || request.stamp != nil || request.caller.tier == .ownKey,
             byElements: try request.stamp?.byElements ?? (!isCommitted && state.takesElements()),
             patient: { [indexer = committer.indexer] in try indexer.patient(named: $0) },
@@ -107,7 +108,7 @@ extension Records {
         _ request: WriteRequest, _ repeated: RepeatedWrite,
         _ plan: (Planner) async throws -> (write: PlannedWrite, previous: UInt32)?
     ) async throws -> WriteOutcome {
-        let idempotency = try idempotencyClaim(request, entry: 0)
+        let idempotency = try idempotencyReservation(request, entry: 0)
         let turn = await turns.take(repeated.id.map { ["\(repeated.type)/\($0)"] } ?? [])
         defer { turn.end() }
         var attempt = 1
@@ -155,7 +156,9 @@ extension Records {
     }
 
     /// The claim of the request's idempotency key.
-    func idempotencyClaim(_ request: WriteRequest, entry: Int) throws -> IdempotencyClaim? {
+    func idempotencyReservation(_ request: WriteRequest, entry: Int) throws
+        -> IdempotencyReservation?
+    {
         guard let key = request.idempotencyKey else { return nil }
         guard (1...ReservationKeys.idempotencyKeyBytesMax).contains(key.utf8.count),
             key.utf8.allSatisfy({ (0x21...0x7e).contains($0) })
@@ -164,7 +167,7 @@ extension Records {
                 .badRequest, "Idempotency-Key must have 1 to 255 visible ASCII characters",
                 hint: "use a random one, such as a UUID, for each new request")
         }
-        return claimKeys.idempotency(author: request.caller.person, key: key, entry: entry)
+        return reservationKeys.idempotency(author: request.caller.person, key: key, entry: entry)
     }
 }
 

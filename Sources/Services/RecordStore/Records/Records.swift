@@ -14,7 +14,7 @@ package final class Records: Sendable {
     package let index: RecordIndex
     package let vault: Vault
     package let state: LedgerState
-    package let claimKeys: ReservationKeys
+    package let reservationKeys: ReservationKeys
     package let reader: LedgerReader
     package let clock: @Sendable () -> UInt64
     package let hearing: QuorumLease
@@ -43,7 +43,7 @@ package final class Records: Sendable {
         self.reader = reader
         vault = committer.vault
         state = committer.engine.state
-        claimKeys = committer.claimKeys
+        reservationKeys = committer.reservationKeys
         clock = committer.clock
         self.hearing = hearing
         files = configuration.files
@@ -91,7 +91,7 @@ package final class Records: Sendable {
     /// The same of a record that was found.
     package func history(
         of current: VersionRow, count: Int, before: UInt32?, isDecided: Bool = false,
-        room: AnswerMemoryBudget? = nil
+        room: ResponseMemoryBudget? = nil
     ) async throws -> HistoryPage {
         let rows = try index.history(record: current.record)
         let asked = rows.filter { $0.version < before ?? .max }.prefix(max(1, count))
@@ -120,7 +120,7 @@ package final class Records: Sendable {
 
     /// Opens what a search found, without what was erased since the index was asked.
     package func open(
-        _ rows: [VersionRow], isDecided: Bool = false, room: AnswerMemoryBudget? = nil
+        _ rows: [VersionRow], isDecided: Bool = false, room: ResponseMemoryBudget? = nil
     ) async throws -> [StoredVersion] {
         await bring(rows)
         var versions = [StoredVersion]()
@@ -153,7 +153,7 @@ package final class Records: Sendable {
     ///     was heard.
     ///   - room: of the answer that it is for.
     package func open(
-        _ row: VersionRow, isDecided: Bool = false, room: AnswerMemoryBudget? = nil
+        _ row: VersionRow, isDecided: Bool = false, room: ResponseMemoryBudget? = nil
     ) async throws -> StoredVersion {
         do {
             if row.type == "Binary" {
@@ -175,11 +175,11 @@ package final class Records: Sendable {
     }
 
     /// What is large is read once there is room for it.
-    private func content(of row: VersionRow, _ room: AnswerMemoryBudget?) async throws
+    private func content(of row: VersionRow, _ room: ResponseMemoryBudget?) async throws
         -> OpenedVersion
     {
         if let make = room?.make {
-            let small = try await vault.open(row.locator, atMost: AnswerMemoryBudget.smallBytes)
+            let small = try await vault.open(row.locator, atMost: ResponseMemoryBudget.smallBytes)
             if let small { return small }
             try await make(try vault.contentSize(row.locator))
         }

@@ -16,7 +16,7 @@ package struct Sidecar: Equatable, Sendable {
     package var edits: [Edit] = []
     package var author: Identifier
     package var patient: Identifier?
-    package var claims: [HeldClaim] = []
+    package var claims: [HeldReservation] = []
     package var contentBytes: UInt64 = 0
     /// Where it comes from, where another member is its custodian.
     package var origin: Origin?
@@ -70,7 +70,7 @@ package struct Sidecar: Equatable, Sendable {
     }
 
     /// A conditional create's claim, with the criteria that the record must go on to match.
-    package struct HeldClaim: Hashable, Sendable {
+    package struct HeldReservation: Hashable, Sendable {
         package let id: Digest
         package let criteria: String
     }
@@ -109,7 +109,8 @@ package struct Sidecar: Equatable, Sendable {
         if !wire.patient.isEmpty { patient = try Identifier(field: wire.patient, of: "sidecar") }
         for claim in wire.claims {
             claims.append(
-                HeldClaim(id: try Digest(field: claim.id, of: "sidecar"), criteria: claim.criteria))
+                HeldReservation(
+                    id: try Digest(field: claim.id, of: "sidecar"), criteria: claim.criteria))
         }
         contentBytes = wire.contentBytes
         sensitivity.bits = wire.sensitivity

@@ -17,7 +17,7 @@ extension Records {
 
     /// Commits the file.
     func finish(_ draft: inout UploadDraft, _ request: WriteRequest) async throws -> WriteOutcome {
-        let claim = uploadClaim(draft.upload.locator, request)
+        let claim = uploadReservation(draft.upload.locator, request)
         if let earlier = try await replay(claim).first { return try await release(&draft, earlier) }
         try committer.requireOpen()
         try await takeStamp(&draft, request)
@@ -47,14 +47,16 @@ extension Records {
     ///
     /// - Throws: `notFound` where the person finished none of this id.
     func finished(_ id: Identifier, _ request: WriteRequest) async throws -> WriteOutcome {
-        guard let earlier = try await replay(uploadClaim(id, request)).first else {
+        guard let earlier = try await replay(uploadReservation(id, request)).first else {
             throw Self.noUpload
         }
         return earlier
     }
 
-    private func uploadClaim(_ id: Identifier, _ request: WriteRequest) -> IdempotencyClaim {
-        claimKeys.idempotency(author: request.caller.person, key: "upload-\(id)", entry: 0)
+    private func uploadReservation(_ id: Identifier, _ request: WriteRequest)
+        -> IdempotencyReservation
+    {
+        reservationKeys.idempotency(author: request.caller.person, key: "upload-\(id)", entry: 0)
     }
 
     private func release(
@@ -164,7 +166,7 @@ extension Records {
             secret: draft.upload.secret, commitment: sealed.commitment, sidecar: sidecar,
             locator: sealed.locator)
         if write.previous == 0, sidecar.fhirID != sidecar.record.description {
-            write.claims = claimKeys.name(type: sidecar.type, id: sidecar.fhirID)
+            write.claims = reservationKeys.name(type: sidecar.type, id: sidecar.fhirID)
                 .map { ($0, .name) }
         }
         write.uploaded = sealed

@@ -88,7 +88,7 @@ extension Handlers {
                 references: try references(receipt))
             bundle.append(BundleWriter.Entry(resource: event.json, searchMode: .match))
         }
-        return Answer.json(bundle.finish(), isFHIR: true)
+        return Response.json(bundle.finish(), isFHIR: true)
     }
 
     /// The times of which somebody wants to know.
@@ -107,11 +107,11 @@ extension Handlers {
         let trace = try await trace(call, of: try call.resourceID(0), .export)
         let count = try node.access.log.receipts(of: trace.subject, newest: 0).total
         try await call.sight.lease?.reserve(Int(count) * GatewayLimits.listedReadBytes)
-        return Answer.bytes(
+        return Response.bytes(
             try await node.accessList(
                 of: trace.subject, isTheirs: trace.isOwn, hiding: trace.unseen,
                 showsReaders: trace.readers == .name),
-            mediaType: Answer.octets)
+            mediaType: Response.octets)
     }
 
     /// Whose receipts somebody looks at, and how much they see.

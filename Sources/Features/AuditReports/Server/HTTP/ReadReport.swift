@@ -56,6 +56,6 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 }

@@ -47,7 +47,7 @@ extension Handlers {
             lookers[place].name = names[person] ?? "Person \(person)"
         }
         let page = await page(call, title: "Who looked", kind: "access")
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("h1", "Who looked")
                 html.element("p", [("class", "lead")], Looker.lead(found))

@@ -34,7 +34,7 @@ extension Handlers {
         writer.endObject()
         let kept = cookie.away.setAway(
             attempt.secret, question: Handlers.emergency, isSecure: call.isSecure)
-        return Answer.json(writer.bytes, isFHIR: false, headers: [.setCookie: kept])
+        return Response.json(writer.bytes, isFHIR: false, headers: [.setCookie: kept])
     }
 
     /// Opens what waits for somebody who comes back. Their session's cookie does not come along
@@ -68,7 +68,7 @@ extension Handlers {
         let answer = try await breakGlass(one.question, by: caller, call)
         let page = ConsolePage(
             title: "Emergency", kind: "login", network: node.identity.genesis.body.name)
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("section", [("class", "notice")]) { html in
                     html.element("h1", "Emergency")

@@ -36,7 +36,7 @@ extension Handlers {
     private func breakGlass(_ call: Call) async throws -> Response {
         let answer = try await breakGlass(
             emergencyQuestion(call), by: call.requireCaller(), call)
-        return Answer.json(answer, status: .created, isFHIR: false)
+        return Response.json(answer, status: .created, isFHIR: false)
     }
 
     /// Who is wanted stands in the body, for addresses are logged.
@@ -154,7 +154,7 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     private func write(_ entry: WireEmergencyState, _ id: Digest, to writer: inout JSONWriter) {

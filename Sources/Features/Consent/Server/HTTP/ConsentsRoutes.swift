@@ -43,7 +43,7 @@ extension Handlers {
         writer.member("command", Hex.encode(Wire.encode(prepared.command)))
         writer.member("subject", prepared.reference)
         writer.endObject()
-        return Answer.json(writer.bytes, status: .created, isFHIR: false)
+        return Response.json(writer.bytes, status: .created, isFHIR: false)
     }
 
     /// What laws demand, as far as it is in force, or will be.
@@ -72,7 +72,7 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// A patient's consents and objections that are in force, or will be.
@@ -98,6 +98,6 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 }

@@ -30,7 +30,7 @@ extension Handlers {
             throw NodeError(
                 .notFound, "the directory has no \(try call.resourceType()) with this id")
         }
-        return Answer.json(entry.json, isFHIR: true)
+        return Response.json(entry.json, isFHIR: true)
     }
 
     /// GET /directory/{type}, and POST /directory/{type}/_search
@@ -58,7 +58,7 @@ extension Handlers {
                         searchMode: mode))
             }
         }
-        return Answer.json(writer.finish(), isFHIR: true)
+        return Response.json(writer.finish(), isFHIR: true)
     }
 
     private func findInDirectory(
@@ -89,7 +89,7 @@ extension Handlers {
     /// GET /directory/metadata: what can be asked of it, which clients look at first.
     private func directoryCapabilities(_ call: Call) throws -> Response {
         try call.fhirParameters().requireOnly(["mode", "_summary", "_elements"])
-        return Answer.json(
+        return Response.json(
             CapabilityStatement.json(
                 directory: CareDirectory.types, links: CareDirectory.links,
                 baseURL: call.origin + "/directory", softwareVersion: configuration.version,

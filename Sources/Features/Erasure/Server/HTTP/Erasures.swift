@@ -32,7 +32,7 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// One erasure, whatever became of it.
@@ -44,7 +44,7 @@ extension Handlers {
         }
         var writer = JSONWriter(capacityBytes: 2_048)
         write(erasure, id, to: &writer)
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     /// The records that an erasure of one record or of a patient takes. With a ground, only where
@@ -68,13 +68,13 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     func erasureCertificate(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
         let bytes = try await node.certificates.certificate(try erasureID(call))
-        return Answer.bytes(bytes, mediaType: Answer.octets)
+        return Response.bytes(bytes, mediaType: Response.octets)
     }
 
     /// This node's word, signed now, on what it has of the versions that a certificate names.
@@ -85,9 +85,9 @@ extension Handlers {
             throw NodeError(
                 .badRequest, "a nonce is missing", hint: "nonce=32 random lowercase hex digits")
         }
-        return Answer.bytes(
+        return Response.bytes(
             try await node.certificates.answer(try erasureID(call), nonce: nonce),
-            mediaType: Answer.octets)
+            mediaType: Response.octets)
     }
 
     private func erasureID(_ call: Call) throws -> Digest {

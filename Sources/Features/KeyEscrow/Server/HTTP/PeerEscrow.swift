@@ -32,7 +32,7 @@ extension PeerResponder {
         case .settle:
             let kept = try await bytes(request, limitBytes: Identifier.size)
             let receipt = try holdings.settle(kept, for: peer.member)
-            return Answer.bytes(receipt, mediaType: Answer.protobuf)
+            return Response.bytes(receipt, mediaType: Response.protobuf)
         case .set:
             let set = try await bytes(request, limitBytes: EscrowLimit.setBytes)
             // One may end those of all patients, for minutes.
@@ -40,10 +40,10 @@ extension PeerResponder {
         case .emergency:
             let asked = try await bytes(request, limitBytes: EscrowLimit.messageBytes)
             let answer = try await node.access.emergencies.givePart(asked, to: peer, holdings)
-            return Answer.bytes(answer, mediaType: Answer.protobuf)
+            return Response.bytes(answer, mediaType: Response.protobuf)
         case .request, .file: break
         }
-        return Answer.empty(.noContent)
+        return Response.empty(.noContent)
     }
 
     /// Runs what blocks on the disk: of a member one at a time, and nobody else waits for it.
@@ -59,7 +59,7 @@ extension PeerResponder {
         let asked = try await bytes(request, limitBytes: EscrowLimit.messageBytes)
         let holdings = node.escrowHoldings
         let answer = path == .file ? try holdings.piece(asked) : try holdings.answer(asked)
-        return Answer.bytes(answer, mediaType: Answer.octets)
+        return Response.bytes(answer, mediaType: Response.octets)
     }
 
     private func bytes(_ request: Request, limitBytes: Int) async throws -> [UInt8] {

@@ -16,7 +16,7 @@ extension Handlers {
         let patients = try reader.request.own.compactMap { try node.reference(ofSubject: $0) }
             .sorted()
         let page = await page(call, title: "Inbox", kind: "inbox")
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("h1", "Inbox")
                 html.element(

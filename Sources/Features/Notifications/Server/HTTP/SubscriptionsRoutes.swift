@@ -29,13 +29,13 @@ extension Handlers {
             let numbers = try eventNumbers(parameters)
             let known = try node.subscriptions.one(call.argument(0), of: person)
             let events = try node.subscriptions.events(of: known, numbers, for: try reader(call))
-            return Answer.json(
+            return Response.json(
                 SubscriptionDocument.message(.query, known, events), isFHIR: true)
         case "subscriptionStatus", "subscriptionStatusByPost":
             // They choose among several: the backport has them ignored where one is named.
             try parameters.requireOnly(["id", "status"])
             let known = try node.subscriptions.one(call.argument(0), of: person)
-            return Answer.json(SubscriptionDocument.message(.status, known), isFHIR: true)
+            return Response.json(SubscriptionDocument.message(.status, known), isFHIR: true)
         default: try parameters.requireOnly([])
         }
         switch call.operation {
@@ -49,13 +49,13 @@ extension Handlers {
                         fullUrl: url(known, call), resource: SubscriptionDocument.json(known),
                         searchMode: .match))
             }
-            return Answer.json(bundle.finish(), isFHIR: true)
+            return Response.json(bundle.finish(), isFHIR: true)
         case "endSubscription":
             try node.subscriptions.end(call.argument(0), of: person)
-            return Answer.empty(.noContent)
+            return Response.empty(.noContent)
         default:
             let known = try node.subscriptions.one(call.argument(0), of: person)
-            return Answer.json(SubscriptionDocument.json(known), isFHIR: true)
+            return Response.json(SubscriptionDocument.json(known), isFHIR: true)
         }
     }
 
@@ -78,7 +78,7 @@ extension Handlers {
             subject = try node.subject(ofPatient: draft.filter.patient)
         }
         let known = try node.subscriptions.add(draft, about: subject, by: reader.request)
-        return Answer.json(
+        return Response.json(
             SubscriptionDocument.json(known), status: .created, isFHIR: true,
             headers: [.location: url(known, call)])
     }

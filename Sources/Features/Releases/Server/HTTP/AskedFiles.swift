@@ -21,7 +21,7 @@ extension Handlers {
         }
         let sorted = requests.filter(\.asked.awaitsYou) + requests.filter { !$0.asked.awaitsYou }
         let page = await page(call, title: "Release requests", kind: "releases")
-        return Answer.page(
+        return Response.page(
             page.html { html in
                 html.element("h1", "File release requests")
                 html.element(

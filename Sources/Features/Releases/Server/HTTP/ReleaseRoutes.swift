@@ -34,7 +34,7 @@ extension Handlers {
         writer.member("terms", "\(terms)")
         writer.member("holder", "\(node.identity.member)")
         writer.endObject()
-        return Answer.json(writer.bytes, status: .created, isFHIR: false)
+        return Response.json(writer.bytes, status: .created, isFHIR: false)
     }
 
     /// POST /api/v1/releases/{id}: the file, once.
@@ -45,9 +45,9 @@ extension Handlers {
             throw NodeError(.notFound, "invalid release id", hint: "expected 64 hexadecimal digits")
         }
         let file = try await node.access.releases.open(id, by: try reader(call).request)
-        return Answer.file(
+        return Response.file(
             mediaType: Envelope.mediaType, status: .ok, headers: [:],
-            body: transfer(Answer.stream(file, lengthBytes: file.lengthBytes), call))
+            body: transfer(Response.stream(file, lengthBytes: file.lengthBytes), call))
     }
 
     /// GET /api/v1/releases: what the caller asked for, and what they are asked about.
@@ -63,7 +63,7 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     private func write(_ request: FileRequest, to writer: inout JSONWriter) {

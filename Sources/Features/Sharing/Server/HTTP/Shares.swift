@@ -23,7 +23,7 @@ extension Handlers {
         }
         writer.endArray()
         writer.endObject()
-        return Answer.json(writer.bytes, isFHIR: false)
+        return Response.json(writer.bytes, isFHIR: false)
     }
 
     private func write(
@@ -39,7 +39,7 @@ extension Handlers {
         let basis = try node.engine.state.basis(id)?.opened.kind
         let isDuty = basis == AccessRule.Kind.duty.rawValue
         // The grantee sees for itself whom a share is about.
-        if let subject = try node.sharing.giver.reference(of: share),
+        if let subject = try node.sharing.sender.reference(of: share),
             try (isDuty ? reader.demanded(by: id) : reader).knows(subject)
         {
             writer.member("subject", subject)
@@ -79,7 +79,7 @@ extension Handlers {
         let patient = try reader.named(subject, type: "Patient")
         for name in names { try reader.named(name) }
         try node.access.requireMayShare(patient, by: try call.requireCaller())
-        let prepared = try node.sharing.giver.prepare(subject: subject, records: names)
+        let prepared = try node.sharing.sender.prepare(subject: subject, records: names)
         var writer = JSONWriter()
         writer.beginObject()
         writer.key("handles")
@@ -91,6 +91,6 @@ extension Handlers {
         writer.key("records")
         writer.integer(names.isEmpty ? try reader.count(ofPatient: patient) : prepared.count)
         writer.endObject()
-        return Answer.json(writer.bytes, status: .created, isFHIR: false)
+        return Response.json(writer.bytes, status: .created, isFHIR: false)
     }
 }

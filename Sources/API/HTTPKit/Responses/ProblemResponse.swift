@@ -7,7 +7,7 @@ package import NodeSupport
 
 /// Turns what went wrong into an answer. Nothing of an unknown error but its type leaves, and that
 /// only into the log, under the request's id.
-package enum ProblemAnswer {
+package enum ProblemResponse {
     package static func response(
         _ error: any Error, isFHIR: Bool, requestID: String, observer: RequestObserver
     ) -> Response {
@@ -42,7 +42,7 @@ package enum ProblemAnswer {
             headers[.cairnRecord] = existing.record
             headers[.cairnVersion] = String(existing.version)
         }
-        return Answer.json(
+        return Response.json(
             bytes(error, isFHIR: isFHIR), status: ProblemTable.status(error.code), isFHIR: isFHIR,
             headers: headers)
     }

@@ -3,7 +3,7 @@ import Synchronization
 import Vault
 
 /// What the answer to one request may hold of records in memory.
-package final class AnswerMemoryBudget: Sendable {
+package final class ResponseMemoryBudget: Sendable {
     /// Waits until there is room for all that the request holds by then, beside other answers.
     package typealias Make = @Sendable (_ bytes: Int) async throws -> Void
 
@@ -32,14 +32,14 @@ package final class AnswerMemoryBudget: Sendable {
 
     private func add(_ bytes: Int) throws -> Int {
         let all = taken.withLock { taken -> Int? in
-            guard taken == 0 || taken + bytes <= AnswerMemoryBudget.bytesMax else { return nil }
+            guard taken == 0 || taken + bytes <= ResponseMemoryBudget.bytesMax else { return nil }
             taken += bytes
             return taken
         }
         guard let all else {
             throw NodeError(
                 .tooLarge,
-                "the response would exceed \(AnswerMemoryBudget.bytesMax >> 20) MiB",
+                "the response would exceed \(ResponseMemoryBudget.bytesMax >> 20) MiB",
                 hint: "send this as a separate request")
         }
         return all
@@ -49,14 +49,14 @@ package final class AnswerMemoryBudget: Sendable {
 extension Records {
     /// How many of these, from the first on, fit into one answer: a page ends there, and the next
     /// one goes on. One always does.
-    package func fitting(_ rows: [VersionRow], _ room: AnswerMemoryBudget?) async throws -> Int {
+    package func fitting(_ rows: [VersionRow], _ room: ResponseMemoryBudget?) async throws -> Int {
         guard rows.count > 1 || room?.isShared == true else { return rows.count }
         // Whether one is a file its sidecar says: else they would be fetched one after the other.
         if rows.first?.type == "Binary" { await bring(rows.filter { !$0.deleted }) }
         var (count, bytes) = (0, 0)
         for row in rows {
             let size = await sizeBytes(row)
-            if count > 0, bytes + size > AnswerMemoryBudget.bytesMax { break }
+            if count > 0, bytes + size > ResponseMemoryBudget.bytesMax { break }
             count += 1
             bytes += size
         }
@@ -69,8 +69,8 @@ extension Records {
         if row.type == "Binary" {
             let sidecar = try? Sidecar(bytes: try await vault.openSidecar(row.locator))
             // The bytes of a file come by themselves.
-            if sidecar?.form.isFile ?? true { return AnswerMemoryBudget.resourceBytes }
+            if sidecar?.form.isFile ?? true { return ResponseMemoryBudget.resourceBytes }
         }
-        return AnswerMemoryBudget.resourceBytes + ((try? vault.contentSize(row.locator)) ?? 0)
+        return ResponseMemoryBudget.resourceBytes + ((try? vault.contentSize(row.locator)) ?? 0)
     }
 }

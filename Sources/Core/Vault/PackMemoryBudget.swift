@@ -2,12 +2,12 @@ import Synchronization
 
 /// A bounded number of places for packs in memory. Whoever finds none free waits in line, for a
 /// while.
-final class PackRoom: Sendable {
+final class PackMemoryBudget: Sendable {
     /// A place that is held until this is let go.
     final class Place: Sendable {
-        private let room: PackRoom
+        private let room: PackMemoryBudget
 
-        fileprivate init(_ room: PackRoom) { self.room = room }
+        fileprivate init(_ room: PackMemoryBudget) { self.room = room }
 
         deinit { room.leave() }
     }

@@ -14,7 +14,7 @@ import Synchronization
 ///
 /// One person has half of it at most: who asks for many and reads none keeps nobody out. In an
 /// emergency nobody waits for others' answers.
-package final class AnswerBudget: Sendable {
+package final class ResponseMemoryBudget: Sendable {
     private let capacity: Int
     fileprivate let waitSeconds: Int
     /// By person.
@@ -63,14 +63,15 @@ package final class AnswerLease: Sendable {
         var end: ContinuousClock.Instant?
     }
 
-    private let budget: AnswerBudget
+    private let budget: ResponseMemoryBudget
     private let person: Identifier
     private let isUrgent: @Sendable () -> Bool
     private let state = Mutex(State())
 
     /// - Parameter isUrgent: whether the person reads in an emergency at this moment.
     init(
-        _ budget: AnswerBudget, for person: Identifier, isUrgent: @escaping @Sendable () -> Bool
+        _ budget: ResponseMemoryBudget, for person: Identifier,
+        isUrgent: @escaping @Sendable () -> Bool
     ) {
         self.budget = budget
         self.person = person
@@ -86,7 +87,7 @@ package final class AnswerLease: Sendable {
     ///
     /// - Throws: `NodeError.busy` where no room came free in time.
     package func reserve(_ bytes: Int) async throws {
-        guard bytes > AnswerMemoryBudget.smallBytes else { return }
+        guard bytes > ResponseMemoryBudget.smallBytes else { return }
         while !take(bytes) {
             guard mayWait() else {
                 throw NodeError(
@@ -119,7 +120,7 @@ package final class AnswerLease: Sendable {
 
     /// Holds what is in memory by now: how large an answer is, is not always known before.
     fileprivate func keep(_ bytes: Int) {
-        let bytes = bytes > AnswerMemoryBudget.smallBytes ? bytes : 0
+        let bytes = bytes > ResponseMemoryBudget.smallBytes ? bytes : 0
         state.withLock { state in
             budget.add(bytes - state.held, for: person)
             state.held = bytes
@@ -143,7 +144,7 @@ extension Handlers {
             response.body = transfer(response.body, call)
             return response
         }
-        guard let lease = call.sight.lease, size > AnswerMemoryBudget.smallBytes else {
+        guard let lease = call.sight.lease, size > ResponseMemoryBudget.smallBytes else {
             return response
         }
         let body = transfer(response.body, call)
@@ -161,7 +162,7 @@ private struct HoldingWriter: ResponseBodyWriter {
 
     mutating func write(_ buffer: ByteBuffer) async throws {
         lease.keep(buffer.readableBytes)
-        try await Answer.write(buffer, to: &writer, on: channel)
+        try await Response.write(buffer, to: &writer, on: channel)
     }
 
     func finish(_ trailingHeaders: HTTPFields?) async throws {
@@ -170,13 +171,13 @@ private struct HoldingWriter: ResponseBodyWriter {
     }
 }
 
-extension Answer {
+extension Response {
     /// Writes a part of a body. Of a large one, nearly all has left this process when this returns:
     /// a writer alone takes any amount at once. Whoever takes nothing for a minute is cut off.
     package static func write(
         _ bytes: ByteBuffer, to writer: inout any ResponseBodyWriter, on channel: any Channel
     ) async throws {
-        guard bytes.readableBytes > AnswerMemoryBudget.smallBytes else {
+        guard bytes.readableBytes > ResponseMemoryBudget.smallBytes else {
             return try await writer.write(bytes)
         }
         var rest = bytes

@@ -2,8 +2,8 @@ package import HTTPTypes
 package import Hummingbird
 import NIOCore
 
-/// Builds answers with the headers that every one of them carries.
-package enum Answer {
+/// Builds responses with the headers that every one of them carries.
+extension Response {
     static let fhirJSON = "application/fhir+json; charset=utf-8"
     static let json = "application/json; charset=utf-8"
     package static let protobuf = "application/x-protobuf"

@@ -4,7 +4,7 @@ import FHIR
 import LedgerCore
 
 /// A checked certificate for a person or a script.
-enum ErasureTelling {
+enum ErasureOutput {
     /// Records printed without `--json`; all of them go into the JSON.
     private static let recordsMax = 100
 

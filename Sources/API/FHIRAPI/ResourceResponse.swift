@@ -7,7 +7,7 @@ import LedgerCore
 package import RecordStore
 
 /// Answers that carry one version of a resource, and the headers that name it.
-package enum ResourceAnswer {
+package enum ResourceResponse {
     static func headers(_ row: VersionRow) -> HTTPFields {
         var headers = HTTPFields()
         headers[.eTag] = row.etag
@@ -35,9 +35,9 @@ package enum ResourceAnswer {
     private static func answer(_ stored: StoredVersion, _ call: Call) throws -> Response {
         let headers = headers(stored.row)
         if Conditions.isUnchanged(stored.row, call) {
-            return Answer.empty(.notModified, headers: headers)
+            return Response.empty(.notModified, headers: headers)
         }
-        return Answer.json(try json(stored), isFHIR: true, headers: headers)
+        return Response.json(try json(stored), isFHIR: true, headers: headers)
     }
 
     /// The resource as FHIR JSON. A raw file shows as a Binary without its data: that comes by

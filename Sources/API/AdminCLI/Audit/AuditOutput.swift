@@ -4,7 +4,7 @@ import FHIR
 import LedgerCore
 
 /// A comparison for a person or a script.
-enum AuditTelling {
+enum AuditOutput {
     /// Events printed without `--json`; all of them go into the JSON.
     private static let eventsMax = 100
 
