@@ -29,7 +29,7 @@ package struct GatewayServer: Service {
     private let clock: @Sendable () -> UInt64
     private let replays: ReplayGuard
     private let connections: OpenConnections
-    let answers = ResponseMemoryBudget()
+    let answers = ResponseMemoryPool()
     /// Everything that is counted; the command may make it swift-metrics' backend too.
     package let metrics: PrometheusRegistry
 

@@ -20,7 +20,7 @@ package struct Handlers: Sendable {
     package let cookie: SessionCookie
     package let authenticator: Authenticator
     package let live: LiveStreams
-    package let answers: ResponseMemoryBudget
+    package let answers: ResponseMemoryPool
     /// Room for files on their way in: a slow one holds its place in the vault for hours.
     let fileRoom = ByteBudget(
         capacity: GatewayLimits.fileBudgetBytes, waitSeconds: GatewayLimits.fileWaitSeconds)
@@ -31,7 +31,7 @@ package struct Handlers: Sendable {
         node: CairnNode, routes: RouteTable, configuration: GatewayConfiguration, audience: String,
         clock: @escaping @Sendable () -> UInt64, metrics: PrometheusRegistry, logger: Logger,
         lifecycle: GatewayLifecycle, sessions: Sessions, cookie: SessionCookie,
-        authenticator: Authenticator, live: LiveStreams, answers: ResponseMemoryBudget,
+        authenticator: Authenticator, live: LiveStreams, answers: ResponseMemoryPool,
         startedMs: UInt64
     ) {
         self.node = node

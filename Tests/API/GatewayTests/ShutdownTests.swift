@@ -166,7 +166,7 @@ import Testing
     /// Who asks for large answers and reads none fills their own share of the room alone, and who
     /// reads in an emergency waits for nobody.
     @Test func unreadAnswersKeepNobodyOut() async throws {
-        let budget = ResponseMemoryBudget(capacity: 16 << 20, waitSeconds: 0)
+        let budget = ResponseMemoryPool(capacity: 16 << 20, waitSeconds: 0)
         let (slow, other, third) = (Fresh.identifier(), Fresh.identifier(), Fresh.identifier())
         func take(
             _ bytes: Int, for person: Identifier, isUrgent: Bool = false

@@ -58,8 +58,7 @@ struct EscrowSetCommand: AsyncParsableCommand {
 
     @Flag(
         help:
-            "Also store each patient's emergency set, for break-glass access while this node is "
-            + "down."
+            "Also store each patient's emergency set, for break-glass access during an outage."
     )
     var emergencySets = false
 

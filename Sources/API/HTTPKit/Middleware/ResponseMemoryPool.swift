@@ -14,7 +14,7 @@ import Synchronization
 ///
 /// One person has half of it at most: who asks for many and reads none keeps nobody out. In an
 /// emergency nobody waits for others' answers.
-package final class ResponseMemoryBudget: Sendable {
+package final class ResponseMemoryPool: Sendable {
     private let capacity: Int
     fileprivate let waitSeconds: Int
     /// By person.
@@ -63,14 +63,14 @@ package final class AnswerLease: Sendable {
         var end: ContinuousClock.Instant?
     }
 
-    private let budget: ResponseMemoryBudget
+    private let budget: ResponseMemoryPool
     private let person: Identifier
     private let isUrgent: @Sendable () -> Bool
     private let state = Mutex(State())
 
     /// - Parameter isUrgent: whether the person reads in an emergency at this moment.
     init(
-        _ budget: ResponseMemoryBudget, for person: Identifier,
+        _ budget: ResponseMemoryPool, for person: Identifier,
         isUrgent: @escaping @Sendable () -> Bool
     ) {
         self.budget = budget
