@@ -165,7 +165,9 @@ extension EmergencyAccountTests {
         try bench.configure(["claim": "oid", "scopes": ["profile"]], claims: pairwise)
         try await bench.expect(200)
         try bench.configure(["claim": "email"], claims: #"{"email":"n1","email_verified":false}"#)
-        try await bench.expect(503, logging: "email_verified is false")
+        try await bench.expect(503, logging: "email_verified is not true")
+        try bench.configure(["claim": "email"], claims: #"{"email":"n1"}"#)
+        try await bench.expect(503, logging: "email_verified is not true")
         #expect(try await bench.node.stop().exit == 0)
     }
 

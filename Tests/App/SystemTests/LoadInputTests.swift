@@ -52,6 +52,37 @@ struct LoadInputTests {
         #expect(last.stdout.hasPrefix("1 created, 0 updated, 0 already there, 1 failed"))
     }
 
+    @Test func recordsFindTheirPatientByIdentifierInAnyOrder() async throws {
+        let bench = try await Bench.start("load")
+        let identifier = #"{"system":"urn:mrn","value":"1"}"#
+        let finding =
+            #"{"resourceType":"Observation","id":"o","status":"final","code":{"text":"x"},"#
+            + #""subject":{"identifier":\#(identifier)}}"#
+        let patient = #"{"resourceType":"Patient","id":"p","identifier":[\#(identifier)]}"#
+        let file = try bench.file("all.ndjson", finding + "\n" + patient)
+        let result = try await bench.server.run(["load", "--concurrency", "1", file])
+        #expect(result.exit == 0, "\(result)")
+        // A read enters the patient's access log only if the record is theirs.
+        #expect(try await bench.client.get("/fhir/Observation/o").status == 200)
+        let log = try await bench.client.get("/fhir/AuditEvent?patient=p")
+        #expect(log.entries.description.contains("Observation/o"), "\(log)")
+    }
+
+    @Test func aRetryRepeatsNoDeletion() async throws {
+        let bench = try await Bench.start("load")
+        let entries = [
+            #"{"request":{"method":"DELETE","url":"Patient/p"}}"#,
+            Sample.entry("POST", "Encounter", Self.visit(at: "ward")),
+        ]
+        let files = try [
+            bench.file("a.json", Sample.bundle("batch", entries)),
+            bench.file("b.ndjson", Self.patient("p") + "\n" + Self.site("ward")),
+        ]
+        let result = try await bench.server.run(["load"] + files)
+        #expect(result.exit == 3 && result.stderr.contains("Bundle.entry[1]"), "\(result)")
+        #expect(try await bench.client.get("/fhir/Patient/p").status == 200)
+    }
+
     @Test func brokenFilesFailWithTheirCause() async throws {
         let bench = try await Bench.start("load")
         let good = Self.patient("p")

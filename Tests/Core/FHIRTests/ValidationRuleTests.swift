@@ -135,9 +135,9 @@ import Testing
         (#"{"resourceType":"Patient","_nick":{}}"#, "Patient", "no such element: nick"),
         (
             #"{"resourceType":"Patient","Ada Byron":1}"#, "Patient",
-            "no such element (at line 1, column 27)"
+            "no such element: key number 2"
         ),
-        (#"{"resourceType":"Patient","":1}"#, "Patient", "no such element (at line 1, column 27)"),
+        (#"{"resourceType":"Patient","":1}"#, "Patient", "no such element: key number 2"),
         (
             #"{"resourceType":"Patient","managingOrganization":{"reference":"Encounter/1"}}"#,
             "Patient", "points to an Encounter; allowed"

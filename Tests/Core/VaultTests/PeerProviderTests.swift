@@ -36,7 +36,7 @@ struct PeerProviderTests {
             try await provider.put(fragments[2].name, fragments[2].bytes[...])
             Issue.record("12,000 bytes went into 10,000")
         } catch VaultError.full(let place) {
-            #expect(place == "storage backend 7, which keeps 10000 bytes for this member, not more")
+            #expect(place == "storage backend 7, whose quota for this member is 10000 bytes")
         }
         #expect(try await provider.head(fragments[2].name) == nil)
         // Others have a quota of their own.

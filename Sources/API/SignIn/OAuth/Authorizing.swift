@@ -97,7 +97,7 @@ extension Handlers {
                     html.element("p", "This application asks to do the following on your behalf:")
                     html.element("ul") { html in
                         if asked.scopes.isIdentified {
-                            html.element("li", "Know who you are")
+                            html.element("li", "See your identity")
                         }
                         for grant in asked.scopes.grants {
                             html.element("li", AskedOfPerson.words(grant, asked.name))
@@ -284,7 +284,7 @@ struct AskedOfPerson {
 
     /// Reads `{"answer": "allow"}`, or `deny`.
     static func isAllowed(body: [UInt8]) throws -> Bool {
-        guard let answer = try? JSONDocument(parsing: body).root["answer"]?.string,
+        guard let answer = try? JSONDocument(input: body).root["answer"]?.string,
             ["allow", "deny"].contains(answer)
         else {
             throw NodeError(

@@ -82,7 +82,10 @@ extension Handlers {
         guard let (secret, question) = cookie.away.held(call.head.headerFields),
             value("state") == OpenIDAttempt(secret: secret).state
         else {
-            logSignInFailure("the sign-in cookie is missing or does not match the state")
+            // Anybody can ask without a cookie, and would fill the log.
+            if cookie.away.held(call.head.headerFields) != nil {
+                logSignInFailure("the sign-in cookie does not match the state")
+            }
             throw NodeError(
                 .badRequest, "this login did not start in this browser, or took over ten minutes",
                 hint: "try again from the start page")

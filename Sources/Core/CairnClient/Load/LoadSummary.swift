@@ -21,6 +21,8 @@ package struct LoadSummary: Sendable {
 
     /// Failures that are kept to be listed at the end.
     package static let failuresKeptMax = 1_000
+    /// Failures that get a line and column: finding those scans the file each time.
+    static let failuresLocatedMax = 100
 
     package var perSecond: Double {
         seconds > 0 ? Double(created + updated + existing) / seconds : 0
@@ -30,7 +32,16 @@ package struct LoadSummary: Sendable {
     package struct Failure: Sendable {
         package let place: LoadPlace
         package let code: String
-        package let message: String
+        package fileprivate(set) var message: String
+        /// The resource as parsed from its file, until the failure is counted.
+        var source: JSONView?
+
+        /// Adds line and column to the message of a validation error.
+        mutating func locate() {
+            guard let source, let position = ResourceValidator().position(of: message, in: source)
+            else { return }
+            message += " (\(position.below(lines: place.linesAbove)))"
+        }
     }
 
     mutating func add(_ result: LoadResult) {
@@ -128,10 +139,11 @@ struct LoadResult: Sendable {
         _ place: LoadPlace, code: String, _ message: String, status: Int = 0,
         source: JSONView? = nil
     ) {
-        let position = source.flatMap { ResourceValidator().position(of: message, in: $0) }
-        let at = position.map { " (\($0.below(lines: place.linesAbove)))" } ?? ""
-        let failure = LoadSummary.Failure(place: place, code: code, message: message + at)
-        if status == 412 { deferred.append(failure) } else { failures.append(failure) }
+        if status == 412 {
+            deferred.append(.init(place: place, code: code, message: message))
+        } else {
+            failures.append(.init(place: place, code: code, message: message, source: source))
+        }
     }
 
     mutating func count(_ effect: LoadEffect) {

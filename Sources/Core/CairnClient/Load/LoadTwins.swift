@@ -23,24 +23,12 @@ actor LoadTwins {
         var last: [String: LoadPlace] = [:]
         var reader = LoadWorkReader(files)
         while let work = reader.next() {
-            guard let (place, content) = LoadTwins.content(work),
+            guard case .entry(let place, _, let content, _) = work,
                 let root = try? JSONDocument(parsing: content).root,
                 let target = Loader.target(of: root)
             else { continue }
             if !seen.insert(target.hashValue).inserted { last[target] = place }
         }
         return last
-    }
-
-    private static func content(_ work: LoadWork) -> (LoadPlace, [UInt8])? {
-        switch work {
-        case .entry(let place, _, let content, _): return (place, content)
-        case .file(let file):
-            guard let bytes = try? OpenFile(file.path).readAll(max: Loader.jsonBytesMax) else {
-                return nil
-            }
-            return (LoadPlace(file.path), ByteOrderMark.dropped(bytes))
-        case .document, .unreadable: return nil
-        }
     }
 }

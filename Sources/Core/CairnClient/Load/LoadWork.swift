@@ -3,10 +3,9 @@ import LedgerCore
 
 /// One piece of work for one worker.
 enum LoadWork: Sendable {
-    /// A bundle that is sent whole, or a lone resource.
+    /// A bundle that is sent whole.
     case file(LoadPlan.File)
-    /// A resource out of a bundle, an array or a line, with the hash of its file. `source` is the
-    /// resource in the parsed file, to locate errors.
+    /// One resource, with the hash of its file. `source` is its place in a parsed bundle or array.
     case entry(LoadPlace, file: Digest, content: [UInt8], source: JSONView?)
     case document(LoadPlan.File)
     /// What could not be read; it fails in its place.
@@ -38,7 +37,12 @@ struct LoadWorkReader {
             guard let file = files.popFirst() else { return nil }
             do throws(ClientError) {
                 switch file.kind {
-                case .batch, .transaction, .resource: return .file(file)
+                case .batch, .transaction: return .file(file)
+                case .resource:
+                    let bytes = try OpenFile(file.path).readAll(max: Loader.jsonBytesMax)
+                    return .entry(
+                        LoadPlace(file.path), file: Digest.sha256(bytes),
+                        content: ByteOrderMark.dropped(bytes), source: nil)
                 case .document: return .document(file)
                 case .bundle: entries = try LoadWorkReader.split(file)[...]
                 case .lines: lines = try NDJSONReader(file)

@@ -4,7 +4,7 @@ import LedgerCore
 extension Loader {
     static let fhirJSON = "application/fhir+json"
 
-    /// Sends a batch or transaction as it is, or a lone resource.
+    /// Sends a batch or transaction as it is.
     func send(file: LoadPlan.File) async throws -> LoadResult {
         var result = LoadResult()
         result.sizeBytes = file.sizeBytes
@@ -14,13 +14,9 @@ extension Loader {
             let bytes = try OpenFile(file.path).readAll(max: Loader.jsonBytesMax)
             let digest = Digest.sha256(bytes)
             let text = ByteOrderMark.dropped(bytes)
-            if file.kind == .resource {
-                try await send(resource: text, place: place, file: digest, into: &result)
-            } else {
-                let parsed = try JSONDocument(parsing: text).root
-                root = parsed
-                try await send(try BundleReader(parsed), text, digest, place: place, into: &result)
-            }
+            let parsed = try JSONDocument(parsing: text).root
+            root = parsed
+            try await send(try BundleReader(parsed), text, digest, place: place, into: &result)
         } catch let error as ClientError {
             result.fail(place, error, source: root)
         } catch let error as JSONError {
@@ -87,6 +83,11 @@ extension Loader {
                     source: entry.resource)
                 if status >= 500 { result.hasServerFailure = true }
             }
+        }
+        // Sent again, a deletion could remove what the load has stored since.
+        if bundle.entries.contains(where: { $0.request?.method == .delete }) {
+            result.failures += result.deferred
+            result.deferred = []
         }
     }
 

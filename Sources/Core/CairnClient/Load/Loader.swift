@@ -47,24 +47,33 @@ package struct Loader: Sendable {
         }
         var loader = self
         loader.twins = LoadTwins(plan.phases[.resources] ?? [])
-        while true {
-            let stored = run.stored
-            let paths = loader.due.map { Set($0.map(\.path)) }
-            for phase in LoadPlan.Phase.allCases where run.summary.stopped == nil {
-                let files = (plan.phases[phase] ?? []).filter { paths?.contains($0.path) ?? true }
-                let width = phase == .information ? 1 : max(options.concurrency, 1)
-                try await loader.send(files, width: width, into: &run, report: report)
+        for phase in LoadPlan.Phase.allCases {
+            let stages: [LoadStage?] = phase == .resources ? LoadStage.allCases : [nil]
+            for stage in stages {
+                let stored = run.stored
+                try await loader.send(plan, phase, stage, into: &run, report: report)
+                try await loader.retryDeferred(plan, since: stored, into: &run, report: report)
             }
-            guard !run.deferred.isEmpty else { break }
-            guard run.stored > stored, run.summary.stopped == nil else {
-                report(run.add(LoadResult(failures: run.deferred)))
-                break
-            }
-            loader.due = Set(run.deferred.map(\.place))
-            run.deferred = []
         }
+        if !run.deferred.isEmpty { report(run.add(LoadResult(failures: run.deferred))) }
         run.summary.seconds = run.seconds
         return run.summary
+    }
+
+    /// Sends the deferred places again, for as long as something new was stored since the last try.
+    private func retryDeferred(
+        _ plan: LoadPlan, since stored: Int, into run: inout Run,
+        report: @Sendable (LoadProgress) -> Void
+    ) async throws {
+        var (loader, stored) = (self, stored)
+        while !run.deferred.isEmpty, run.stored > stored, run.summary.stopped == nil {
+            stored = run.stored
+            loader.due = Set(run.deferred.map(\.place))
+            run.deferred = []
+            for phase in LoadPlan.Phase.allCases {
+                try await loader.send(plan, phase, nil, into: &run, report: report)
+            }
+        }
     }
 
     /// Whether this pass concerns a place, or the whole file that it is in.
@@ -72,16 +81,20 @@ package struct Loader: Sendable {
         due.map { $0.contains(place) || $0.contains(LoadPlace(place.path)) } ?? true
     }
 
-    /// A window of `width` pieces under way.
+    /// Sends the files of a phase, or one stage of them, several pieces at a time.
     private func send(
-        _ files: [LoadPlan.File], width: Int, into run: inout Run,
+        _ plan: LoadPlan, _ phase: LoadPlan.Phase, _ stage: LoadStage?, into run: inout Run,
         report: @Sendable (LoadProgress) -> Void
     ) async throws {
+        let paths = due.map { Set($0.map(\.path)) }
+        let files = (plan.phases[phase] ?? []).filter { paths?.contains($0.path) ?? true }
+        let width = phase == .information ? 1 : max(options.concurrency, 1)
         var reader = LoadWorkReader(files)
         try await withThrowingTaskGroup(of: LoadResult.self) { group in
             var active = 0
             while true {
                 while active < width, run.summary.stopped == nil, let work = reader.next() {
+                    guard stage == nil || stage == LoadStage(work) else { continue }
                     // A batch is sent whole again; idempotency keys cover its stored entries.
                     guard work.place.part == .whole || isDue(work.place) else { continue }
                     group.addTask { try await perform(work) }
@@ -127,6 +140,13 @@ package struct Loader: Sendable {
         var seconds: Double { (ContinuousClock.now - start) / .seconds(1) }
 
         mutating func add(_ result: LoadResult) -> LoadProgress {
+            var result = result
+            for index in result.failures.indices {
+                if summary.failed + index < LoadSummary.failuresLocatedMax {
+                    result.failures[index].locate()
+                }
+                result.failures[index].source = nil
+            }
             summary.add(result)
             if summary.stopped == nil { summary.stopped = result.stops }
             deferred += result.deferred

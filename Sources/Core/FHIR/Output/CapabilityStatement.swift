@@ -195,7 +195,7 @@ package enum CapabilityStatement {
                 "documentation",
                 "A body of any type but application/fhir+json is stored as a file, as it is; "
                     + "in a Bundle it comes without its data, tagged SUBSETTED. If-None-Exist "
-                    + "holds only for a Binary in FHIR JSON.")
+                    + "applies only to a Binary in FHIR JSON.")
         }
         write(interactions: interactions, to: &writer)
         writer.member("versioning", "versioned")

@@ -211,11 +211,11 @@ package struct SensitivityTable: Sendable {
                 Malformed(line: index + 1, reason: reason)
             }
             guard SensitivityRules.classes.contains(name) else {
-                throw malformed("\(name) is no class of sensitive data")
+                throw malformed("\(name) is not a sensitivity class")
             }
-            guard words.count > 2 else { throw malformed("it names no codes") }
+            guard words.count > 2 else { throw malformed("expected codes after the code system") }
             let urls = SensitivityTable.urls(words[1])
-            guard !urls.isEmpty else { throw malformed("\(words[1]) is no code system") }
+            guard !urls.isEmpty else { throw malformed("\(words[1]) is not a known code system") }
             for url in urls { add(words[2...], to: url, name) }
         }
     }

@@ -53,7 +53,8 @@ struct ValidationPass {
             return report(.invalid, "resourceType is missing or not a string")
         }
         guard let type = definitions.resourceTypeNumber(name) else {
-            return report(.invalid, definitions.unknownTypeMessage(name))
+            let message = definitions.unknownTypeMessage(name)
+            return report(.invalid, message)
         }
         validateResource(index, type: type, isContained: isContained)
     }
@@ -71,10 +72,14 @@ struct ValidationPass {
         var hasContent = definition.isResource || type == definitions.wellKnown.element
         if Int(object.next) == index + 1, !definition.isResource { hasContent = false }
         var at = index + 1
+        var number = 0
         while at < Int(object.next) {
             let value = at + 1
+            number += 1
             current = at
-            if let element = lookUp(at, type: type, isResource: definition.isResource) {
+            if let element = lookUp(
+                at, number: number, type: type, isResource: definition.isResource)
+            {
                 hasContent = hasContent || !isID(element)
                 validateMember(element, key: at, of: index, seen: &seen)
             } else {
@@ -96,7 +101,7 @@ struct ValidationPass {
 
     /// The definition of a member's key; nil for `resourceType`, and with a finding where unknown.
     /// A name written with escapes counts as unknown: no FHIR name needs any.
-    private mutating func lookUp(_ key: Int, type: UInt16, isResource: Bool) -> Int? {
+    private mutating func lookUp(_ key: Int, number: Int, type: UInt16, isResource: Bool) -> Int? {
         if isResource, view(key).isString("resourceType") { return nil }
         let range = nameRange(key)
         if let symbol = definitions.symbols.find(document.bytes, range) {
@@ -108,20 +113,20 @@ struct ValidationPass {
             report(.invalid, "\(owner) has no element \(name)")
         } else {
             let owner = definitions.types[Int(type)].name
-            let pass = self
-            report(.invalid, "\(owner) has no such element\(pass.unknownName(key))")
+            let name = unknownName(key) ?? "key number \(number)"
+            report(.invalid, "\(owner) has no such element: \(name)")
         }
         return nil
     }
 
-    /// The name of an unknown element if it looks like one, else its place: a key may hold anything,
-    /// a patient's data too.
-    private func unknownName(_ key: Int) -> String {
+    /// The name of an unknown element if it looks like one: a key may hold anything, a patient's
+    /// data too.
+    private func unknownName(_ key: Int) -> String? {
         let name = document.bytes[nameRange(key)]
         guard (1...64).contains(name.count), name.allSatisfy(ASCII.isAlphanumeric) else {
-            return " (at \(TextPosition(of: Int(node(key).start), in: document.bytes)))"
+            return nil
         }
-        return ": " + String(decoding: name, as: UTF8.self)
+        return String(decoding: name, as: UTF8.self)
     }
 
     /// Only primitives have a companion (`_birthDate`).

@@ -117,8 +117,8 @@ package struct OpenIDProvider: Decodable, Sendable {
                 madeAt - signedInAt <= secondsMax, "auth_time shows no fresh authentication")
         }
         try require(
-            accountClaim != "email" || all["email_verified"]?.text != "false",
-            "email_verified is false")
+            accountClaim != "email" || all["email_verified"]?.text == "true",
+            "email_verified is not true")
         guard let account = all[accountClaim]?.text else {
             throw Rejection(reason: "the ID token has no string claim \(accountClaim)")
         }

@@ -71,7 +71,7 @@ package final class HostedFragments: Sendable {
             return HostedReply(.full("whose disk has no space left"))
         }
         guard try await place.put(name, fragment, quotaBytes: quotaBytes) else {
-            return HostedReply(.full("which keeps \(quotaBytes) bytes for this member, not more"))
+            return HostedReply(.full("whose quota for this member is \(quotaBytes) bytes"))
         }
         return HostedReply(.done([]))
     }

@@ -24,16 +24,19 @@ final class BreakGlassMailQueue: Sendable {
     private let folder: String
     private let seal: AccessSeal
     private let items = Mutex<[Identifier: Item]>([:])
+    /// Whether a stored queue could not be read, so that its mail is lost.
+    let wasDamaged: Bool
     private var path: String { "\(folder)/\(Self.fileName)" }
 
     /// Loads the queue. A damaged file does not keep the node from starting.
     init(folder: String, seal: AccessSeal) {
         self.folder = folder
         self.seal = seal
-        guard let sealed = try? FileSystem.read(path, limitBytes: Self.fileBytesMax),
-            let bytes = try? seal.open(sealed, number: Self.sealNumber)
-        else { return }
-        for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n") {
+        let path = "\(folder)/\(Self.fileName)"
+        let bytes = try? seal.open(
+            FileSystem.read(path, limitBytes: Self.fileBytesMax), number: Self.sealNumber)
+        wasDamaged = bytes == nil && FileSystem.exists(path)
+        for line in String(decoding: bytes ?? [], as: UTF8.self).split(separator: "\n") {
             let fields = line.split(separator: " ").map(String.init)
             guard fields.count == 2, let record = Identifier(hex: fields[0]),
                 let untilMs = UInt64(fields[1])

@@ -57,6 +57,7 @@ package final class Subscriptions: Sendable {
         folder = access.directory.notices
         seal = AccessSeal(access.identity)
         breakGlassMail = BreakGlassMailQueue(folder: folder, seal: seal)
+        if breakGlassMail.wasDamaged { countDroppedMail() }
         guard FileSystem.exists(folder) else { return }
         let isRestored = FileSystem.exists(Subscriptions.restored(folder))
         for name in try FileSystem.names(in: folder) {

@@ -41,10 +41,10 @@ extension ReleaseContract {
         let standing =
             switch release.standing {
             case .pending: "waits for approval"
-            case .run: release.givenMs == 0 ? "approved" : "handed out"
+            case .run: release.givenMs == 0 ? "approved" : "delivered"
             case .refused: "refused"
-            case .unspecified, .UNRECOGNIZED: "of unknown standing"
+            case .unspecified, .UNRECOGNIZED: "status unknown"
             }
-        return "asked of member \(Hex.encode(release.asked.holder)), \(standing)"
+        return "requested from member \(Hex.encode(release.asked.holder)), \(standing)"
     }
 }
