@@ -15,9 +15,8 @@ help:
 	@echo "make format   format all Swift files"
 	@echo "make clean    remove what was built; ./data stays"
 
-run:
-	@Scripts/build.sh --debug
-	@.build-debug/debug/cairn demo
+run: build
+	@.build/release/cairn demo
 
 check:
 	@Scripts/check.sh

@@ -9,13 +9,13 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
     .enableUpcomingFeature("InternalImportsByDefault"),
-    // `make soak` builds in release, and tests look inside.
+    // `make test` builds in release, and tests look inside.
     .unsafeFlags(["-enable-testing"]),
     // Swift 6.3.1 checks its own optimiser and stops at sound classes with a Mutex in them.
     .unsafeFlags(["-Xfrontend", "-disable-sil-ownership-verifier"]),
 ]
 
-/// For code that works byte by byte, which is too slow for the demo and the tests otherwise.
+/// For code that works byte by byte, which would slow down every test of `make check`.
 let alwaysOptimised =
     strict + [
         .unsafeFlags(
@@ -217,7 +217,7 @@ let testing: [Target] = [
     // Seeds, long versions, shared data, an authenticator: what tests have in common.
     .target(
         name: "TestSupport", dependencies: ["LedgerCore"], path: "Tests/TestSupport",
-        swiftSettings: strict),
+        swiftSettings: alwaysOptimised),
     // Nodes in the tests' own process, with all features.
     .target(
         name: "NodeTestSupport", dependencies: ["TestSupport", "CairnServer", "SampleData"],

@@ -1,13 +1,10 @@
 #!/usr/bin/env bash
-# Checks the format, builds program and tests, and runs all tests. The soak is optimised.
+# Checks the format, builds program and tests in one configuration, and runs all tests.
 #
 # TEST_FILTER=REGEX runs only the tests whose names match.
 set -uo pipefail
 cd "$(dirname "$0")/.."
 . Scripts/build-flags
-build_flags=("${debug_flags[@]}")
-[ -z "${CAIRN_SOAK:-}" ] || build_flags=("${release_flags[@]}")
-mkdir -p .build
 step() { printf '\n== %s (%ds)\n' "$1" "$SECONDS"; }
 
 Scripts/check-swift.sh || exit 1
@@ -62,6 +59,7 @@ divided() {
 # processes, which mostly wait: with the lowest priority it takes what they leave of two cores. A
 # process group of its own, to be ended whole.
 fuzz() {
+    mkdir -p .build
     set -m
     nice -n 19 Tests/Fuzzing/run.sh "$1" </dev/null >.build/fuzz.out 2>&1 &
     fuzzing=$!

@@ -25,14 +25,14 @@ struct FuzzPackage {
         var products: [Substring: String] = [:]
         let product = #/let(\w+):Target\.Dependency=\.product\(name:"(\w+)"/#
         for found in text.matches(of: product) { products[found.1] = String(found.2) }
-        let target = #/(room|\.target)\((?:name:)?"(\w+)",\[([^\]]*)\](?:,path:"([^"]+)")?/#
+        let target = #/(shared|\.target)\((?:name:)?"(\w+)",\[([^\]]*)\](?:,path:"([^"]+)")?/#
         targets = text.matches(of: target).map { found in
             let given = found.3.split(separator: ",")
-            let place = found.4 ?? (found.1 == "room" ? "Core/\(found.2)"[...] : found.2)
+            let place = found.4 ?? (found.1 == "shared" ? "Core/\(found.2)"[...] : found.2)
             return Target(
                 name: String(found.2),
                 modules: Set(given.map { products[$0] ?? $0.filter { $0 != "\"" } }),
-                folder: "\(found.1 == "room" ? "Sources" : "Tests/Fuzzing")/\(place)")
+                folder: "\(found.1 == "shared" ? "Sources" : "Tests/Fuzzing")/\(place)")
         }
     }
 
@@ -40,8 +40,8 @@ struct FuzzPackage {
     func findings(in files: [SourceFile]) -> [Finding] {
         targets.flatMap { target -> [Finding] in
             let own = files.filter(target.holds)
-            let room = files.filter { $0.target == target.name }
-            let absent = Set(room.filter { !target.holds($0) }.flatMap(FuzzPackage.types))
+            let own = files.filter { $0.target == target.name }
+            let absent = Set(own.filter { !target.holds($0) }.flatMap(FuzzPackage.types))
                 .subtracting(own.flatMap(FuzzPackage.types))
             return own.flatMap { file -> [Finding] in
                 let code = SwiftCode(blanked: file.code)

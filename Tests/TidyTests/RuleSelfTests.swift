@@ -169,8 +169,8 @@ struct RuleSelfTests {
         let package = FuzzPackage(
             """
             let crypto: Target.Dependency = .product(name: "Crypto", package: "swift-crypto")
-            room("LedgerCore", [crypto]),
-            room(
+            shared("LedgerCore", [crypto]),
+            shared(
                 "CairnClient", ["LedgerCore", crypto],
                 path: "Core/CairnClient/Proof"),
             .target(

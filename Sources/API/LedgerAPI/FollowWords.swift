@@ -25,8 +25,8 @@ package enum FollowWords {
     /// That the newest block is dated so far ahead that this node cosigns nothing.
     static func ahead(_ ms: UInt64) -> String {
         "the newest block is dated \(ms / 1_000) s ahead of this machine's clock: until then "
-            + "this member does not cosign, and writes may not become final; compare the clock with "
-            + "the ordering node's"
+            + "this member does not cosign, and writes may not become final; compare the clock "
+            + "with the ordering node's"
     }
 
     /// That a timestamp is late, and why.

@@ -138,22 +138,22 @@ struct NodeService: Service {
                 logger.critical(
                     "\(halted.message)", metadata: ["hint": "\(halted.hint ?? "")"])
             }
-            let waits = node.engine.isWaitingForSpace
-            if waits != waited {
-                waited = waits
-                if waits {
-                    logger.error(
-                        "no disk space for the ordering node's next block",
-                        metadata: [
-                            "hint": "free space on this disk; the node resumes automatically"
-                        ])
-                } else {
-                    logger.notice("disk space for blocks is available again")
-                }
-            }
+            logDiskSpace(&waited)
             try? await Task.sleep(for: .milliseconds(200))
         }
         tellOrphans(&collected, &problem)
+    }
+
+    private func logDiskSpace(_ waited: inout Bool) {
+        guard node.engine.isWaitingForSpace != waited else { return }
+        waited.toggle()
+        if waited {
+            logger.error(
+                "no disk space for the ordering node's next block",
+                metadata: ["hint": "free space on this disk; the node resumes automatically"])
+        } else {
+            logger.notice("disk space for blocks is available again")
+        }
     }
 
     private func tellOrphans(_ before: inout OrphanCollector.Tally, _ problem: inout String?) {

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 /// `cairn bench` measures; here only that each name runs and says what it promises. How fast it is
@@ -36,12 +37,14 @@ import Testing
         ],
     ]
 
-    @Test(arguments: [
-        ["ledger"], ["ledger", "--prefill", "5000"], ["catchup"], ["load"], ["submit"],
-        ["submit", "--single"], ["read"], ["read", "--ledger"], ["vault-put"], ["vault-get"],
-        ["vault-repair"], ["file"], ["vault-small"], ["vault-share"], ["vault-erase"],
-        ["receipts"], ["decision"], ["timing"],
-    ])
+    private static let usual = [["ledger"], ["load"], ["read"], ["vault-small"]]
+    private static let soaked = [
+        ["ledger", "--prefill", "5000"], ["catchup"], ["submit"], ["submit", "--single"],
+        ["read", "--ledger"], ["vault-put"], ["vault-get"], ["vault-repair"], ["file"],
+        ["vault-share"], ["vault-erase"], ["receipts"], ["decision"], ["timing"],
+    ]
+
+    @Test(arguments: usual + (Soak.isOn ? soaked : []))
     func everyNameGivesAFigureAndItsBound(_ arguments: [String]) async throws {
         let result = try await CairnBinary.run(["bench", "--seconds", "1", "--json"] + arguments)
         #expect(result.exit == 0, "\(result.stderr)")

@@ -22,8 +22,10 @@ struct CrashPointTests {
         "after-reporting",
     ]
 
-    static let cases: [(String, Writer.Kind)] = names.flatMap { name in
-        [(name, .create), (name, .transaction), (name, .binary)]
+    /// The soak tries each kind of write at each place; a usual run takes the kinds in turn.
+    static let cases: [(String, Writer.Kind)] = names.enumerated().flatMap { index, name in
+        let kinds: [Writer.Kind] = [.create, .transaction, .binary]
+        return (Soak.isOn ? kinds : [kinds[index % kinds.count]]).map { (name, $0) }
     }
 
     @Test func everyPlaceIsTried() throws {

@@ -175,7 +175,7 @@ struct NetworkEscrowTests {
         let both = try await CairnBinary.run([
             "escrow", "offline-key", "create", "--out", path, "--public", path,
         ])
-        #expect(both.exit == 2 && both.stderr.contains("would be overwritten"), "\(both)")
+        #expect(both.exit == 2 && both.stderr.contains("contains secret keys"), "\(both)")
         let text = try String(contentsOfFile: path, encoding: .utf8)
         #expect(text.hasPrefix("-----BEGIN CAIRN OFFLINE KEY-----"))
     }
