@@ -217,7 +217,7 @@ let testing: [Target] = [
     // Seeds, long versions, shared data, an authenticator: what tests have in common.
     .target(
         name: "TestSupport", dependencies: ["LedgerCore"], path: "Tests/TestSupport",
-        swiftSettings: alwaysOptimised),
+        swiftSettings: strict),
     // Nodes in the tests' own process, with all features.
     .target(
         name: "NodeTestSupport", dependencies: ["TestSupport", "CairnServer", "SampleData"],
