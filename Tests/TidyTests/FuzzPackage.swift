@@ -40,8 +40,8 @@ struct FuzzPackage {
     func findings(in files: [SourceFile]) -> [Finding] {
         targets.flatMap { target -> [Finding] in
             let own = files.filter(target.holds)
-            let own = files.filter { $0.target == target.name }
-            let absent = Set(own.filter { !target.holds($0) }.flatMap(FuzzPackage.types))
+            let all = files.filter { $0.target == target.name }
+            let absent = Set(all.filter { !target.holds($0) }.flatMap(FuzzPackage.types))
                 .subtracting(own.flatMap(FuzzPackage.types))
             return own.flatMap { file -> [Finding] in
                 let code = SwiftCode(blanked: file.code)
