@@ -52,7 +52,8 @@ struct LoadInputTests {
         #expect(last.stdout.hasPrefix("1 created, 0 updated, 0 already there, 1 failed"))
     }
 
-    @Test func recordsFindTheirPatientByIdentifierInAnyOrder() async throws {
+    /// A record that names its patient by identifier belongs to nobody if it is stored first.
+    @Test func patientsAreStoredBeforeTheirRecords() async throws {
         let bench = try await Bench.start("load")
         let identifier = #"{"system":"urn:mrn","value":"1"}"#
         let finding =
@@ -62,16 +63,19 @@ struct LoadInputTests {
         let file = try bench.file("all.ndjson", finding + "\n" + patient)
         let result = try await bench.server.run(["load", "--concurrency", "1", file])
         #expect(result.exit == 0, "\(result)")
-        // A read enters the patient's access log only if the record is theirs.
-        #expect(try await bench.client.get("/fhir/Observation/o").status == 200)
-        let log = try await bench.client.get("/fhir/AuditEvent?patient=p")
-        #expect(log.entries.description.contains("Observation/o"), "\(log)")
+        var times: [String] = []
+        for path in ["Patient/p", "Observation/o"] {
+            let object = try await bench.client.get("/fhir/\(path)").object
+            let meta = object["meta"] as? [String: Any]
+            times.append(try #require(meta?["lastUpdated"] as? String))
+        }
+        #expect(times[0] <= times[1])
     }
 
     @Test func aRetryRepeatsNoDeletion() async throws {
         let bench = try await Bench.start("load")
         let entries = [
-            #"{"request":{"method":"DELETE","url":"Patient/p"}}"#,
+            Sample.entry("DELETE", "Patient/p"),
             Sample.entry("POST", "Encounter", Self.visit(at: "ward")),
         ]
         let files = try [
@@ -87,7 +91,7 @@ struct LoadInputTests {
         let bench = try await Bench.start("load")
         let good = Self.patient("p")
         let date = "{\n \"resourceType\": \"Patient\",\n \"birthDate\": \"03/02/1980\"\n}"
-        let form = "Patient.birthDate: Not a valid date: expected YYYY-MM-DD, YYYY-MM or YYYY"
+        let form = "Patient.birthDate: Not a valid date: expected YYYY-MM-DD, YYYY-MM or YYYY (422)"
         let cases = [
             ("comment.json", "// note\n" + good, "line 1, column 1: JSON does not allow comments"),
             ("empty.json", "", "the text is empty"),
