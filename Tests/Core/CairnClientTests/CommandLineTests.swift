@@ -160,7 +160,8 @@ import Testing
         let late = ErasureCertificateCommand.late(
             CommandFailure(ClientError.server(status: 503, answer)), id, "41.cert")
         #expect(late.exit == .server)
-        #expect(late.hint == "wait; `cairn erasure certificate \(id) --out 41.cert` gets it then")
+        let command = "cairn erasure certificate \(id) --out 41.cert"
+        #expect(late.hint == "wait; then fetch the certificate with `\(command)`")
         let refused = CommandFailure(ClientError.refused(status: 409, answer))
         #expect(ErasureCertificateCommand.late(refused, id, "41.cert") == refused)
     }

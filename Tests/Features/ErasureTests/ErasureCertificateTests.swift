@@ -120,7 +120,7 @@ struct ErasureCertificateTests {
             try await certificates.answer(id, nonce: Fresh.identifier())
         }
         #expect(error?.code == .unavailable)
-        #expect(error?.message.contains("provider 3") == true)
+        #expect(error?.message.contains("backend 3") == true)
         try FileManager.default.removeItem(atPath: place)
         try FileManager.default.moveItem(atPath: place + ".away", toPath: place)
         _ = try await certificates.answer(id, nonce: Fresh.identifier())
