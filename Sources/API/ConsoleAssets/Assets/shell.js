@@ -79,7 +79,7 @@ function follow() {
       return setTimeout(follow, 60_000);
     }
     // Nor does a screen that somebody left go on showing a record.
-    if (/nobody used/.test(await answer.text())) return location.reload();
+    if (/inactive/.test(await answer.text())) return location.reload();
     set(all("signers"), "· log in again");
     document.querySelector(".head")?.setAttribute("href", "/");
   });
