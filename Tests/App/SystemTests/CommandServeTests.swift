@@ -152,7 +152,7 @@ struct CommandServeTests {
                 "serve", "--data", folder.url("data").path, "--config",
                 folder.url("config.json").path,
             ], timeoutSeconds: 20)
-        expect(result, 2, "stateHistoryBlocks is a number from 1024 to 1000000", "hint: ")
+        expect(result, 2, "stateHistoryBlocks must be a number from 1024 to 1000000", "hint: ")
     }
 
     @Test func addressesThatCannotBeTakenAreToldInWords() async throws {
