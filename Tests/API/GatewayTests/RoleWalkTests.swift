@@ -30,7 +30,9 @@ import Testing
                         method, path, as: isSigned ? .wallet(key) : .token(token))
                     let permitted = PermissionTests.isPermitted(
                         row.who, role, tier: isSigned ? .ownKey : .bearer)
-                    #expect(answer.status != 401, "\(row.route) \(role)")
+                    // Introspection takes a client's bearer token, never a person's (RFC 7662).
+                    let isWrongToken = route.operation == "introspect" && !isSigned
+                    #expect((answer.status == 401) == isWrongToken, "\(row.route) \(role)")
                     #expect((answer.status != 403) == permitted, "\(row.route) \(role) \(isSigned)")
                 }
             }

@@ -160,7 +160,8 @@ private struct MailTalk {
 
     @discardableResult
     mutating func say(_ text: String, _ code: String) async throws -> [String] {
-        try await outbound.write(ByteBuffer(string: text + "\r\n"))
+        // A write fails only if the connection has closed, and the next read reports why.
+        try? await outbound.write(ByteBuffer(string: text + "\r\n"))
         return try await expect(code)
     }
 
