@@ -9,17 +9,24 @@ step() { printf '\n== %s (%ds)\n' "$1" "$SECONDS"; }
 
 Scripts/check-swift.sh || exit 1
 Scripts/install-packages.sh --tests || exit 1
-# Where they cannot be installed, tests of the second verifier, of the API's description and with others'
-# applications are skipped; in CI none may be.
-Scripts/verifier-python.sh >/dev/null || [ -z "${CI:-}" ] || exit 1
-Scripts/check-openapi.sh --prepare || [ -z "${CI:-}" ] || exit 1
-Scripts/check-smart.sh --prepare || [ -z "${CI:-}" ] || exit 1
+
+# Installs the Python tools of the tests, beside the build. Tests whose tool cannot be installed are
+# skipped; in CI none may be.
+install_python_tools() {
+    local code=0
+    Scripts/verifier-python.sh >/dev/null || code=1
+    for tool in check-openapi check-smart s3-server; do "Scripts/$tool.sh" --prepare || code=1; done
+    return "$code"
+}
+install_python_tools &
+installing=$!
 
 step "format"
 Scripts/lint.sh || exit 1
 
 step "build"
 swift build "${build_flags[@]}" --build-tests --disable-xctest || exit 1
+wait "$installing" || [ -z "${CI:-}" ] || exit 1
 
 # Runs tests and says what came of it. Their own exit code decides; no report, or an empty one, is a
 # failure as well.

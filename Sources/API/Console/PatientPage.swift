@@ -105,9 +105,9 @@ enum PatientPage {
     /// What patients have on their own page besides, and who acts for them.
     static func ownLinks(_ html: inout HTML, _ patient: String) {
         html.element("p") { html in
-            html.element("a", [("href", "/patients/\(patient)/access")], "Who looked")
+            html.element("a", [("href", "/patients/\(patient)/access")], "Access log")
             html.text(" · ")
-            html.element("a", [("href", "/patients/\(patient)/consents")], "Who may see")
+            html.element("a", [("href", "/patients/\(patient)/consents")], "Consent")
             html.text(" · ")
             html.element("a", [("href", "/releases")], "Release requests")
             html.text(" · ")

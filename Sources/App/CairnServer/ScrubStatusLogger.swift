@@ -49,7 +49,7 @@ struct ScrubStatusLogger {
             if !isFirst {
                 for finding in round.findings.dropFirst(before) {
                     logger.warning(
-                        "a fragment was \(finding.kind)",
+                        "a fragment was \(finding.kind == "rotten" ? "corrupt" : finding.kind)",
                         metadata: [
                             "provider": "\(finding.provider)", "fragment": "\(finding.fragment)",
                             "madeGood": "\(finding.isMended)",

@@ -25,7 +25,7 @@ struct CommandVaultTests {
         let server = try await RunningServer.start(data)
         let scrub = try await server.run(["vault", "scrub"])
         #expect(scrub.exit == 0, "\(scrub)")
-        for (file, kind) in [(lost, "missing"), (altered, "rotten")] {
+        for (file, kind) in [(lost, "missing"), (altered, "corrupt")] {
             let parts = file.split(separator: "/").suffix(3)
             let line =
                 "\(kind): backend \(parts.first ?? ""), fragment "
@@ -48,7 +48,7 @@ struct CommandVaultTests {
         #expect(unknown.exit == 3, "\(unknown)")
         #expect(try await server.stop().exit == 0)
         let log = try String(contentsOfFile: data + "/log/cairn.log", encoding: .utf8)
-        #expect(log.contains("a fragment was rotten") && log.contains("scrub finished"))
+        #expect(log.contains("a fragment was corrupt") && log.contains("scrub finished"))
     }
 
     /// A provider is emptied while writes run, the node is killed on the way, and goes on. Then the

@@ -49,8 +49,9 @@ struct VaultScrubCommand: AsyncParsableCommand {
             Output.json(Array(scrub.rawBytes))
         } else {
             for finding in scrub["findings"].map({ Array($0.elements) }) ?? [] {
+                let kind = finding["kind"]?.string ?? ""
                 Output.line(
-                    "\(finding["kind"]?.string ?? ""): backend "
+                    "\(kind == "rotten" ? "corrupt" : kind): backend "
                         + "\(finding["provider"]?.string ?? ""), fragment "
                         + "\(finding["fragment"]?.string ?? ""): "
                         + (finding["mended"]?.bool == true ? "repaired" : "not repaired"))

@@ -41,8 +41,8 @@ package struct SealingCard: Hashable, Sendable {
         else {
             throw KeyFileError(
                 .invalidValue, path: "-", "the wallet has no Ed25519 key, which a card needs",
-                hint: "make one for the same person (cairn wallet new --person), and have its key "
-                    + "added (cairn person add-key)")
+                hint: "create a wallet with cairn wallet new --person, then register its key with "
+                    + "cairn person add-key")
         }
         network = wallet.network
         person = wallet.person

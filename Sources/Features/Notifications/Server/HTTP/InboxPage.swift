@@ -32,7 +32,7 @@ extension Handlers {
                         let id = patient.dropFirst("Patient/".count)
                         html.element(
                             "a", [("href", "/patients/\(id)/access")],
-                            patients.count == 1 ? "Who looked" : "Who looked at \(patient)")
+                            patients.count == 1 ? "Access log" : "Access log of \(patient)")
                         html.text(" · ")
                     }
                     html.element("a", [("href", "/releases")], "Release requests")

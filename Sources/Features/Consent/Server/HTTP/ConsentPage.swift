@@ -27,7 +27,7 @@ extension Handlers {
         let stamping = try Stamping(person, node)
         // Staff writes down what a patient says before a witness, and that takes two keys.
         let speaks = [Role.patient, .guardian].contains { person.knownRoles.contains($0) }
-        let page = await page(call, title: "Who may see", kind: "consents")
+        let page = await page(call, title: "Consent", kind: "consents")
         return Response.page(
             page.html { html in
                 html.element("h1", "Who may see these records")

@@ -46,10 +46,10 @@ extension Handlers {
             guard let person = lookers[place].person else { continue }
             lookers[place].name = names[person] ?? "Person \(person)"
         }
-        let page = await page(call, title: "Who looked", kind: "access")
+        let page = await page(call, title: "Access log", kind: "access")
         return Response.page(
             page.html { html in
-                html.element("h1", "Who looked")
+                html.element("h1", "Access log")
                 html.element("p", [("class", "lead")], Looker.lead(found))
                 html.element("ul") { html in
                     for looker in lookers { looker.write(to: &html) }
