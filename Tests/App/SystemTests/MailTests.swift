@@ -154,6 +154,19 @@ struct MailTests {
         #expect(try await node.stop().exit == 0)
     }
 
+    @Test func aDamagedMailQueueIsCountedAndTheNodeStarts() async throws {
+        let folder = try TempFolder("damaged-queue")
+        let data = folder.path + "/node"
+        #expect(try await RunningServer.start(data).stop().exit == 0)
+        try FileManager.default.createDirectory(
+            atPath: data + "/notices", withIntermediateDirectories: true)
+        try Data("not a queue".utf8).write(to: URL(filePath: data + "/notices/break-glass"))
+        let node = try await RunningServer.start(data)
+        let metrics = try await node.client().get("/metrics").text
+        #expect(metrics.contains("\ncairn_mail_dropped 1\n"))
+        #expect(try await node.stop().exit == 0)
+    }
+
     /// Of who asks.
     private static func id(_ client: HTTPClient) async throws -> String {
         try #require(try await client.get("/api/v1/people/me").object["id"] as? String)
