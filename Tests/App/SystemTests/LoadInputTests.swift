@@ -134,10 +134,12 @@ struct LoadInputTests {
             "array.json": "\u{feff}[\n \(Self.patient("a")),\n \(Self.patient("b"))\n]",
             "cr.ndjson": "\(Self.patient("c"))\r\(Self.patient("d"))\r",
             "mixed.ndjson": "\(Self.patient("e"))\r\r\n\(Self.patient("f"))\r\(Self.patient("g"))",
+            "array.ndjson": "[\n \(Self.patient("h"))\n]",
+            "indented.ndjson": "{\r\n" + Self.patient("i").dropFirst(),
         ]
         let result = try await bench.server.run(["load"] + texts.map { try bench.file($0, $1) })
-        #expect(result.exit == 0 && result.stdout.hasPrefix("7 created"), "\(result)")
+        #expect(result.exit == 0 && result.stdout.hasPrefix("9 created"), "\(result)")
         _ = try await bench.create("Patient", "\u{feff}" + Sample.patient(family: "Okafor"))
-        #expect(try await bench.client.count("Patient") == 8)
+        #expect(try await bench.client.count("Patient") == 10)
     }
 }

@@ -20,12 +20,13 @@ package enum FileKind: Hashable, Sendable {
     /// A `.json` file is never a document: a broken resource must not be stored as an attachment.
     package static func of(path: String) throws(ClientError) -> FileKind {
         let name = path.lowercased()
-        if name.hasSuffix(".ndjson") || name.hasSuffix(".jsonl") { return .lines }
-        let isJSON = name.hasSuffix(".json")
+        let isNDJSON = name.hasSuffix(".ndjson") || name.hasSuffix(".jsonl")
+        let isJSON = isNDJSON || name.hasSuffix(".json")
         let head = ByteOrderMark.dropped(try OpenFile(path).read(max: peekBytes))
-        if isJSON, head.first(where: { !JSONPeek.isSpace($0) }) == UInt8(ascii: "[") {
-            return .bundle
-        }
+        let firstLine = head.drop(while: JSONPeek.isSpace).prefix { $0 != 0x0a && $0 != 0x0d }
+        if isJSON, firstLine.first == UInt8(ascii: "[") { return .bundle }
+        // Indented JSON is read as JSON, whatever the file's name.
+        if isNDJSON, !firstLine.elementsEqual("{".utf8) { return .lines }
         var peek = JSONPeek(head)
         let found = peek.members(["resourceType", "type"])
         if let kind = kind(resourceType: found["resourceType"], type: found["type"]) {
