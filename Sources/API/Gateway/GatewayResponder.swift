@@ -37,6 +37,7 @@ package struct GatewayResponder: HTTPResponder {
         var body: IncomingBody?
         var outcome: Authenticator.Outcome?
         var response: Response
+        var isProblem = true
         let sites = CORSPolicy(request.head, target, handlers.routes, handlers.clients)
         do {
             if let permission = sites.permission {
@@ -45,6 +46,7 @@ package struct GatewayResponder: HTTPResponder {
                 response = try await answer(
                     request, target, &record, &body, &outcome, context.channel)
             }
+            isProblem = false
         } catch is BodyInterrupted {
             record.isInterrupted = true
             response = ProblemResponse.response(
@@ -68,6 +70,9 @@ package struct GatewayResponder: HTTPResponder {
             {
                 response.headers[.wwwAuthenticate] = challenge
             }
+        }
+        if isProblem {
+            response = try await ResponseEncoding(request.head, target).encode(response)
         }
         if request.method == .head { response = response.createHeadResponse() }
         response.headers[.requestID] = requestID
@@ -128,7 +133,6 @@ package struct GatewayResponder: HTTPResponder {
                     throw error
                 }
             }
-            try GatewayResponder.requirePlainBody(request.head)
             let incoming = IncomingBody(
                 request.body, head: request.head, of: tenant, signature: outcome?.signature,
                 budget: budget, transfers: handlers.lifecycle.transfers, channel: channel,
@@ -141,8 +145,16 @@ package struct GatewayResponder: HTTPResponder {
                 path: target.path, query: target.query, caller: outcome?.caller,
                 session: outcome?.session, body: incoming, sight: sight,
                 address: authenticator.address)
-            return handlers.held(try await settled(call), call, on: channel)
+            return handlers.held(try await encoded(call, target), call, on: channel)
         }
+    }
+
+    /// The answer in the format that the client asked for. Only a read may fail for lack of memory.
+    private func encoded(_ call: Call, _ target: RequestTarget) async throws -> Response {
+        let response = try await settled(call)
+        let isRead = call.head.method == .get || call.head.method == .head
+        return try await ResponseEncoding(call.head, target, format: call.requestedFormat.value)
+            .encode(response, lease: isRead ? call.sight.lease : nil)
     }
 
     /// Answers once the notes of what was read are kept, refusals too. Where they cannot be, that
@@ -241,16 +253,6 @@ package struct GatewayResponder: HTTPResponder {
     private static func isOpen(_ match: RouteTable.Match) -> Bool {
         guard case .found(let route, _) = match else { return false }
         return route.permission == .open
-    }
-
-    /// Bodies are taken as they are: stored packed, a file would come back as another one.
-    private static func requirePlainBody(_ head: HTTPRequest) throws {
-        let coding = head.headerFields[.contentEncoding]?.lowercased() ?? "identity"
-        guard coding == "identity" || !announcesBody(head) else {
-            throw NodeError(
-                .unsupportedMediaType, "request bodies with a Content-Encoding are not supported",
-                hint: "send the body uncompressed, without Content-Encoding")
-        }
     }
 
     private static func announcesBody(_ head: HTTPRequest) -> Bool {

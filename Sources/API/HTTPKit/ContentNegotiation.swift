@@ -1,88 +1,113 @@
 import HTTPTypes
 import NodeSupport
+import Synchronization
 
-/// Which media types go in and out under /fhir: JSON only, in UTF-8.
+/// Which media types go in and out under /fhir. Handlers read and write JSON in UTF-8;
+/// `RequestDecoding` and `ResponseEncoding` convert from and to XML around them.
 package enum ContentNegotiation {
-    private static let jsonTypes: Set<String> = [
-        "application/fhir+json", "application/json", "text/json",
-    ]
+    /// The formats of a resource.
+    enum Format {
+        case json, xml
+    }
 
-    /// Checks that the client takes JSON; `format` is the query's `_format`, which wins over
-    /// `Accept`.
+    static let fhirXML = "application/fhir+xml"
+    static let xmlTypes: Set<String> = [fhirXML, "application/xml", "text/xml"]
+    private static let fhirJSON = "application/fhir+json"
+    private static let jsonTypes: Set<String> = [fhirJSON, "application/json", "text/json"]
+
+    /// Checks that the client takes the handler's JSON, as it is or converted to XML; `format` is
+    /// the query's `_format`, which wins over `Accept`.
     package static func requireJSON(_ call: Call, format: String?) throws {
-        let refusal = NodeError(
-            .notAcceptable, "only JSON is supported",
-            hint: "send Accept: application/fhir+json or _format=json")
-        if let format {
-            guard isJSONFormat(format) else { throw refusal }
-            return
+        guard Self.format(format, accept: call.header(.accept)) != nil else {
+            throw NodeError(
+                .notAcceptable, "only JSON and XML are supported",
+                hint: "send Accept: application/fhir+json or application/fhir+xml, "
+                    + "or _format=json or xml")
         }
-        guard let accept = call.header(.accept) else { return }
-        guard accepts(MediaRange.all(accept)) else { throw refusal }
+        if let format { call.requestedFormat.stored.withLock { $0 = format } }
     }
 
-    /// Whether FHIR JSON satisfies the ranges: under one of JSON's names, else by a wildcard, of
-    /// which the narrowest decides (RFC 9110 section 12.5.1). Nothing said is anything taken.
-    private static func accepts(_ ranges: [MediaRange]) -> Bool {
-        guard !ranges.isEmpty else { return true }
-        let named = ranges.filter { jsonTypes.contains($0.type) }
-        if named.contains(where: { !$0.isRefused }) { return true }
-        if named.contains(where: { $0.type == "application/fhir+json" }) { return false }
-        for wildcard in ["application/*", "*/*"] {
-            if let range = ranges.first(where: { $0.type == wildcard }) { return !range.isRefused }
+    /// The format that the client prefers; `nil` if it takes neither.
+    ///
+    /// A wildcard stands for JSON, and the narrowest one decides (RFC 9110 section 12.5.1). Between
+    /// equal weights a named type wins over a wildcard, and JSON over XML.
+    static func format(_ parameter: String?, accept: String?) -> Format? {
+        if let parameter { return format(named: parameter) }
+        let ranges = MediaRange.all(accept ?? "")
+        guard !ranges.isEmpty else { return .json }
+        func weight(_ type: String) -> Double? { ranges.first { $0.type == type }?.weight }
+        func best(_ types: Set<String>) -> Double {
+            ranges.filter { types.contains($0.type) }.map(\.weight).max() ?? 0
         }
-        return false
+        let named = best(jsonTypes)
+        let wildcard = weight(fhirJSON) ?? weight("application/*") ?? weight("*/*") ?? 0
+        let json = named > 0 ? named : wildcard
+        // Browsers put application/xml above */* without wanting FHIR's XML.
+        let isBrowser = json > 0 && weight("text/html") != nil
+        let xml = isBrowser ? weight(fhirXML) ?? 0 : best(xmlTypes)
+        if xml > json || (xml > 0 && xml == json && named == 0) { return .xml }
+        return json > 0 ? .json : nil
     }
 
-    /// Whether the client asks for FHIR JSON by name: what makes a file come as a Binary resource.
+    /// Whether `Accept-Encoding` allows gzip (RFC 9110 section 12.5.3).
+    static func acceptsGzip(_ field: String?) -> Bool {
+        let codings = MediaRange.all(field ?? "")
+        func weight(_ coding: String) -> Double? { codings.first { $0.type == coding }?.weight }
+        let gzip = weight("gzip") ?? weight("x-gzip") ?? weight("*") ?? 0
+        return gzip > 0 && gzip >= weight("identity") ?? 0
+    }
+
+    /// Whether the client asks for a FHIR format by name: what makes a file come as a Binary
+    /// resource, which the handler writes as JSON.
     package static func namesFHIRJSON(_ call: Call, format: String?) -> Bool {
-        if let format { return isJSONFormat(format) }
-        return call.header(.accept).map { accept in
-            MediaRange.list(accept).contains { $0.type == "application/fhir+json" }
-        } ?? false
+        if let format { return Self.format(named: format) != nil }
+        return MediaRange.list(call.header(.accept) ?? "").contains {
+            $0.type == fhirJSON || $0.type == fhirXML
+        }
     }
 
-    /// Checks that a body is JSON by its `Content-Type`.
+    /// Checks that a body is JSON by its `Content-Type`, as one that was sent as XML is by now.
     package static func requireJSONBody(_ call: Call) throws {
         guard let field = call.header(.contentType), let type = MediaRange.list(field).first,
             jsonTypes.contains(type.type), type.isUTF8
         else {
             throw NodeError(
-                .unsupportedMediaType, "the body must be JSON in UTF-8",
-                hint: "send Content-Type: application/fhir+json")
+                .unsupportedMediaType, "the body must be JSON in UTF-8, or XML",
+                hint: "send Content-Type: application/fhir+json or application/fhir+xml")
         }
     }
 
     /// Whether a body is a FHIR resource by its `Content-Type`.
     package static func isFHIRJSONBody(_ call: Call) -> Bool {
-        call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
-            == "application/fhir+json"
+        call.header(.contentType).flatMap { MediaRange.list($0).first }?.type == fhirJSON
     }
 
-    /// The plus of `application/fhir+json` is a blank to a decoder of forms.
-    private static func isJSONFormat(_ format: String) -> Bool {
-        let type = format.utf8.split(separator: UInt8(ascii: ";")).first.map {
-            String(Substring($0)).lowercased()
-        }
-        guard let type else { return false }
-        return type == "json" || type == "application/fhir json" || jsonTypes.contains(type)
+    private static func format(named parameter: String) -> Format? {
+        // The plus of `application/fhir+json` is a blank to a decoder of forms.
+        let type = String(parameter.prefix { $0 != ";" }).lowercased()
+            .replacing("fhir ", with: "fhir+")
+        if type == "json" || jsonTypes.contains(type) { return .json }
+        return type == "xml" || xmlTypes.contains(type) ? .xml : nil
     }
 }
 
-/// One entry of `Accept` (RFC 9110 section 12.5.1): a type in lower case.
+/// One entry of `Accept` (RFC 9110 section 12.5.1) or `Accept-Encoding`: a type in lower case.
 package struct MediaRange {
     package let type: String
-    /// It stands with `q=0`.
-    let isRefused: Bool
+    /// Its `q`, from 0 (refused) to 1.
+    let weight: Double
+    /// In lower case.
+    let charset: String?
+
     /// Its charset is UTF-8, or not said.
-    let isUTF8: Bool
+    var isUTF8: Bool { charset == nil || charset == "utf-8" || charset == "utf8" }
 
     /// The most entries that are looked at: browsers send some ten.
     private static let entriesMax = 32
 
     /// The entries but those with `q=0`.
     package static func list(_ field: String) -> [MediaRange] {
-        all(field).filter { !$0.isRefused }
+        all(field).filter { $0.weight > 0 }
     }
 
     /// All entries, in order.
@@ -93,14 +118,14 @@ package struct MediaRange {
                     .lowercased()
             }
             guard let type = parts.first, !type.isEmpty else { return nil }
-            let isRefused = parts.dropFirst().contains {
-                ["q=0", "q=0.", "q=0.0", "q=0.00", "q=0.000"].contains($0)
+            func value(_ prefix: String) -> String? {
+                parts.dropFirst().first { $0.hasPrefix(prefix) }
+                    .map { $0.dropFirst(prefix.count).filter { $0 != "\"" } }
             }
-            let charset = parts.dropFirst().first { $0.hasPrefix("charset=") }
-            let isUTF8 =
-                charset.map { ["charset=utf-8", "charset=utf8", "charset=\"utf-8\""].contains($0) }
-                ?? true
-            return MediaRange(type: type, isRefused: isRefused, isUTF8: isUTF8)
+            let weight = value("q=").flatMap { Double($0) } ?? 1
+            return MediaRange(
+                type: type, weight: (0...1).contains(weight) ? weight : 1,
+                charset: value("charset="))
         }
     }
 }

@@ -40,8 +40,14 @@ package enum GatewayLimits {
 
     // MARK: Bodies
 
-    /// One FHIR resource or bundle.
+    /// One FHIR resource or bundle: as it is sent, decompressed, and converted from XML.
     package static let jsonBodyBytesMax = 32 * 1024 * 1024
+    /// The room that a gzip body waits for, as a multiple of its size: about what FHIR shrinks by.
+    static let gzipExpansionUsual = 16
+    /// Smaller responses fit in one packet, so compressing them gains nothing.
+    static let gzipBytesMin = 1024
+    /// Larger responses ignore `_pretty`: nobody reads them, and indentation multiplies their size.
+    static let prettyBytesMax = 1024 * 1024
     /// Items with their contents, for the ledger API.
     package static let submitBodyBytesMax = 16 * 1024 * 1024
     /// Items of one submission.

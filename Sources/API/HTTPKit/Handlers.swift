@@ -58,7 +58,12 @@ package struct Handlers: Sendable {
             throw sealed
         }
         let (call, waitsForFinal) = try FinalWait.split(call)
-        let response = try await call.endpoint.handler(self, call)
+        let response: Response
+        if let decoding = try RequestDecoding(call) {
+            response = try await decoding.answer { try await call.endpoint.handler(self, $0) }
+        } else {
+            response = try await call.endpoint.handler(self, call)
+        }
         return waitsForFinal ? try await FinalWait.finish(response, node) : response
     }
 }

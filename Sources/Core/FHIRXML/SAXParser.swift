@@ -117,7 +117,8 @@ final class SAXParser {
             }
         }
         sax.characters = { pointer, bytes, count in
-            SAXParser.run(pointer) { parser throws(XMLError) in
+            // Stopping frees the input, which libxml2 may still read here. The next tag stops it.
+            SAXParser.run(pointer, mayStop: false) { parser throws(XMLError) in
                 try parser.handler.text(UnsafeBufferPointer(start: bytes, count: Int(count)))
             }
         }
@@ -137,7 +138,8 @@ final class SAXParser {
 
     /// Runs one step, and stops the parser if this or an earlier one failed.
     private static func run(
-        _ pointer: UnsafeMutableRawPointer?, _ step: (SAXParser) throws(XMLError) -> Void
+        _ pointer: UnsafeMutableRawPointer?, mayStop: Bool = true,
+        _ step: (SAXParser) throws(XMLError) -> Void
     ) {
         guard let pointer else { return }
         let parser = Unmanaged<SAXParser>.fromOpaque(pointer).takeUnretainedValue()
@@ -146,12 +148,12 @@ final class SAXParser {
         } catch {
             parser.failure = error.at(line: parser.line)
         }
-        xmlStopParser(parser.context)
+        if mayStop { xmlStopParser(parser.context) }
     }
 
     private var line: Int { Int(xmlSAX2GetLineNumber(context)) }
 
-    /// - Parameter fields: five for each attribute: name, prefix, namespace, start and end of value.
+    /// - Parameter fields: five for each attribute: name, prefix, namespace, value, value's end.
     private func start(
         _ name: Text?, _ namespace: Text?, declared: Int, _ fields: UnsafeBufferPointer<Text?>
     ) throws(XMLError) {

@@ -51,6 +51,26 @@ package final class ByteBudget: Sendable {
         return try await body()
     }
 
+    /// The same for somebody who holds room already, and so must not wait for more: two could wait
+    /// for each other.
+    ///
+    /// - Throws: `NodeError.unavailable` where the room is not free now.
+    func holdingMore<Result>(
+        _ bytes: Int, of owner: String, _ body: () async throws -> Result
+    ) async throws -> Result {
+        guard bytes > GatewayLimits.uncountedBodyBytes else { return try await body() }
+        try state.withLock { state in
+            guard state.free >= bytes, hasShare(bytes, owner, state) else { throw Self.full }
+            take(bytes, owner, &state)
+        }
+        defer { release(bytes, owner) }
+        return try await body()
+    }
+
+    private static var full: NodeError {
+        NodeError(.unavailable, "too many large requests are in progress", hint: "try again soon")
+    }
+
     /// Room that is held for as long as somebody has this.
     package final class Lease: Sendable {
         private let budget: ByteBudget
@@ -92,10 +112,7 @@ package final class ByteBudget: Sendable {
             group.cancelAll()
             return admitted
         }
-        guard admitted else {
-            throw NodeError(
-                .unavailable, "too many large requests are in progress", hint: "try again soon")
-        }
+        guard admitted else { throw Self.full }
     }
 
     private func wait(_ ticket: Int, _ bytes: Int, _ owner: String?) async -> Bool {

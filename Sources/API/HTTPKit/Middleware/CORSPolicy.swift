@@ -42,7 +42,7 @@ package struct CORSPolicy {
         return Response.empty(
             .noContent,
             headers: [
-                .accessControlAllowMethods: "GET, HEAD, POST, PUT, DELETE",
+                .accessControlAllowMethods: "GET, HEAD, POST, PUT, PATCH, DELETE",
                 .accessControlAllowHeaders: Self.fields.map(\.rawName).joined(separator: ", "),
                 .accessControlMaxAge: "600",
             ])
@@ -50,7 +50,7 @@ package struct CORSPolicy {
 
     /// Says who may read an answer, also one that says what went wrong.
     package func mark(_ response: inout Response) {
-        if varies { response.headers[.vary] = "Origin" }
+        if varies { response.vary(by: "Origin") }
         guard let reader else { return }
         response.headers[.accessControlAllowOrigin] = reader
         response.headers[.accessControlExposeHeaders] = "*"
@@ -60,5 +60,6 @@ package struct CORSPolicy {
     private static let fields: [HTTPField.Name] = [
         .accept, .authorization, .contentType, .dpop, .idempotencyKey, .ifMatch, .ifModifiedSince,
         .ifNoneExist, .ifNoneMatch, .ifRange, .prefer, .range, .cairnPurpose, .cairnWorkstation,
+        .contentEncoding,
     ]
 }

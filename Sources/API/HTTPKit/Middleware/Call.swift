@@ -10,7 +10,7 @@ package struct Call: Sendable {
     package let endpoint: Endpoint
     /// What stands for the route's placeholders, in order.
     package var arguments: [String]
-    package let head: HTTPRequest
+    package internal(set) var head: HTTPRequest
     /// The path as sent, without the query.
     package let path: String
     /// The query as sent, without the question mark.
@@ -19,10 +19,12 @@ package struct Call: Sendable {
     package let caller: Caller?
     /// The browser session by which the caller came, where it was one.
     package let session: Session?
-    package let body: IncomingBody
+    package internal(set) var body: IncomingBody
     package let sight: RequestAccessContext
     /// Under which people and applications know this node.
     package let address: PublicURL
+    /// Set by content negotiation, and read when the response is encoded.
+    package let requestedFormat = RequestedFormat()
 
     package init(
         endpoint: Endpoint, arguments: [String], head: HTTPRequest, path: String,

@@ -29,6 +29,8 @@ package final class IncomingBody: Sendable {
 
     private struct Progress {
         var bytes = 0
+        /// What `collect` holds of the budget.
+        var room = 0
         var isComplete = false
         var isInterrupted = false
         var arrived = ContinuousClock.now
@@ -84,17 +86,38 @@ package final class IncomingBody: Sendable {
     }
 
     /// Reads the whole body, at most `limitBytes`, and hands it to `use` while its room is held.
+    ///
+    /// - Parameter expansion: by how much the body is expected to grow when it is decoded.
     package func collect<Result: Sendable>(
-        limitBytes: Int, _ use: ([UInt8]) async throws -> Result
+        limitBytes: Int, expansion: Int = 1, _ use: ([UInt8]) async throws -> Result
     ) async throws -> Result {
         if let announcedBytes, announcedBytes > limitBytes { throw tooLarge(limitBytes) }
-        let room = announcedBytes ?? (isAnnounced ? limitBytes : 0)
+        let room = min((announcedBytes ?? (isAnnounced ? limitBytes : 0)) * expansion, limitBytes)
+        progress.withLock { $0.room = room }
         return try await budget.holding(room, of: owner) {
             // A node that stops finishes what was asked for, and waits for no half question.
             let bytes = try await transfers.during(self.interrupt) {
                 try await read(limitBytes: limitBytes)
             }
             return try await use(bytes)
+        }
+    }
+
+    /// Inside `collect`: hands `use` a body that yields `bytes`, the decoded form of this one.
+    func replaced<Result>(
+        by bytes: [UInt8], head: HTTPRequest, _ use: (IncomingBody) async throws -> Result
+    ) async throws -> Result {
+        guard bytes.count <= GatewayLimits.jsonBodyBytesMax else {
+            throw tooLarge(GatewayLimits.jsonBodyBytesMax)
+        }
+        let missing = bytes.count - progress.withLock { $0.room }
+        return try await budget.holdingMore(missing, of: owner) {
+            // Its signature is checked and its room is held, so it counts against no budget.
+            try await use(
+                IncomingBody(
+                    RequestBody(buffer: ByteBuffer(bytes: bytes)), head: head, of: nil,
+                    signature: nil, budget: ByteBudget(capacity: .max), transfers: transfers,
+                    channel: channel, clock: clock))
         }
     }
 

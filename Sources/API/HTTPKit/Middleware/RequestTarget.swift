@@ -14,4 +14,7 @@ package struct RequestTarget: Sendable, Equatable {
     package var isFHIR: Bool {
         path == "/fhir" || path.hasPrefix("/fhir/") || path.hasPrefix("/directory/")
     }
+
+    /// Whether bodies may be stored files.
+    var isBinary: Bool { path == "/fhir/Binary" || path.hasPrefix("/fhir/Binary/") }
 }

@@ -22,7 +22,9 @@ enum APIDocument {
                         .text(
                             "The FHIR R4, ledger, log and console endpoints of a Cairn node. "
                                 + "Times are milliseconds since 1970 unless stated otherwise. Path "
-                                + "parameters that span several segments contain slashes.")
+                                + "parameters that span several segments contain slashes. FHIR "
+                                + "resources are described as JSON, and may also be sent and "
+                                + "requested as application/fhir+xml.")
                     ),
                     ("license", .object([("name", .text("Apache-2.0"))])),
                 ])

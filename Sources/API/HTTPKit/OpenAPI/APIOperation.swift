@@ -80,7 +80,7 @@ package struct APIOperation: Sendable {
         case 401: "Authentication is missing or invalid."
         case 403: "The caller is not allowed to do this."
         case 404: "Not found."
-        case 406: "Only JSON is supported."
+        case 406: "Only JSON and XML are supported."
         case 409: "The request conflicts with the current state."
         case 410: "Deleted, erased, or older than the data this node stores."
         case 412: "The current version is not the expected one."
