@@ -210,6 +210,10 @@ final class SAXParser {
         case XML_ERR_ATTRIBUTE_NOT_STARTED, XML_ERR_ATTRIBUTE_WITHOUT_VALUE:
             return "an attribute needs a value in straight quotes"
         case XML_ERR_ATTRIBUTE_NOT_FINISHED, XML_ERR_GT_REQUIRED: return "a tag is not closed"
+        case XML_ERR_SPACE_REQUIRED: return "expected a space or `>` inside a tag"
+        case XML_ERR_COMMENT_NOT_FINISHED, XML_ERR_HYPHEN_IN_COMMENT:
+            return "a comment is not closed, or contains `--`"
+        case XML_ERR_MISPLACED_CDATA_END: return "write `]]>` as `]]&gt;`"
         case XML_ERR_ATTRIBUTE_REDEFINED: return "an attribute is repeated"
         case XML_ERR_INVALID_CHAR, XML_ERR_INVALID_ENCODING:
             return "a control character, or text that is not valid UTF-8; save it as UTF-8"

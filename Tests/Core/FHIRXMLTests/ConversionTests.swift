@@ -119,7 +119,7 @@ struct ConversionTests {
         ("<?xml version='1.0' encoding='EBCDIC'?><a/>", "`ebcdic` is not supported"),
         ("\n<!DOCTYPE a [<!ENTITY e SYSTEM 'secret'>]>" + patient("&e;"), "line 2: a DOCTYPE"),
         ("<!DOCTYPE a SYSTEM 'secret'>" + patient(""), "a DOCTYPE"),
-        ("<!-- -- --><!DOCTYPE a [<!ENTITY e 'secret'>]>" + patient(""), "not well-formed"),
+        ("<!-- -- --><!DOCTYPE a [<!ENTITY e 'secret'>]>" + patient(""), "contains `--`"),
         (patient("<id value='&secret;'/>"), "undefined entity"),
         (patient("<id value='secret & co'/>"), "write `&` as `&amp;`"),
         (patient("<id value=secret/>"), "straight quotes"),
