@@ -1,0 +1,81 @@
+package import FHIR
+
+/// Checks the invariants of the R4 base definitions.
+package enum Invariants {
+    /// Most findings of each severity: enough to correct by, and a bound on the answer.
+    package static let issuesMax = 100
+    /// Steps for each byte of the resource, beyond the usual budget. Ordinary data needs under one.
+    private static let stepsPerByte = 4
+
+    /// By the text of the expression.
+    static let compiled: [String: Syntax] = TypeModel.shared.invariants.reduce(into: [:]) {
+        $0[$1.expression] = try? Parser.parse($1.expression)
+    }
+
+    /// The violated invariants of the resource, its elements and the resources inside it, in
+    /// document order. An invariant whose result is empty holds.
+    ///
+    /// Structure is `ResourceValidator`'s concern: what is not a resource has no findings here.
+    package static func check(_ resource: JSONView, nowMs: Int64? = nil) -> [Issue] {
+        FHIRPathNode(resource: resource).map { check($0, nowMs: nowMs) } ?? []
+    }
+
+    static func check(_ root: FHIRPathNode, nowMs: Int64?) -> [Issue] {
+        var options = FHIRPathOptions(nowMs: nowMs)
+        options.usesLenientTypes = true
+        options.stepsMax += stepsPerByte * (root.json?.range.count ?? 0)
+        let evaluator = Evaluator(options: options)
+        var issues: [Issue] = []
+        var counts: [Issue.Severity: Int] = [:]
+        var pending = [root]
+        while let node = pending.popLast(), counts[.error, default: 0] < issuesMax {
+            for invariant in node.type.invariants + (node.element?.invariants ?? []) {
+                guard let issue = finding(invariant, on: node, evaluator) else { continue }
+                if issue.code == .tooCostly { return issues + [issue] }
+                counts[issue.severity, default: 0] += 1
+                if counts[issue.severity, default: 0] <= issuesMax { issues.append(issue) }
+            }
+            pending += node.children.reversed()
+        }
+        return issues
+    }
+
+    private static func finding(
+        _ invariant: Invariant, on node: FHIRPathNode, _ evaluator: Evaluator
+    ) -> Issue? {
+        do {
+            if try holds(invariant, on: node, evaluator) { return nil }
+            return Issue(
+                .invariant, severity: invariant.severity, at: node.location,
+                "\(invariant.human) (\(invariant.key))")
+        } catch {
+            let cause = error as? FHIRPathError
+            return Issue(
+                cause?.kind == .limit ? .tooCostly : .processing, severity: .error,
+                at: node.location,
+                "\(invariant.key) could not be checked: \(cause?.message ?? "internal error")")
+        }
+    }
+
+    private static func holds(
+        _ invariant: Invariant, on node: FHIRPathNode, _ evaluator: Evaluator
+    ) throws -> Bool {
+        switch invariant.key {
+        // Most elements are primitives with a value.
+        case "ele-1" where node.type.kind == .primitive && node.json != nil: return true
+        // The narrative of a contained resource is that of its container.
+        case "dom-6" where node.isContained: return true
+        // Both have the expression `htmlChecks()`, which would report one fault twice.
+        case "txt-1", "txt-2":
+            guard let problem = node.json?.string.flatMap(Evaluator.narrativeProblem) else {
+                return true
+            }
+            return problem.contains("txt-2") != (invariant.key == "txt-2")
+        default:
+            guard let syntax = compiled[invariant.expression] else {
+                throw FHIRPathError.evaluation("its expression is not valid")
+            }
+            return try evaluator.boolean(evaluator.run(syntax, on: node)) != false
+        }
+    }
+}
