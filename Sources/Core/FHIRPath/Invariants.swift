@@ -65,6 +65,7 @@ package enum Invariants {
         case "ele-1" where node.type.kind == .primitive && node.json != nil: return true
         // The narrative of a contained resource is that of its container.
         case "dom-6" where node.isContained: return true
+        case "dom-3": return referencesAllContained(node)
         // Both have the expression `htmlChecks()`, which would report one fault twice.
         case "txt-1", "txt-2":
             guard let problem = node.json?.string.flatMap(Evaluator.narrativeProblem) else {
@@ -77,5 +78,35 @@ package enum Invariants {
             }
             return try evaluator.boolean(evaluator.run(syntax, on: node)) != false
         }
+    }
+
+    /// dom-3 in one pass; its expression walks the resource four times for each contained one.
+    /// Links and images in narrative count as references, as they do for HL7's validator.
+    private static func referencesAllContained(_ resource: FHIRPathNode) -> Bool {
+        let contained = resource.children("contained")
+        guard !contained.isEmpty else { return true }
+        let referenced = fragments(below: resource)
+        return contained.allSatisfy { inner in
+            guard let id = inner.json?["id"]?.string else { return true }
+            return referenced.contains("#" + id) || fragments(below: inner).contains("#")
+        }
+    }
+
+    /// The local references, such as `#a`, in the descendants of a node.
+    private static func fragments(below root: FHIRPathNode) -> Set<String> {
+        var found: Set<String> = []
+        var pending = [root]
+        while let node = pending.popLast() {
+            pending += node.children
+            guard let json = node.json,
+                node.type.isSubtype(of: "uri") || node.type.name == "xhtml"
+                    || node.property?.key == "reference"
+            else { continue }
+            for text in json.utf8.split(whereSeparator: "\"'".utf8.contains)
+            where text.first == UInt8(ascii: "#") {
+                found.insert(String(utf8: text))
+            }
+        }
+        return found
     }
 }

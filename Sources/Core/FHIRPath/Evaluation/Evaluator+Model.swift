@@ -20,6 +20,9 @@ extension Evaluator {
             let extensions = try member("extension", of: input)
             try charge(extensions.count)
             return extensions.filter { $0.node?.json?["url"]?.string == url }
+        // Not in the specification, but a search parameter of R4 uses it.
+        case .hasExtension:
+            return [.boolean(try !apply(.extension, to: input, argument: argument).isEmpty)]
         case .hasValue: return [.boolean(only.map(hasValue) ?? false)]
         case .getValue: return only.flatMap { hasValue($0) ? $0.operand : nil }.collection
         case .resolve: return try input.compactMap(resolve).map { .node($0) }

@@ -5,7 +5,7 @@ package enum FHIRPathPatch {
     /// Most operations in one patch.
     package static let operationsMax = 1000
     /// Each change rewrites the resource; this bounds the sum of those sizes.
-    package static let rewrittenBytesMax = 256 << 20
+    package static let rewrittenBytesMax = 128 << 20
 
     /// The resource after the operations of a Parameters resource. The caller validates it.
     ///

@@ -27,7 +27,7 @@ enum Function: Sendable {
 
     /// On the FHIR model and the surroundings.
     enum Model: String, Sendable {
-        case children, descendants, `extension`, hasValue, getValue, resolve, type
+        case children, descendants, `extension`, hasExtension, hasValue, getValue, resolve, type
         case conformsTo, htmlChecks, now, today, timeOfDay
     }
 
@@ -68,7 +68,8 @@ enum Function: Sendable {
         case .text(.upper), .text(.lower), .text(.length), .text(.toChars), .text(.trim): 0...0
         case .iteration, .text, .list(.subsetOf), .list(.supersetOf), .list(.skip), .list(.take),
             .list(.intersect), .list(.exclude), .list(.union), .list(.combine), .math(.log),
-            .math(.power), .math(.comparable), .model(.extension), .model(.conformsTo):
+            .math(.power), .math(.comparable), .model(.extension), .model(.hasExtension),
+            .model(.conformsTo):
             1...1
         case .list, .math, .model, .conversion, .conversionTest: 0...0
         }
