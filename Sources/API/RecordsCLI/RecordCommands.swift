@@ -6,7 +6,7 @@ package enum RecordCommands: CommandProvider {
     package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
         .clinicians: [
             LoadCommand.self, PutCommand.self, GetCommand.self, SearchCommand.self,
-            SealCommand.self, OpenCommand.self, HandOverCommand.self,
+            SealCommand.self, OpenCommand.self, HandOverCommand.self, FHIRPathCommand.self,
         ],
         .privacy: [LabelCommand.self],
         .auditors: [ProofCommand.self, DiscloseCommand.self, VerifyCommand.self],
