@@ -42,7 +42,7 @@ FHIR_NOTICE = ["From the HL7 FHIR R4 (4.0.1) definitions, which are CC0-1.0."]
 UCUM_NOTICE = [
     "Derived from the UCUM table (ucum-essence.xml). The UCUM codes and table are copyright",
     "Regenstrief Institute, Inc. and the UCUM Organization. All rights reserved. Their use is",
-    "subject to the UCUM licence, available with the complete table at https://unitsofmeasure.org.",
+    "subject to the UCUM licence, available with the complete table at unitsofmeasure.org.",
     'They are provided "as is", without warranty of any kind.',
 ]
 

@@ -105,8 +105,11 @@ extension Evaluator {
         case .divide:
             return left.divided(by: right)?.rounded(digits: ExactDecimal.resultDigits).trimmed
         default:
-            let whole = left.divided(by: right)?.rescaled(to: 0, rounding: false)
-            return infix == .div ? whole : whole.map { left - $0 * right }
+            // The remainder of a quotient with more digits than are kept would be wrong.
+            guard let whole = left.divided(by: right)?.rescaled(to: 0, rounding: false),
+                whole.digitCount + right.digitCount <= ExactDecimal.digitsMax
+            else { return nil }
+            return infix == .div ? whole : left - whole * right
         }
     }
 }

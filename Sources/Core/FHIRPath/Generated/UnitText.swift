@@ -2,7 +2,7 @@
 // swift-format-ignore-file
 // Derived from the UCUM table (ucum-essence.xml). The UCUM codes and table are copyright
 // Regenstrief Institute, Inc. and the UCUM Organization. All rights reserved. Their use is
-// subject to the UCUM licence, available with the complete table at https://unitsofmeasure.org.
+// subject to the UCUM licence, available with the complete table at unitsofmeasure.org.
 // They are provided "as is", without warranty of any kind.
 
 /// The prefixes and units of UCUM.
