@@ -1,0 +1,7 @@
+import Foundation
+
+/// Names for what an operation composes and nobody stores.
+package enum RandomUUID {
+    /// `urn:uuid:` and a version 4 UUID, in the lower case that FHIR requires.
+    package static func urn() -> String { "urn:uuid:" + UUID().uuidString.lowercased() }
+}
