@@ -1,0 +1,61 @@
+import FHIR
+import FHIRAPI
+import RecordStore
+
+/// Picks the most recent records of each code. Records that share a coding, directly or through
+/// others, have the same code; those without any are grouped by their text.
+struct LatestByCode {
+    private struct Item {
+        let row: VersionRow
+        let timeMs: Int64?
+    }
+
+    private var items: [Item] = []
+    /// A union-find forest over `items`, whose roots are the first items of their groups.
+    private var parents: [Int] = []
+    private var firstByCode: [[String?]: Int] = [:]
+
+    mutating func add(_ record: Record) {
+        let index = items.count
+        items.append(Item(row: record.row, timeMs: CareDates.timeMs(of: record.resource)))
+        parents.append(index)
+        let subject = record.resource["subject"]?["reference"]?.string
+        let concept = record.resource["code"]
+        let codings = concept?.items("coding").filter { $0["code"] != nil } ?? []
+        let codes: [[String?]] =
+            codings.isEmpty
+            ? [[concept?["text"]?.string]]
+            : codings.map { [$0["system"]?.string, $0["code"]?.string] }
+        for code in codes {
+            let key = [record.row.type, subject] + code
+            let (first, own) = (root(firstByCode[key, default: index]), root(index))
+            firstByCode[key] = first
+            parents[max(first, own)] = min(first, own)
+        }
+    }
+
+    /// Group by group, newest first and undated last. Records as recent as the last one are kept
+    /// too, as R4 requires of `$lastn`.
+    mutating func latest(_ count: Int) -> [VersionRow] {
+        var groups: [Int: [Item]] = [:]
+        for index in items.indices {
+            let group = root(index)
+            groups[group, default: []].append(items[index])
+        }
+        return groups.sorted { $0.key < $1.key }.flatMap { _, group -> [VersionRow] in
+            let sorted = group.reversed().sorted { $0.timeMs ?? .min > $1.timeMs ?? .min }
+            let lastMs = sorted.prefix(count).last?.timeMs
+            let ties = sorted.dropFirst(count).prefix { lastMs != nil && $0.timeMs == lastMs }
+            return sorted.prefix(count + ties.count).map(\.row)
+        }
+    }
+
+    private mutating func root(_ index: Int) -> Int {
+        var index = index
+        while parents[index] != index {
+            parents[index] = parents[parents[index]]
+            index = parents[index]
+        }
+        return index
+    }
+}

@@ -1,0 +1,120 @@
+import FHIR
+import FHIRAPI
+import RecordStore
+
+/// Composes the document Bundle of an International Patient Summary (HL7 FHIR IPS 1.1).
+struct SummaryDocument {
+    private static let guide = "http://hl7.org/fhir/uv/ips"
+    static let compositionProfile = guide + "/StructureDefinition/Composition-uv-ips"
+
+    private let patient: Record
+    private let records: [Record]
+    private let byReference: [String: Record]
+    private let base: String
+    private let time: String
+    private var sections: [JSONObject] = []
+    /// Entries that exist in this document alone.
+    private var composed: [JSONObject] = []
+
+    /// - Parameter records: all stored resources of the document, the patient included.
+    init(patient: Record, records: [Record], base: String, timeMs: Int64) {
+        self.patient = patient
+        self.records = records
+        self.base = base
+        byReference = Dictionary(records.map { ($0.row.reference, $0) }) { first, _ in first }
+        time = Instant.format(timeMs)
+    }
+
+    mutating func add(_ section: SummarySection, _ rows: [VersionRow]) {
+        var listed = rows.compactMap { byReference[$0.reference] }
+        let used = Set(listed.compactMap { $0.resource["device"]?["reference"]?.string })
+        listed.removeAll { used.contains($0.row.reference) }
+        var entries = listed.map { $0.row.type == "Device" ? compose(use(of: $0)) : link($0) }
+        var text = SummaryNarrative.table(listed.map(\.resource)) { byReference[$0]?.resource }
+        if listed.isEmpty {
+            guard let absence = section.absence else { return }
+            entries = [compose(statement(of: absence))]
+            text = SummaryNarrative.paragraph(absence.display)
+        }
+        sections.append(
+            JSONObject([
+                "title": section.title, "code": Self.concept("http://loinc.org", section.loinc),
+                "text": text, "entry": entries,
+            ]))
+    }
+
+    /// - Parameter lacksCopies: whether records shared by other members are unavailable for now.
+    mutating func json(lacksCopies: Bool) -> [UInt8] {
+        let software = JSONObject(["name": "Cairn", "type": "manufacturer-name"])
+        let author = compose(JSONObject(["resourceType": "Device", "deviceName": [software]]))
+        let remark =
+            "Patient summary generated from stored records at \(time), not reviewed by a clinician."
+            + (lacksCopies ? " Some records shared by other members were unavailable." : "")
+        let composition = JSONObject([
+            "resourceType": "Composition", "text": SummaryNarrative.paragraph(remark),
+            "status": "final", "type": Self.concept("http://loinc.org", "60591-5"),
+            "subject": link(patient), "date": time, "author": [author],
+            "title": "International Patient Summary", "section": sections,
+        ])
+        let first = JSONObject(["fullUrl": RandomUUID.urn(), "resource": composition])
+        let stored = records.map { JSONObject(["fullUrl": url($0), "resource": $0.resource]) }
+        return JSONObject([
+            "resourceType": "Bundle",
+            "identifier": JSONObject(["system": "urn:ietf:rfc:3986", "value": RandomUUID.urn()]),
+            "type": "document", "timestamp": time, "entry": [first] + stored + composed,
+        ]).bytes
+    }
+
+    private func url(_ record: Record) -> String { "\(base)/\(record.row.reference)" }
+
+    /// Absolute, because a relative reference does not resolve in an entry named by a URN.
+    private func link(_ record: Record) -> JSONObject { JSONObject(["reference": url(record)]) }
+
+    /// Adds an entry; gives the reference to it.
+    private mutating func compose(_ resource: JSONObject) -> JSONObject {
+        let urn = RandomUUID.urn()
+        composed.append(JSONObject(["fullUrl": urn, "resource": resource]))
+        return JSONObject(["reference": urn])
+    }
+
+    /// The section takes statements of use, whereas many systems only give a Device its patient.
+    private func use(of device: Record) -> JSONObject {
+        JSONObject([
+            "resourceType": "DeviceUseStatement", "status": "active", "subject": link(patient),
+            "_timingDateTime": Self.unknown, "device": link(device),
+        ])
+    }
+
+    private func statement(of absence: SummarySection.Absence) -> JSONObject {
+        let code = Self.concept(
+            Self.guide + "/CodeSystem/absent-unknown-uv-ips", absence.code, absence.display)
+        guard absence.type != "MedicationStatement" else {
+            return JSONObject([
+                "resourceType": absence.type, "status": "unknown",
+                "medicationCodeableConcept": code, "subject": link(patient),
+                "_effectiveDateTime": Self.unknown,
+            ])
+        }
+        let isCondition = absence.type == "Condition"
+        let statuses =
+            "http://terminology.hl7.org/CodeSystem/\(absence.type.lowercased())-clinical"
+        return JSONObject([
+            "resourceType": absence.type, "clinicalStatus": Self.concept(statuses, "active"),
+            "code": code, isCondition ? "subject" : "patient": link(patient),
+        ])
+    }
+
+    private static var unknown: JSONObject {
+        let reason = JSONObject([
+            "url": "http://hl7.org/fhir/StructureDefinition/data-absent-reason",
+            "valueCode": "unknown",
+        ])
+        return JSONObject(["extension": [reason]])
+    }
+
+    private static func concept(
+        _ system: String, _ code: String, _ display: String? = nil
+    ) -> JSONObject {
+        JSONObject(["coding": [JSONObject(["system": system, "code": code, "display": display])]])
+    }
+}

@@ -1,0 +1,93 @@
+import FHIR
+import FHIRAPI
+
+/// The XHTML of a summary's sections, for readers who see nothing else of a document.
+enum SummaryNarrative {
+    static func paragraph(_ text: String) -> JSONObject { narrative("<p>\(escaped(text))</p>") }
+
+    /// One row for each resource.
+    ///
+    /// - Parameter resolve: gives the resource of the document that a reference names.
+    static func table(_ resources: [JSONView], resolve: (String) -> JSONView?) -> JSONObject {
+        var html = "<table><tr><th>Item</th><th>Details</th><th>Status</th><th>Date</th></tr>"
+        for resource in resources {
+            let status = ["clinicalStatus", "verificationStatus", "status"].compactMap {
+                words(resource[$0])
+            }
+            let cells = [
+                name(of: resource, resolve) ?? resource["resourceType"]?.string ?? "",
+                details(of: resource).joined(separator: "; "), status.joined(separator: ", "),
+                CareDates.text(of: resource).map(FHIRTime.words) ?? "",
+            ]
+            html += "<tr>" + cells.map { "<td>\(escaped($0))</td>" }.joined() + "</tr>"
+        }
+        return narrative(html + "</table>")
+    }
+
+    private static func narrative(_ html: String) -> JSONObject {
+        JSONObject([
+            "status": "generated",
+            "div": #"<div xmlns="http://www.w3.org/1999/xhtml">\#(html)</div>"#,
+        ])
+    }
+
+    private static func name(of resource: JSONView, _ resolve: (String) -> JSONView?) -> String? {
+        if let own = ownName(of: resource) { return own }
+        guard let link = resource["medicationReference"] ?? resource["device"] else { return nil }
+        let text = link["reference"]?.string ?? ""
+        let contained = resource.items("contained").first { "#\($0["id"]?.string ?? "")" == text }
+        return (contained ?? resolve(text)).flatMap(ownName) ?? link["display"]?.string
+    }
+
+    private static func ownName(of resource: JSONView) -> String? {
+        let elements = [
+            "code", "medicationCodeableConcept", "vaccineCode", "type", "title", "deviceName",
+        ]
+        let names = elements.compactMap { words(resource.items($0).first) }
+        let isPlan = resource["resourceType"]?.string == "CarePlan"
+        return names.first ?? (isPlan ? words(resource.items("category").last) : nil)
+    }
+
+    private static func details(of resource: JSONView) -> [String] {
+        var parts = [words(resource.choiceValue?.value), words(resource["conclusion"])]
+        for component in resource.items("component") {
+            let value = words(component.choiceValue?.value)
+            parts.append(value.map { "\(words(component["code"]) ?? ""): \($0)" })
+        }
+        parts += resource.items("interpretation").map(words)
+        parts.append(words(resource["criticality"]).map { "criticality \($0)" })
+        parts += resource.items("reaction").flatMap { $0.items("manifestation") }.map(words)
+        for dosage in resource.items("dosage") + resource.items("dosageInstruction") {
+            parts.append(dosage["text"]?.string)
+        }
+        return parts.compactMap { $0 }
+    }
+
+    /// A primitive, a CodeableConcept, a Quantity or a device's name as text.
+    private static func words(_ value: JSONView?) -> String? {
+        guard let value else { return nil }
+        if let text = value.scalarText ?? (value["text"] ?? value["name"])?.string { return text }
+        if let number = value["value"]?.numberText {
+            let unit = (value["unit"] ?? value["code"])?.string.map { " \($0)" } ?? ""
+            return (value["comparator"]?.string ?? "") + number + unit
+        }
+        let codings = value.items("coding")
+        return (codings.compactMap { $0["display"] } + codings.compactMap { $0["code"] }).first?
+            .string
+    }
+
+    private static func escaped(_ text: String) -> String {
+        var html = ""
+        for scalar in text.unicodeScalars {
+            switch scalar {
+            case "&": html += "&amp;"
+            case "<": html += "&lt;"
+            case ">": html += "&gt;"
+            // XML has no way to write most of these.
+            case "\0"..."\u{1f}", "\u{fffe}", "\u{ffff}": html += " "
+            default: html.unicodeScalars.append(scalar)
+            }
+        }
+        return html
+    }
+}

@@ -1,0 +1,83 @@
+import FHIR
+import FHIRAPI
+
+/// A section of the International Patient Summary, and which resources belong in it.
+struct SummarySection: Sendable {
+    let title: String
+    let loinc: String
+    let types: [String]
+    /// Whether only the most recent record of each code is listed.
+    var isLatestOnly = false
+    /// What a required section says when it is empty; other empty sections are left out.
+    var absence: Absence?
+    let includes: @Sendable (JSONView) -> Bool
+
+    /// An entry that says that nothing is known, which is not to say that there is nothing.
+    struct Absence: Sendable {
+        let type: String
+        let code: String
+        let display: String
+    }
+
+    /// The required sections, the recommended ones, then some optional ones.
+    static let all: [SummarySection] = [
+        SummarySection(
+            title: "Problem List", loinc: "11450-4", types: ["Condition"],
+            absence: Absence(
+                type: "Condition", code: "no-problem-info", display: "No information about problems"
+            ), includes: { !isOver($0) }),
+        SummarySection(
+            title: "Allergies and Intolerances", loinc: "48765-2", types: ["AllergyIntolerance"],
+            absence: Absence(
+                type: "AllergyIntolerance", code: "no-allergy-info",
+                display: "No information about allergies"), includes: { !isOver($0) }),
+        SummarySection(
+            title: "Medication Summary", loinc: "10160-0",
+            types: ["MedicationStatement", "MedicationRequest"],
+            absence: Absence(
+                type: "MedicationStatement", code: "no-medication-info",
+                display: "No information about medications"),
+            includes: {
+                $0.hasCode("status", in: ["active", "intended", "on-hold", "unknown"])
+                    && $0["doNotPerform"]?.bool != true
+            }),
+        SummarySection(
+            title: "Immunizations", loinc: "11369-6", types: ["Immunization"],
+            includes: { _ in true }),
+        SummarySection(
+            title: "Results", loinc: "30954-2", types: ["Observation", "DiagnosticReport"],
+            isLatestOnly: true,
+            includes: {
+                $0["result"] != nil || $0["conclusion"] != nil
+                    || $0.hasCode("category", in: ["laboratory", "imaging", "LAB", "RAD"])
+            }),
+        SummarySection(
+            title: "History of Procedures", loinc: "47519-4", types: ["Procedure"],
+            includes: { _ in true }),
+        SummarySection(
+            title: "Medical Devices", loinc: "46264-8", types: ["DeviceUseStatement", "Device"],
+            includes: { !$0.hasCode("status", in: ["inactive"]) }),
+        SummarySection(
+            title: "Vital Signs", loinc: "8716-3", types: ["Observation"], isLatestOnly: true,
+            includes: { $0.hasCode("category", in: ["vital-signs"]) }),
+        SummarySection(
+            title: "History of Past Problems", loinc: "11348-0", types: ["Condition"],
+            includes: { isOver($0) }),
+        SummarySection(
+            title: "Social History", loinc: "29762-2", types: ["Observation"], isLatestOnly: true,
+            includes: { $0.hasCode("category", in: ["social-history"]) }),
+        SummarySection(
+            title: "Plan of Care", loinc: "18776-5", types: ["CarePlan"],
+            includes: { $0.hasCode("status", in: ["active", "on-hold"]) }),
+    ]
+
+    /// Whether a resource is a mistake, or records what did not happen: no section lists it.
+    static func isVoid(_ resource: JSONView) -> Bool {
+        resource.hasCode("status", in: ["entered-in-error", "not-done", "cancelled", "registered"])
+            || resource.hasCode("verificationStatus", in: ["entered-in-error", "refuted"])
+    }
+
+    private static func isOver(_ resource: JSONView) -> Bool {
+        resource.hasCode("clinicalStatus", in: ["inactive", "resolved", "remission"])
+    }
+}
