@@ -29,7 +29,8 @@ extension Handlers {
                 hint: "send it as the body, or as the parameter resource")
         }
         guard mode != "delete" else { return OperationOutcome.json([]) }
-        var issues = BaseValidation.issues(of: resource, type: type, nowMs: Int64(clamping: clock()))
+        var issues = BaseValidation.issues(
+            of: resource, type: type, nowMs: Int64(clamping: clock()))
         if mode == "update", resource["id"] == nil || id != nil && resource["id"]?.string != id {
             issues.append(
                 Issue(.invalid, at: "\(type).id", "An update requires the id of its URL"))

@@ -1,0 +1,87 @@
+import FHIR
+import FHIRAPI
+import Foundation
+import TestSupport
+import Testing
+
+@Suite(.sharedServer) struct ValidateOperationTests {
+    private static func errors(_ outcome: JSONView) -> [String] {
+        outcome.items("issue").filter { ["error", "fatal"].contains($0["severity"]?.string) }
+            .compactMap { $0["diagnostics"]?.string }
+    }
+
+    @Test func findingsComeWithStatus200AndWritesStayLenient() async throws {
+        let server = try SharedServer.server
+        let plain = #"{"resourceType":"Patient","id":"p"}"#
+        let contact = #"{"resourceType":"Patient","id":"p","contact":[{"gender":"male"}]}"#
+        func wrapped(_ resource: String) -> String {
+            #"{"resourceType":"Parameters","#
+                + #""parameter":[{"name":"resource","resource":\#(resource)}]}"#
+        }
+        try await server.store([contact])
+        for (path, body, words) in [
+            ("Patient/$validate", plain, nil), ("Patient/$validate", wrapped(plain), nil),
+            ("Parameters/$validate", #"{"resourceType":"Parameters"}"#, nil),
+            ("Patient/p/$validate?mode=delete", nil, nil),
+            ("Patient/p/$validate?mode=update", plain, nil),
+            ("Patient/$validate", wrapped(contact), "pat-1"), ("Patient/p/$validate", nil, "pat-1"),
+            ("Patient/q/$validate?mode=update", plain, "id of its URL"),
+            ("Observation/$validate", plain, "expects Observation"),
+            (
+                "Patient/$validate", #"{"resourceType":"Patient","extension":[{"url":"a:b"}]}"#,
+                "ext-1"
+            ),
+            ("Patient/$validate", "{", "JSON"),
+        ] as [(String, String?, String?)] {
+            let errors = Self.errors(try await server.invoke(path, body))
+            #expect(errors.count == (words == nil ? 0 : 1), "\(path): \(errors)")
+            #expect(errors.allSatisfy { $0.contains(words ?? "") }, "\(path): \(errors)")
+        }
+        try await server.expectRefusals([
+            ("Patient/p/$validate?profile=urn:other", 400, "profiles is not supported"),
+            ("Patient/p/$validate?mode=create", 400, "no resource"),
+            ("Patient/p/$validate?mode=guess", 400, "mode must be"),
+            ("Patient/q/$validate", 404, "Patient"),
+        ])
+    }
+
+    /// Cases on which `$validate` and HL7's validator disagree, and why.
+    private static let exceptions: [String: String] = [
+        "bundle-id-collection.json": "a wrong display: codes are not checked against terminology",
+        "uk-msg.json": "unknown SNOMED CT codes: codes are not checked against terminology",
+        "obs-temp-bad.json": "breaks the body temperature profile: profiles are not checked",
+        "maiden-name.json": "an extension in the wrong place: their definitions are not checked",
+        "patient-extension-complex-bad1.xml": "likewise, and a part of an extension is missing",
+        "pat-security-bad-string.json": "invalid only with that validator's option security-checks",
+        "message.xml": "that validator refuses narrative links to URNs",
+        "bad-bundle-reference-type.xml": "that validator matches Type/id with a urn:uuid entry",
+        "bundle-id-search-3.json": "search results are not compared with their self link",
+        "list-bad-reference.xml":
+            "a relative reference that is not Type/id is refused, as in writes",
+        "binary-ref-internal.xml": "the expression of dom-3 does not count links in narrative",
+    ]
+
+    @Test(.enabled(if: SharedData.isPresent, "\(SharedData.absence)"))
+    func verdictsAgreeWithTheReferenceValidator() async throws {
+        let server = try SharedServer.server
+        let folder = try #require(SharedData.root).appendingPathComponent("vectors/validation")
+        for vector in try JSONView.shared("vectors/validation/cases.json").elements {
+            let file = try #require(vector["file"]?.string)
+            let body = try SharedData.bytes(folder.appendingPathComponent(file))
+            let isXML = file.hasSuffix(".xml")
+            let pattern = isXML ? #"<([A-Z]\w+)[^>]*xmlns"# : #""resourceType"\s*:\s*"(\w+)""#
+            let match = String(decoding: body, as: UTF8.self).firstMatch(of: try Regex(pattern))
+            let stated = (try? JSONDocument(input: body))?.root["resourceType"]?.string
+            let type = try #require(stated ?? match?[1].substring.map(String.init), "\(file)")
+            let answer = try await server.send(
+                "POST", "/fhir/\(type)/$validate?_format=json",
+                headers: [("content-type", "application/fhir+" + (isXML ? "xml" : "json"))],
+                body: body)
+            // XML that has no JSON form is refused before the operation sees it.
+            #expect(answer.status == 200 || isXML && answer.status == 400, "\(file)")
+            let errors = Self.errors(try JSONDocument(parsing: answer.body).root)
+            let agrees = errors.isEmpty == (vector["errors"]?.numberText == "0")
+            #expect(agrees == (Self.exceptions[file] == nil), "\(file): \(errors.prefix(3))")
+        }
+    }
+}
