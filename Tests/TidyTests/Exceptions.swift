@@ -24,7 +24,7 @@ enum Exceptions {
     /// Undocumented `package` and `public` declarations, by target.
     static let undocumented: [String: Int] = [
         "AccessAudit": 1, "AccessPolicy": 1, "Backup": 1, "CLIKit": 11, "CairnClient": 6,
-        "ChainStore": 13, "ConsoleAssets": 1, "ConsoleKit": 3, "Contracts": 5, "HTTPKit": 17,
+        "ChainStore": 13, "ConsoleAssets": 1, "ConsoleKit": 2, "Contracts": 5, "HTTPKit": 17,
         "Identity": 4, "KeyValue": 1, "LedgerCore": 8, "LedgerRuntime": 1, "NodeSupport": 5,
         "RecordStore": 10, "SearchIndex": 11, "SignIn": 1, "Vault": 9,
     ]

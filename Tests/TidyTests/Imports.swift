@@ -15,6 +15,8 @@ enum Imports {
     static let arrows: [String: Set<String>] = [
         "LedgerCore": [], "FHIR": [], "Ordering": [], "SampleData": [],
         "Contracts": ["LedgerCore"],
+        "FHIRXML": ["FHIR", "CLibXML2"],
+        "FHIRPath": ["FHIR"],
         "KeyValue": ["CRocksDB"],
         "Vault": ["LedgerCore", "KeyValue", "CISAL"],
         "S3Backend": ["LedgerCore", "Vault"],
@@ -35,6 +37,7 @@ enum Imports {
         "LedgerCore": ["Crypto", "SwiftProtobuf", "FoundationEssentials"],
         "Contracts": ["SwiftProtobuf"],
         "FHIR": [],
+        "FHIRPath": [],
         "SampleData": [],
     ]
 

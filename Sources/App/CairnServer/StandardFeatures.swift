@@ -4,6 +4,7 @@ import BreakGlass
 import Consent
 import Directory
 import Erasure
+import FHIROperations
 package import FeatureKit
 import KeyEscrow
 package import LedgerRuntime
@@ -11,6 +12,7 @@ package import NodeSupport
 import Notifications
 import Releases
 import Sharing
+import Terminology
 
 /// The composition root: the one list of features.
 package enum StandardFeatures {
@@ -26,6 +28,8 @@ package enum StandardFeatures {
         ReleasesFeature.self,
         NotificationsFeature.self,
         AuditReportsFeature.self,
+        FHIROperationsFeature.self,
+        TerminologyFeature.self,
     ]
 }
 

@@ -18,6 +18,7 @@ enum Masked {
         for lead in ["_cursor=", "127.0.0.1:", "127.0.0.1%3A"] where rest.starts(with: lead.utf8) {
             return lead.utf8.count + rest.dropFirst(lead.utf8.count).prefix(while: isWord).count
         }
+        if rest.starts(with: "urn:uuid:".utf8) { return min(rest.count, 45) }
         guard let first = rest.first, isHex(first) else { return 0 }
         let instant = rest.prefix(24)
         if instant.count == 24, instant.last == UInt8(ascii: "Z"),

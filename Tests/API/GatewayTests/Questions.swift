@@ -38,7 +38,7 @@ struct Question: Sendable {
 
     /// All ways to records but searches (`Probes`), in the order in which they are asked: what
     /// would destroy something if it were not hidden comes last.
-    static let all: [Question] = reads + silent + writes
+    static let all: [Question] = reads + operations + silent + writes
 
     /// A record of somebody of whom the nurse may know nothing.
     private static let sugar = "Observation/parent-sugar"
@@ -53,6 +53,13 @@ struct Question: Sendable {
             // The page has a form for emergencies.
             Question("GET", "/patients/parent", [("accept", "text/html")]),
         ]
+
+    private static let operations: [Question] = [
+        "Patient/parent/$everything", "Patient/child/$everything",
+        "Patient/child/$everything?_type=Condition", "Patient/parent/$summary",
+        "Patient/child/$summary", "Observation/$lastn?patient=parent",
+        "Observation/$lastn?patient=child,parent", "\(sugar)/$validate",
+    ].flatMap { [Question("GET", "/fhir/\($0)"), Question("POST", "/fhir/\($0)")] }
 
     private static let paths: [String] = [
         "/fhir/\(sugar)", "/fhir/Binary", "/fhir/Binary/parent-scan",
@@ -186,6 +193,14 @@ struct Question: Sendable {
         "accessReport", "labels", "relabel", "duties", "prepareDuty", "breakGlass",
         "leaveToConfirm",
         "openRelease",
+        // Terminology, and what the caller sent: about no patient.
+        "validate", "expand", "expandByPost", "expandInstance", "expandInstanceByPost",
+        "validateValueSetCode", "validateValueSetCodeByPost", "validateValueSetCodeInstance",
+        "validateValueSetCodeInstanceByPost", "lookup", "lookupByPost", "lookupInstance",
+        "lookupInstanceByPost", "validateCodeSystemCode", "validateCodeSystemCodeByPost",
+        "validateCodeSystemCodeInstance", "validateCodeSystemCodeInstanceByPost", "subsumes",
+        "subsumesByPost", "subsumesInstance", "subsumesInstanceByPost", "translate",
+        "translateByPost", "translateInstance", "translateInstanceByPost",
         // What somebody began themselves.
         "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
         "cancelUpload", "subscriptions", "subscription", "endSubscription",

@@ -134,7 +134,7 @@ import Testing
     @Test(arguments: [
         ("GET", "/fhir/Nothing/1", 404), ("GET", "/fhir/Patient/absent", 404),
         ("GET", "/fhir/Patient/a_b", 400), ("GET", "/fhir/Patient/1?foo=1", 400),
-        ("GET", "/fhir/Patient/1?_format=xml", 406), ("GET", "/fhir/metadata?_format=json", 200),
+        ("GET", "/fhir/Patient/1?_format=ttl", 406), ("GET", "/fhir/metadata?_format=json", 200),
         ("GET", "/fhir/metadata?_summary=true", 200),
     ])
     func oddRequestsAreAnsweredPlainly(method: String, path: String, status: Int) async throws {
@@ -148,14 +148,14 @@ import Testing
         let body = Array(Self.patient.utf8)
         for (type, status) in [
             ("application/fhir+json; charset=UTF-8", 201), ("application/json", 201),
-            ("application/fhir+xml", 415), ("application/json; charset=latin1", 415),
+            ("application/fhir+turtle", 415), ("application/json; charset=latin1", 415),
         ] {
             let answer = try await server.send(
                 "POST", "/fhir/Patient", headers: [("content-type", type)], body: body)
             #expect(answer.status == status)
         }
         for (accept, status) in [
-            ("application/fhir+xml", 406), ("text/html, */*;q=0.1", 200),
+            ("application/fhir+turtle", 406), ("text/html, */*;q=0.1", 200),
             ("application/fhir+json;fhirVersion=4.0", 200), ("application/json;q=0", 406),
             ("application/fhir+json;q=0, */*", 406), ("*/*;q=0.0", 406),
             ("application/fhir+json;q=0, application/json", 200),

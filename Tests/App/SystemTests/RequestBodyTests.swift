@@ -210,14 +210,14 @@ struct RequestBodyTests {
         let bench = try await Bench.start("bodies")
         let patient = Data(Sample.patient(family: "Sound").utf8)
         try await bench.unchanged {
-            for type in ["application/xml", "application/fhir+xml", "text/plain", "image/png"] {
+            for type in ["application/fhir+turtle", "text/plain", "image/png"] {
                 try await bench.refused(415, "POST", "/fhir/Patient", patient, type: type)
             }
-            let headers = ["Accept": "application/fhir+xml"]
+            let headers = ["Accept": "application/fhir+turtle"]
             try await bench.refused(406, "GET", "/fhir/Patient", headers: headers)
-            try await bench.refused(406, "GET", "/fhir/Patient?_format=xml")
+            try await bench.refused(406, "GET", "/fhir/Patient?_format=ttl")
             try await bench.refused(
-                415, "POST", "/fhir/Patient", patient, headers: ["Content-Encoding": "gzip"])
+                415, "POST", "/fhir/Patient", patient, headers: ["Content-Encoding": "br"])
         }
     }
 }
