@@ -33,9 +33,7 @@ struct PathPattern: Sendable {
         for (index, (segment, text)) in zip(segments, path).enumerated() {
             switch segment {
             case .literal(let literal):
-                // Some clients escape the dollar sign of an operation's name.
-                let sent = text.hasPrefix("%24") ? "$" + text.dropFirst(3) : text
-                guard literal.utf8.elementsEqual(sent.utf8) else { return nil }
+                guard literal.utf8.elementsEqual(text.utf8) else { return nil }
             case .placeholder: arguments.append(text)
             case .rest: arguments.append(path[index...].joined(separator: "/"))
             }
