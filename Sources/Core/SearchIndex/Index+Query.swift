@@ -71,7 +71,7 @@ extension Index {
     }
 
     /// Rows between two looks at the clock.
-    private static let rowsBetween = 64
+    static let rowsBetween = 64
 
     /// Visits the candidates that hold the remaining clauses and are in the scope; `false` stops.
     /// Gives `false` if the plan's candidates were used up before.

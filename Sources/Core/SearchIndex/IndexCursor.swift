@@ -48,8 +48,11 @@ struct CursorSeal: Sendable {
     }
 
     /// Unpadded base64url, always of the same length.
-    func text(_ cursor: IndexCursor) throws -> String {
-        let box = try AES.GCM.seal(cursor.bytes, using: key)
+    func text(_ cursor: IndexCursor) throws -> String { try text(sealing: cursor.bytes) }
+
+    /// The same of any position.
+    func text(sealing bytes: [UInt8]) throws -> String {
+        let box = try AES.GCM.seal(bytes, using: key)
         return Base64.encodeURL([UInt8](box.nonce) + [UInt8](box.ciphertext) + [UInt8](box.tag))
     }
 
@@ -57,11 +60,18 @@ struct CursorSeal: Sendable {
     ///
     /// - Throws: `IndexError.cursorUnusable` for any other text, and one of another sort.
     func cursor(_ text: String, sort: IndexSort) throws -> IndexCursor {
+        guard let cursor = IndexCursor(try bytes(opening: text), sort: sort) else {
+            throw IndexError.cursorUnusable
+        }
+        return cursor
+    }
+
+    /// The position that `text(sealing:)` was given.
+    func bytes(opening text: String) throws -> [UInt8] {
         guard let bytes = Base64.decodeURL(text),
             let box = try? AES.GCM.SealedBox(combined: bytes),
-            let opened = try? AES.GCM.open(box, using: key),
-            let cursor = IndexCursor([UInt8](opened), sort: sort)
+            let opened = try? AES.GCM.open(box, using: key)
         else { throw IndexError.cursorUnusable }
-        return cursor
+        return [UInt8](opened)
     }
 }

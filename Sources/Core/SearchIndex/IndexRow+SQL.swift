@@ -28,11 +28,12 @@ extension IndexRow {
 }
 
 extension IndexVersionRow {
-    static let select = """
-        SELECT r.id, r.record, r.type, r.fhir_id, v.version, v.method, v.last_updated, v.locator,
-            v.height, v.transaction_id
-        FROM resources r JOIN versions v ON v.resource = r.id WHERE\u{20}
+    static let columns = """
+        r.id, r.record, r.type, r.fhir_id, v.version, v.method, v.last_updated, v.locator,
+        v.height, v.transaction_id
         """
+    static let select =
+        "SELECT \(columns) FROM resources r JOIN versions v ON v.resource = r.id WHERE "
     static let typeColumn = 2
 
     init(_ row: Row, type: String) throws {

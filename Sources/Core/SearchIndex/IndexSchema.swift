@@ -22,6 +22,7 @@ enum IndexSchema {
                 arguments: [reading])
         }
         migrator.registerMigration("3") { try $0.execute(sql: version3) }
+        migrator.registerMigration("4") { try $0.execute(sql: version4) }
         return migrator
     }
 
@@ -102,4 +103,7 @@ enum IndexSchema {
         CREATE INDEX resources_about_nobody ON resources (type)
             WHERE subject IS NULL AND deleted = 0;
         """
+
+    /// The history of a type, and of the system, goes by time.
+    private static let version4 = "CREATE INDEX versions_by_time ON versions (last_updated);"
 }

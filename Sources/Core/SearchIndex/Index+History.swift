@@ -1,0 +1,114 @@
+import ChainStore
+import Foundation
+import GRDB
+package import LedgerCore
+
+/// Asks for the versions of many records, newest first, including deletions.
+package struct IndexHistoryQuery: Sendable {
+    /// `nil` for all types.
+    package var type: String?
+    /// Only records about these patients; `nil` for all records.
+    package var subjects: [Identifier]?
+    /// Only versions written at or after this time, in ms since 1970.
+    package var sinceMs: Int64?
+    /// The most versions of the page.
+    package var limit: Int
+    /// From the page before.
+    package var cursor: String?
+
+    package init(type: String?, sinceMs: Int64?, limit: Int, cursor: String?) {
+        self.type = type
+        self.sinceMs = sinceMs
+        self.limit = limit
+        self.cursor = cursor
+    }
+}
+
+/// One page of a history.
+package struct IndexHistoryPage: Sendable {
+    /// Each version with the newest one of its record, by which access is decided.
+    package var versions: [(version: IndexVersionRow, newest: IndexRow)] = []
+    /// For the page after this one; `nil` on the last.
+    package var next: String?
+}
+
+extension Index {
+    /// A page of a history as of one commit, as if the records that the scope does not admit were
+    /// not there. Like a page of a search, it ends early where it takes too long.
+    ///
+    /// - Throws: `IndexError.cursorUnusable`.
+    package func history(
+        _ query: IndexHistoryQuery, in scope: IndexScope
+    ) throws -> IndexHistoryPage {
+        try read { db in
+            var page = IndexHistoryPage()
+            guard let rows = try candidates(query, db) else { return page }
+            var last: [UInt8] = []
+            var seen = 0
+            var end: ContinuousClock.Instant?
+            while let row = try rows.next() {
+                seen += 1
+                end = end ?? ContinuousClock.now + planning.judgesFor * (scope.isWhole ? 10 : 1)
+                let type = try names.text(.type, row[IndexVersionRow.typeColumn], db) ?? ""
+                if query.type ?? type == type {
+                    let version = try IndexVersionRow(row, type: type)
+                    if let newest = try resource(record: version.record), try scope.admits(newest) {
+                        guard page.versions.count < max(query.limit, 1) else {
+                            page.next = try cursors.text(sealing: last)
+                            break
+                        }
+                        page.versions.append((version, newest))
+                        last = Index.position(row)
+                    }
+                }
+                if let end, seen % Index.rowsBetween == 0, ContinuousClock.now > end {
+                    page.next = try cursors.text(sealing: Index.position(row))
+                    break
+                }
+            }
+            return page
+        }
+    }
+
+    /// The sort key of a row of `IndexVersionRow.columns`: time, resource and version.
+    private static func position(_ row: Row) -> [UInt8] {
+        var bytes: [UInt8] = []
+        for column in [6, 0, 4] { bytes.append(bigEndian: row[column] as Int64) }
+        return bytes
+    }
+
+    /// The versions to look at, in order; `nil` where there are none. Those of a few resources are
+    /// collected and sorted. Otherwise all versions are walked by time, whatever their type.
+    private func candidates(_ query: IndexHistoryQuery, _ db: Database) throws -> RowCursor? {
+        var key = [Int64.max, .max, .max]
+        if let cursor = query.cursor {
+            let bytes = try cursors.bytes(opening: cursor)
+            guard bytes.count == 24 else { throw IndexError.cursorUnusable }
+            key = [0, 8, 16].map { bytes.bigEndian(Int64.self, at: $0) }
+        }
+        var arguments = StatementArguments([query.sinceMs ?? .min] + key)
+        var few: String?
+        if let subjects = query.subjects {
+            few = "r.subject IN (\(databaseQuestionMarks(count: subjects.count)))"
+            arguments += StatementArguments(subjects.map { Data($0.bytes) })
+        } else if let name = query.type {
+            guard let type = try names.number(.type, name, db) else { return nil }
+            let count = try Int.fetchOne(
+                db, sql: "SELECT count(*) FROM (SELECT 1 FROM resources WHERE type = ? LIMIT ?)",
+                arguments: [type, planning.manyRows])
+            if count ?? 0 < planning.manyRows { few = "r.type = \(type)" }
+        }
+        let tables =
+            few == nil
+            ? "versions v INDEXED BY versions_by_time CROSS JOIN resources r"
+            : "resources r CROSS JOIN versions v"
+        return try Row.fetchCursor(
+            db,
+            sql: """
+                SELECT \(IndexVersionRow.columns) FROM \(tables) ON r.id = v.resource
+                WHERE v.last_updated >= ? AND (v.last_updated, v.resource, v.version) < (?, ?, ?)
+                    AND \(few ?? "1")
+                ORDER BY v.last_updated DESC, v.resource DESC, v.version DESC
+                """, arguments: arguments)
+    }
+}

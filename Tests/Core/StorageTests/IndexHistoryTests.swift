@@ -1,0 +1,47 @@
+import Foundation
+import LedgerCore
+import SearchIndex
+import TestSupport
+import Testing
+
+@Suite struct IndexHistoryTests {
+    /// Whether versions are collected or walked, and whether pages end early or not.
+    @Test(arguments: [false, true])
+    func pagesHaveEachVersionOnceNewestFirst(tightPlanning: Bool) async throws {
+        for await item in Soak.cases(usual: 1, long: 50) {
+            let folder = TestFolder()
+            var planning = IndexPlanning()
+            if tightPlanning { (planning.manyRows, planning.judgesFor) = (3, .zero) }
+            let index = try Index.open(in: folder, planning: planning)
+            var fixture = IndexFixture(item.random)
+            let batch = fixture.batch(300)
+            try index.apply(batch)
+            let scope = IndexScope { $0.record.bytes[0] % 3 != 0 }
+            let newest = Dictionary(batch.versions.map { ($0.record, $0) }) { $1 }
+            for round in 0..<20 {
+                var query = IndexHistoryQuery(
+                    type: fixture.pick(IndexFixture.types + ["Nothing", nil]),
+                    sinceMs: fixture.pick([nil, batch.versions[round].lastUpdatedMs]),
+                    limit: fixture.pick([3, 1_000]), cursor: nil)
+                query.subjects = fixture.pick([nil, batch.versions[round].subject.map { [$0] }])
+                let expected = batch.versions.filter { version in
+                    let subject = newest[version.record]?.subject
+                    return version.record.bytes[0] % 3 != 0
+                        && (query.type ?? version.type) == version.type
+                        && version.lastUpdatedMs >= (query.sinceMs ?? .min)
+                        && (query.subjects?.contains { $0 == subject } ?? true)
+                }
+                var found = [IndexVersionRow]()
+                repeat {
+                    let page = try index.history(query, in: scope)
+                    found += page.versions.map(\.version)
+                    query.cursor = page.next
+                } while query.cursor != nil
+                #expect(
+                    found.map(\.locator).sorted() == expected.map(\.locator).sorted(), "\(item)")
+                #expect(found.map(\.lastUpdatedMs) == expected.map(\.lastUpdatedMs).sorted(by: >))
+            }
+            try index.close()
+        }
+    }
+}
