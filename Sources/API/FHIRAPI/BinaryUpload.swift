@@ -4,26 +4,107 @@ import Hummingbird
 import NodeSupport
 import RecordStore
 
-/// POST and PUT under /fhir/Binary: any media type but FHIR JSON is a file, taken as it comes and
-/// never held whole.
+/// POST and PUT under /fhir/Binary. A file is taken as it comes; only JSON that is short enough to
+/// be a Binary resource is held whole.
 extension Handlers {
+    /// Hands a body over piece by piece, and returns when it was complete.
+    private typealias Pieces = (_ take: ([UInt8]) async throws -> Void) async throws -> Void
+
     func createBinary(_ call: Call) async throws -> Response {
-        if ContentNegotiation.isFHIRJSONBody(call) {
-            return try await create(call.named("Binary"))
-        }
-        return try await upload(call, id: nil)
+        try await writeBinary(call, id: nil)
     }
 
     func updateBinary(_ call: Call) async throws -> Response {
         let id = try call.resourceID(0)
         try call.requireNoIfNoneMatch()
-        if ContentNegotiation.isFHIRJSONBody(call) {
-            return try await update(call.named("Binary"))
-        }
-        return try await upload(call, id: id)
+        return try await writeBinary(call, id: id)
     }
 
-    private func upload(_ call: Call, id: String?) async throws -> Response {
+    private func writeBinary(_ call: Call, id: String?) async throws -> Response {
+        guard BinaryBody.mayBeResource(call) else {
+            let mediaType = try fileType(call)
+            if let isLast = UploadFields.flag(call.header(.uploadComplete)),
+                !isLast || call.header(.idempotencyKey) == nil
+            {
+                return try await beginUpload(call, id: id, mediaType: mediaType, isLast: isLast)
+            }
+            return try await upload(call, id: id) { try await receive(call, $0) }
+        }
+        let limit = GatewayLimits.jsonBodyBytesMax
+        guard ContentNegotiation.isFHIRJSONBody(call) || call.body.announcedBytes ?? .max <= limit
+        else { return try await writeLongJSON(call, id: id) }
+        return try await call.body.collect(limitBytes: limit) {
+            try await writeBinary(call, id: id, body: $0)
+        }
+    }
+
+    private func writeBinary(_ call: Call, id: String?, body: [UInt8]) async throws -> Response {
+        guard BinaryBody.isResource(body, call) else {
+            return try await upload(call, id: id) { try await $0(body) }
+        }
+        try call.fhirParameters().requireOnly([])
+        try ContentNegotiation.requireJSONBody(call)
+        let request = try writeRequest(call)
+        guard let id else {
+            let outcome = try await records.create(
+                type: "Binary", body: body, ifNoneExist: try call.ifNoneExist(), request)
+            return try await answer(outcome, call)
+        }
+        let outcome = try await records.update(
+            type: "Binary", id: id, body: body, ifMatch: call.header(.ifMatch), request)
+        return try await answer(outcome, call)
+    }
+
+    /// Plain JSON that is long, or of unknown length: it is held until it ends, or is known to
+    /// outgrow a resource and goes on as a file.
+    private func writeLongJSON(_ call: Call, id: String?) async throws -> Response {
+        let heldMax =
+            call.body.announcedBytes == nil ? GatewayLimits.jsonBodyBytesMax : BinaryBody.startBytes
+        var held: [UInt8] = []
+        var sink: FileSink?
+        do {
+            try await receive(call) { piece in
+                if let sink { return try await sink.append(piece) }
+                held += piece
+                guard held.count > heldMax else { return }
+                try BinaryBody.requireFile(startingWith: held)
+                sink = try await self.sink(call, id: id)
+                try await sink?.append(held)
+                held = []
+            }
+        } catch {
+            await sink?.abandon()
+            throw error
+        }
+        guard let sink else { return try await writeBinary(call, id: id, body: held) }
+        return try await answer(try await sink.finish(), call, isFile: true)
+    }
+
+    private func upload(_ call: Call, id: String?, _ pieces: Pieces) async throws -> Response {
+        let sink = try await sink(call, id: id)
+        do {
+            // Returns only when the body was complete and had the signed digest.
+            try await pieces { try await sink.append($0) }
+        } catch {
+            await sink.abandon()
+            throw error
+        }
+        return try await answer(try await sink.finish(), call, isFile: true)
+    }
+
+    private func sink(_ call: Call, id: String?) async throws -> FileSink {
+        let mediaType = try fileType(call)
+        let request = try writeRequest(call)
+        if let earlier = try await records.earlierFile(id: id, mediaType: mediaType, request) {
+            return .repeated(earlier)
+        }
+        return .new(
+            try await records.beginFile(
+                id: id, mediaType: mediaType, ifMatch: call.header(.ifMatch), request))
+    }
+
+    /// The media type of a file whose request can be carried out.
+    private func fileType(_ call: Call) throws -> String {
         try FHIRParameters(try call.parameters()).requireOnly([])
         guard call.header(.ifNoneExist) == nil else {
             throw NodeError(
@@ -38,35 +119,31 @@ extension Handlers {
         if let announced = call.body.announcedBytes, UInt64(clamping: announced) > limit {
             throw NodeError(.tooLarge, "a file must not exceed \(limit) bytes")
         }
-        if let isLast = UploadFields.flag(call.header(.uploadComplete)),
-            !isLast || call.header(.idempotencyKey) == nil
-        {
-            return try await beginUpload(call, id: id, mediaType: mediaType, isLast: isLast)
-        }
-        let request = try writeRequest(call)
-        if let earlier = try await records.earlierFile(id: id, mediaType: mediaType, request) {
-            // Taken off the connection and compared, not stored again.
-            try await receive(call) { try await earlier.compare($0) }
-            return try await answer(try await earlier.finish(), call, isFile: true)
-        }
-        let file = try await records.beginFile(
-            id: id, mediaType: mediaType, ifMatch: call.header(.ifMatch), request)
-        do {
-            // Returns only when the body was complete and had the signed digest.
-            try await receive(call) { try await file.append($0) }
-        } catch {
-            await file.abandon()
-            throw error
-        }
-        return try await answer(try await file.finish(), call, isFile: true)
+        return mediaType
     }
 }
 
-extension Call {
-    /// The same call with the resource type in front of its arguments, for routes that name it.
-    func named(_ type: String) -> Call {
-        var call = self
-        call.arguments = [type] + arguments
-        return call
+/// Where the bytes of a file go.
+private enum FileSink {
+    case new(FileUpload)
+    /// Under the idempotency key of an earlier upload they are compared, not stored again.
+    case repeated(RepeatedFile)
+
+    func append(_ bytes: [UInt8]) async throws {
+        switch self {
+        case .new(let file): try await file.append(bytes)
+        case .repeated(let earlier): try await earlier.compare(bytes)
+        }
+    }
+
+    func abandon() async {
+        if case .new(let file) = self { await file.abandon() }
+    }
+
+    func finish() async throws -> WriteOutcome {
+        switch self {
+        case .new(let file): try await file.finish()
+        case .repeated(let earlier): try await earlier.finish()
+        }
     }
 }

@@ -1,6 +1,7 @@
 import FHIR
 import FeatureKit
 import HTTPKit
+import HTTPTypes
 import Hummingbird
 package import NodeSupport
 
@@ -14,10 +15,17 @@ extension Handlers {
         return Response.json(
             CapabilityStatement.json(
                 baseURL: call.fhirBase, softwareVersion: configuration.version,
-                dateMs: Int64(clamping: startedMs),
+                dateMs: Int64(clamping: startedMs), routes: restRoutes,
                 signIn: authenticator.address.base(call.head).map { "\($0)/oauth" },
                 topics: node.features.all((any TopicProvider.Type).self).flatMap { $0.topics }),
             isFHIR: true)
+    }
+
+    private var restRoutes: RESTRoutes {
+        RESTRoutes(
+            routes.routes.filter { ($0.pattern + "/").hasPrefix("/fhir/") }.map {
+                ($0.method.rawValue, String($0.pattern.dropFirst("/fhir".count)))
+            })
     }
 }
 

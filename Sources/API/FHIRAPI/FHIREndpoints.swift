@@ -102,5 +102,40 @@ package enum FHIREndpoints: EndpointProvider {
             traits: [.forApplications, .onRecords, .inEmergencies, .onOneRecord],
             documentation: .vread
         ) { try await $0.vread($1) },
+        Endpoint(
+            .patch, "/fhir/{type}/{id}", name: "patch", permission: .roles(Permissions.authors),
+            traits: writing.union(.onOneRecord), documentation: .patch
+        ) { try await $0.patch($1) },
+        Endpoint(
+            .put, "/fhir/{type}", name: "conditionalUpdate",
+            permission: .roles(Permissions.authors), traits: writing,
+            documentation: .conditionalUpdate
+        ) { try await $0.update($1) },
+        Endpoint(
+            .patch, "/fhir/{type}", name: "conditionalPatch",
+            permission: .roles(Permissions.authors), traits: writing,
+            documentation: .conditionalPatch
+        ) { try await $0.patch($1) },
+        Endpoint(
+            .delete, "/fhir/{type}", name: "conditionalDelete",
+            permission: .roles(Permissions.authors), traits: writing,
+            documentation: .conditionalDelete
+        ) { try await $0.delete($1) },
+        Endpoint(
+            .get, "/fhir/_history", name: "systemHistory", permission: .roles(Permissions.readers),
+            traits: reading, documentation: .systemHistory
+        ) { try await $0.history($1, type: nil) },
+        Endpoint(
+            .get, "/fhir/{type}/_history", name: "typeHistory",
+            permission: .roles(Permissions.readers), traits: reading, documentation: .typeHistory
+        ) { try await $0.history($1, type: try $1.resourceType()) },
+        // Without it, `_history` would be taken for the id of a file.
+        Endpoint(
+            .get, "/fhir/Binary/_history", name: "binaryHistory",
+            permission: .roles(Permissions.readers), traits: reading, documentation: .typeHistory
+        ) { try await $0.history($1, type: "Binary") },
     ]
+
+    private static let reading: Endpoint.Traits = [.forApplications, .onRecords, .inEmergencies]
+    private static let writing = reading.union(.waitsForFinal)
 }

@@ -6,7 +6,7 @@ import LedgerCore
 import NodeSupport
 import RecordStore
 
-/// The versions of one resource, newest first.
+/// The versions of one resource, of a type or of the system, newest first.
 extension Handlers {
     func history(_ call: Call) async throws -> Response {
         try call.body.requireNone()
@@ -15,9 +15,21 @@ extension Handlers {
         let type = try call.resourceType()
         let id = try call.resourceID()
         let page = try await reader(call).history(
-            type: type, id: id, count: query.count, before: query.before)
+            type: type, id: id, count: query.count, before: try query.before(),
+            sinceMs: query.sinceMs)
         let links = SearchLinks(
             base: "\(call.fhirBase)/\(type)/\(id)/_history", query: call.query ?? "")
+        return Response.json(
+            try HistoryBundle.json(page, base: call.fhirBase, links: links), isFHIR: true)
+    }
+
+    /// - Parameter type: `nil` for all types.
+    func history(_ call: Call, type: String?) async throws -> Response {
+        try call.body.requireNone()
+        let query = try HistoryQuery(try call.fhirParameters().rest)
+        let page = try await reader(call).history(type: type, query)
+        let path = [call.fhirBase, type, "_history"].compactMap { $0 }.joined(separator: "/")
+        let links = SearchLinks(base: path, query: call.query ?? "")
         return Response.json(
             try HistoryBundle.json(page, base: call.fhirBase, links: links), isFHIR: true)
     }
@@ -28,7 +40,7 @@ enum HistoryBundle {
     static func json(_ page: HistoryPage, base: String, links: SearchLinks?) throws -> [UInt8] {
         var writer = BundleWriter(
             .history, total: page.total, selfLink: links?.own,
-            nextLink: page.nextBefore.flatMap { links?.next(String($0)) }, capacityBytes: 64 << 10)
+            nextLink: page.nextCursor.flatMap { links?.next($0) }, capacityBytes: 64 << 10)
         for version in page.versions { writer.append(try entry(version, base: base)) }
         if let erasure = page.erasure { writer.append(entry(erasure, base: base)) }
         return writer.finish()
@@ -38,14 +50,14 @@ enum HistoryBundle {
         _ version: HistoryEntry, base: String
     ) throws -> BundleWriter.Entry {
         let row = version.row
-        let isFirst = row.version == 1
         let method = Self.method(row)
         return BundleWriter.Entry(
             fullUrl: "\(base)/\(row.reference)",
             resource: try version.stored.map { try ResourceResponse.json($0) },
             request: .init(method: method, url: method == .post ? row.type : row.reference),
             response: .init(
-                status: row.deleted ? "204 No Content" : isFirst ? "201 Created" : "200 OK",
+                status: row.deleted
+                    ? "204 No Content" : version.isCreation ? "201 Created" : "200 OK",
                 etag: row.etag, lastModifiedMs: row.lastUpdatedMs))
     }
 

@@ -44,7 +44,8 @@ extension Handlers {
             let parameters = FHIRParameters(try QueryString.pairs(query))
             try ContentNegotiation.requireJSON(call, format: parameters.format)
             search = try SearchQuery(
-                type: type, parameters: parameters.rest, base: call.serverBase)
+                type: type, parameters: SearchQuery.withoutEmpty(parameters.rest),
+                base: call.serverBase)
         } catch let error as SearchError {
             throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
         } catch let failure as QueryString.Failure {

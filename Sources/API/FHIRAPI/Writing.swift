@@ -4,7 +4,7 @@ import Hummingbird
 import NodeSupport
 import RecordStore
 
-/// POST, PUT and DELETE of one resource.
+/// POST, PUT, PATCH and DELETE of one resource, by its id or by a condition.
 extension Handlers {
     func create(_ call: Call) async throws -> Response {
         try call.fhirParameters().requireOnly([])
@@ -13,36 +13,76 @@ extension Handlers {
         let request = try writeRequest(call)
         let outcome = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
             try await records.create(
-                type: type, body: $0, ifNoneExist: call.header(.ifNoneExist), request)
+                type: type, body: $0, ifNoneExist: try call.ifNoneExist(), request)
         }
         return try await answer(outcome, call)
     }
 
     func update(_ call: Call) async throws -> Response {
-        try call.fhirParameters().requireOnly([])
-        let type = try call.resourceType()
-        let id = try call.resourceID()
+        let (type, selector) = try call.writeTarget()
         try call.requireNoIfNoneMatch()
         try ContentNegotiation.requireJSONBody(call)
+        let (request, ifMatch) = (try writeRequest(call), call.header(.ifMatch))
+        let outcome = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
+            switch selector {
+            case .id(let id):
+                try await records.update(type: type, id: id, body: $0, ifMatch: ifMatch, request)
+            case .criteria(let criteria):
+                try await records.update(
+                    type: type, criteria: criteria, body: $0, ifMatch: ifMatch, request)
+            }
+        }
+        return try await answer(outcome, call)
+    }
+
+    func patch(_ call: Call) async throws -> Response {
+        let (type, selector) = try call.writeTarget()
+        try call.requireNoIfNoneMatch()
+        let mediaType = call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
         let request = try writeRequest(call)
         let outcome = try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) {
-            try await records.update(
-                type: type, id: id, body: $0, ifMatch: call.header(.ifMatch), request)
+            try await records.patch(
+                type: type, selector, with: try ResourcePatch(body: $0, mediaType: mediaType ?? ""),
+                ifMatch: call.header(.ifMatch), request)
         }
         return try await answer(outcome, call)
     }
 
     func delete(_ call: Call) async throws -> Response {
         try call.body.requireNone()
-        try call.fhirParameters().requireOnly([])
+        let (type, selector) = try call.writeTarget()
         let outcome = try await records.delete(
-            type: try call.resourceType(), id: try call.resourceID(),
-            ifMatch: call.header(.ifMatch), try writeRequest(call))
+            type: type, selector, ifMatch: call.header(.ifMatch), try writeRequest(call))
         return try await answer(outcome, call)
     }
 }
 
 extension Call {
+    /// The resource that a write names: by the id in the path, else by the criteria in the query.
+    fileprivate func writeTarget() throws -> (type: String, selector: ResourceSelector) {
+        let parameters = try fhirParameters()
+        guard arguments.count == 1 else {
+            try parameters.requireOnly([])
+            return (try resourceType(), .id(try resourceID()))
+        }
+        let criteria = (query ?? "").split(separator: "&").filter { part in
+            !["_format", "_pretty"].contains(part.prefix { $0 != "=" })
+        }
+        return (try resourceType(), .criteria(try intact(criteria.joined(separator: "&"))))
+    }
+
+    /// The criteria of a conditional create.
+    func ifNoneExist() throws -> String? { try header(.ifNoneExist).map(intact) }
+
+    /// Refuses criteria whose bytes were not UTF-8, such as Latin-1. They arrive with replacement
+    /// characters, and so would never match what they created.
+    private func intact(_ criteria: String) throws -> String {
+        guard criteria.unicodeScalars.contains("\u{FFFD}") else { return criteria }
+        throw NodeError(
+            .badRequest, "the condition is not valid UTF-8",
+            hint: "percent-encode its values as UTF-8, such as %C3%96 for Ö")
+    }
+
     /// Refuses to replace a resource for somebody who asks that there be none: PUT overwrites.
     func requireNoIfNoneMatch() throws {
         guard header(.ifNoneMatch) == nil else {

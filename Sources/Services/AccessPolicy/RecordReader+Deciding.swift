@@ -84,11 +84,14 @@ extension RecordReader {
     /// whom they act. Else it would be decided about every record that there is, and all readers
     /// of the index would be busy with that.
     func owners(_ query: SearchQuery) throws -> [IndexClause] {
-        guard caller.roles.allSatisfy({ $0 == .patient || $0 == .guardian }),
+        guard isPatientOrGuardian,
             try !SearchPlan.query(query).clauses.contains(where: \.isOfFew)
         else { return [] }
         return [.subject(anyOf: request.own.sorted())]
     }
+
+    /// Whether the caller has no role but these.
+    var isPatientOrGuardian: Bool { caller.roles.allSatisfy { $0 == .patient || $0 == .guardian } }
 
     /// Of a copy, the member that keeps the record: it is told of the read.
     func custodian(of found: FoundRecord) -> Identifier? {

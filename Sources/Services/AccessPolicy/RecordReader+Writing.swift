@@ -73,6 +73,14 @@ extension RecordReader: WriteAuthorizer {
             hint: "ask the user to authorise the application again, with a scope that covers it")
     }
 
+    package func requireSearchScope(_ type: String) throws {
+        guard let scope = request.caller.scope, !scope.allows(type, .search, matches: { _ in true })
+        else { return }
+        throw NodeError(
+            .forbidden, "a conditional write needs a scope that allows searching for \(type)",
+            hint: "ask the user to authorise the application again, with a scope that covers it")
+    }
+
     /// Refuses to answer a condition with a record that its author may not know of. That there is
     /// one cannot be kept from them: another one may not be made.
     package func requireKnown(_ row: VersionRow) throws {

@@ -84,9 +84,9 @@ package struct RecordReader: Sendable {
         return stored
     }
 
-    /// The versions of a resource, newest first, from below `before` on.
+    /// The versions of a resource, newest first, from below `before` on and back to `sinceMs`.
     package func history(
-        type: String, id: String, count: Int, before: UInt32?
+        type: String, id: String, count: Int, before: UInt32?, sinceMs: Int64? = nil
     ) async throws -> HistoryPage {
         let found: FoundRecord
         do {
@@ -95,11 +95,12 @@ package struct RecordReader: Sendable {
             return HistoryPage(erased: try records.state.erased(type, id))
         }
         let page = try await records.history(
-            of: found.row, count: count, before: before, isDecided: true, room: room)
+            of: found.row, count: count, before: before, sinceMs: sinceMs, isDecided: true,
+            room: room)
         let versions = try page.versions.filter { version in
             try version.stored.map { try isShown($0, of: found) } ?? true
         }
-        return HistoryPage(versions: versions, total: page.total, nextBefore: page.nextBefore)
+        return HistoryPage(versions: versions, total: page.total, nextCursor: page.nextCursor)
     }
 
     /// A page of what matches. What is hidden is not counted, and moves no page.
@@ -214,8 +215,9 @@ package struct RecordReader: Sendable {
 
     /// Whether the caller may know of a version that was opened: an earlier one may say something
     /// of another patient, or be more sensitive.
-    private func isShown(
-        _ stored: StoredVersion, of found: FoundRecord, to operation: AccessOperation = .read
+    func isShown(
+        _ stored: StoredVersion, of found: FoundRecord, to operation: AccessOperation = .read,
+        by interaction: TokenScope.Interactions = .read
     ) throws -> Bool {
         var data = found.data
         data.subject = stored.sidecar.patient ?? data.subject
@@ -235,7 +237,7 @@ package struct RecordReader: Sendable {
             }
         }
         guard found.row.type != "Binary", data != found.data else { return true }
-        return try doing(.read).note(
+        return try doing(interaction).note(
             operation == .export ? .export : .opening, FoundRecord(row: stored.row, data: data),
             operation)
     }

@@ -61,7 +61,7 @@ extension LedgerState {
 extension HistoryPage {
     /// The history of an erased record: its end.
     package init(erased record: ErasedRecord) {
-        self.init(versions: [], total: 1, nextBefore: nil, erasure: record)
+        self.init(versions: [], total: 1, nextCursor: nil, erasure: record)
     }
 }
 

@@ -46,9 +46,9 @@ import Testing
     @Test func aKnownCallerGets404And405() async throws {
         let server = try SharedServer.server
         #expect(try await server.send("GET", "/nowhere").status == 404)
-        let answer = try await server.send("PATCH", "/fhir/Patient/1")
+        let answer = try await server.send("POST", "/fhir/Patient/1")
         #expect(answer.status == 405)
-        #expect(answer.headers["allow"] == "DELETE, GET, HEAD, PUT")
+        #expect(answer.headers["allow"] == "DELETE, GET, HEAD, PATCH, PUT")
         #expect(answer.isOutcome)
     }
 

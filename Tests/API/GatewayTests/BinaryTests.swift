@@ -99,6 +99,44 @@ import Testing
         #expect(resource.json["data"] as? String == "aGVq")
     }
 
+    /// The body decides, not which of JSON's media types it is sent under.
+    @Test(arguments: ["application/json", "application/fhir+json"], [false, true])
+    func onlyABinaryResourceIsUnwrapped(type: String, chunked: Bool) async throws {
+        let server = try SharedServer.server
+        let token = TestServer.Credential.token(try await server.token())
+        let patient = #"{"resourceType":"Patient"}"#
+        let binary = #"{"data":"aGVq","contentType":"text/plain","resourceType":"Binary"}"#
+        for (json, content, contentType) in [
+            (binary, "hej", "text/plain"), (patient, patient, type),
+        ] {
+            let framing = chunked ? [("transfer-encoding", "chunked")] : []
+            let head = try server.head(
+                "POST", "/fhir/Binary", token, [("content-type", type)] + framing,
+                length: chunked ? nil : json.count)
+            let body = chunked ? "\(String(json.count, radix: 16))\r\n\(json)\r\n0\r\n\r\n" : json
+            let created = try await server.exchange(head + body.utf8)
+            #expect(created.status == 201, "\(created.text)")
+            let read = try await server.send("GET", try #require(created.headers["location"]))
+            #expect(read.text == content && read.headers["content-type"] == contentType)
+        }
+    }
+
+    @Test func jsonTooLongForAResourceIsAFile() async throws {
+        let server = try SharedServer.server
+        let json = [("content-type", "application/json")]
+        let long = Array("[1]".utf8) + [UInt8](repeating: 0x20, count: 32 << 20)
+        #expect(
+            try await server.send("PUT", "/fhir/Binary/long", headers: json, body: long).status
+                == 201)
+        let head = try await server.send("HEAD", "/fhir/Binary/long")
+        #expect(head.headers["content-length"] == String(long.count))
+        // A Binary resource of that length is refused as soon as it shows.
+        let start = try server.head(
+            "POST", "/fhir/Binary", .token(try await server.token()), json, length: long.count)
+        let resource = Array(#"{ "resourceType": "Binary","#.utf8) + long.suffix(2_000)
+        #expect(try await server.exchange(start + resource).status == 413)
+    }
+
     /// Whoever finds a sealed file, or searches records of its patient, is told that nobody here
     /// reads it.
     @Test func aSealedFileIsLabelled() async throws {

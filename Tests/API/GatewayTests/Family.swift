@@ -165,6 +165,7 @@ struct Probes {
                 "?_lastUpdated=ge2000-01-01", "?_id=\(parts[1])", "?_count=0",
             ] { add(parts[0] + query, true) }
             add("\(parts[0])?unheard-of=1", false)
+            add("\(parts[0])/_history", true)
             for path in ["", "/_history", "/_history/1"] { add(entry.reference + path, true) }
             add(entry.reference + "/_history/9", false)
             let root = try JSONDocument(parsing: Array(entry.json.utf8)).root

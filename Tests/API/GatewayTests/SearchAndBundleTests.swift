@@ -41,6 +41,12 @@ import Testing
                 "GET", "/fhir/Patient?name=lind&_lastUpdated:missing=\(isMissing)")
             #expect(timed.json["total"] as? Int == total)
         }
+        for more in ["birthdate=", "_sort=&_count=", "_count=5000", "_count=99999999999999999999"] {
+            let url = "Patient?name=lind&\(more)"
+            #expect(
+                try await server.send("GET", "/fhir/\(url)").bundleEntries.count == 5, "\(more)")
+            #expect(try await server.bundle("batch", [("GET \(url)", nil)]).entryStatuses == [200])
+        }
         let count = try await server.send("GET", "/fhir/Patient?name=lind&_summary=count")
         #expect(count.json["total"] as? Int == 5)
         #expect(count.json["entry"] == nil)

@@ -105,8 +105,8 @@ struct RealDataLoadTests {
             "ProvenanceHeader.json: Provenance.target is required",
             // A line that is no JSON.
             "Import-InvalidPatient.ndjson:4: invalid JSON at line 4",
-            // PATCH, conditional update and conditional delete, which this version does not do.
-            "requests an unsupported interaction", "does not support this method on this url",
+            // An operation inside a bundle.
+            "does not support this method on this url",
             // Invalid by their names.
             "ObservationWithInvalidStatus", "PatientWithUnknownElements",
             "Bundle-TransactionWithInvalidBundleEntry", "Bundle-TransactionForRollBack",

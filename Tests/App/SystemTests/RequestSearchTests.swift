@@ -8,7 +8,7 @@ struct RequestSearchTests {
         "Patient?birthdate=2024-13-01", "Patient?birthdate=gt", "Patient?_lastUpdated=x",
         "Patient?_count=x", "Patient?_count=-1", "Patient?_summary=maybe", "Patient?gender:x=male",
         "Patient?_id=a%20b", "Observation?patient=Starship/1", "Observation?date=ge2024-02-30",
-        "Patient?name=%ff", "Patient?name=%zz", "Patient?name", "Patient?=x",
+        "Patient?name=%ff", "Patient?name=%zz", "Patient?=x",
         "Patient?_sort=name", "Patient?_include=Patient:organization", "Patient?_has:x=y",
         "Patient?_cursor=garbage", "Observation?code=a|b|c",
     ]

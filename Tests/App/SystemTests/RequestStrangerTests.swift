@@ -151,7 +151,7 @@ struct RequestStrangerTests {
             }
             let id = "/fhir/Patient/nobody"
             for (method, path) in [
-                ("PATCH", id), ("POST", id), ("DELETE", "/fhir/Patient"), ("PUT", "/fhir/Patient"),
+                ("POST", id), ("PATCH", "/fhir"), ("PUT", id + "/_history"),
                 ("GET", "/fhir"), ("DELETE", id + "/_history/1"), ("TRACE", id),
             ] {
                 let answer = try await raw(method, path, bench, token: token)

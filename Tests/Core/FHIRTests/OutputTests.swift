@@ -56,10 +56,15 @@ import Testing
         #expect(empty["entry"] == nil)
     }
 
+    private static let routes = RESTRoutes(
+        ["{type}/{id}", "Subscription/{id}/$status", "Subscription/{id}/$events"].map {
+            ("GET", $0)
+        })
+
     @Test func capabilityStatementNamesEveryType() throws {
         let root = try expectValid(
             CapabilityStatement.json(
-                baseURL: "http://x/fhir", softwareVersion: "1.0", dateMs: 0),
+                baseURL: "http://x/fhir", softwareVersion: "1.0", dateMs: 0, routes: Self.routes),
             "CapabilityStatement")
         let resources = try #require(root["rest"]?.elements.first { _ in true }?["resource"])
         let types = resources.elements.compactMap { $0["type"]?.string }
@@ -79,7 +84,7 @@ import Testing
         #expect(security?["service"] == nil && security?["extension"] == nil)
         let signingIn = try expectValid(
             CapabilityStatement.json(
-                baseURL: "http://x/fhir", softwareVersion: "1.0", dateMs: 0,
+                baseURL: "http://x/fhir", softwareVersion: "1.0", dateMs: 0, routes: Self.routes,
                 signIn: "http://x/oauth"),
             "CapabilityStatement")
         let offered = signingIn["rest"]?.elements.first { _ in true }?["security"]
@@ -107,7 +112,7 @@ import Testing
     @Test func capabilityStatementNamesTopics() throws {
         let root = try expectValid(
             CapabilityStatement.json(
-                baseURL: "http://x/fhir", softwareVersion: "1.0", dateMs: 0,
+                baseURL: "http://x/fhir", softwareVersion: "1.0", dateMs: 0, routes: Self.routes,
                 topics: ["urn:x:one", "urn:x:two"]),
             "CapabilityStatement")
         let rest = try #require(root["rest"]?.elements.first { _ in true })

@@ -63,6 +63,10 @@ import Testing
         #expect(names.canonicalCriteria == "name:contains=x&name:exact=É")
     }
 
+    @Test func capsThePageSize() throws {
+        #expect(try query("_count=5000").count == SearchQuery.countMax)
+    }
+
     @Test func refusesALongTextThatMayStandAnywhere() throws {
         let long = String(repeating: "a", count: SearchCriterion.partBytesMax + 1)
         #expect(throws: SearchError.self) { try query("name:contains=\(long)", "Patient") }
@@ -75,7 +79,7 @@ import Testing
         "subject:identifier=a", "patient:Patient.name=x", "_id:missing=true", "date=xx2020",
         "date=2020-13", "date=", "date=ge", "code=", "code=a,", "code=|", "code=a|b|c",
         "patient=Group/", "patient=a_b", "subject:Patient=Group/1", "code:missing=maybe",
-        "_count=-1", "_count=1001", "_count=x", "_count=+5", "_sort=date", "_summary=text",
+        "_count=-1", "_count=x", "_count=+5", "_sort=date", "_summary=text",
         "_format=xml", "_total=maybe", "_count=1&_count=2", "_include=x", "_id=a b", "_has:x=1",
     ])
     func refuses(_ text: String) throws {

@@ -1,3 +1,4 @@
+import FHIR
 package import HTTPKit
 
 extension APIOperation {
@@ -46,6 +47,27 @@ extension APIOperation {
                 (206, [("*/*", APISchema.anything)]), (304, []),
             ],
             problems: [404, 406, 410, 416], form: .outcome)
+    }
+
+    private static func patching(_ summary: String) -> APIOperation {
+        var operation = write(summary, body: [fhir], statuses: [200])
+        operation.body += [JSONPatch.mediaType, JSONMergePatch.mediaType].map {
+            ($0, APISchema.anything)
+        }
+        return operation
+    }
+
+    private static func versions(_ summary: String) -> APIOperation {
+        read(
+            summary,
+            query: [
+                Parameter(
+                    name: "_count", summary: "Maximum number of results, capped at 1,000.",
+                    schema: APISchema.number(1, Int(Int32.max))),
+                Parameter(
+                    name: "_since", summary: "Only versions written at or after this instant.",
+                    schema: .object([("type", .text("string")), ("format", .text("date-time"))])),
+            ])
     }
 
     static var capabilities: APIOperation {
@@ -102,14 +124,34 @@ extension APIOperation {
         write("Deletes a resource.", body: [], statuses: [200, 204])
     }
 
+    static var patch: APIOperation {
+        patching("Patches a resource.")
+    }
+
+    static var conditionalUpdate: APIOperation {
+        write(
+            "Updates the resource that the query matches, or creates one.", body: [fhir],
+            statuses: [200, 201])
+    }
+
+    static var conditionalPatch: APIOperation {
+        patching("Patches the resource that the query matches.")
+    }
+
+    static var conditionalDelete: APIOperation {
+        write("Deletes the resource that the query matches.", body: [], statuses: [200, 204])
+    }
+
     static var history: APIOperation {
-        read(
-            "The versions of a resource, newest first.",
-            query: [
-                Parameter(
-                    name: "_count", summary: "Maximum number of results.",
-                    schema: APISchema.number(1, 1_000))
-            ])
+        versions("The versions of a resource, newest first.")
+    }
+
+    static var typeHistory: APIOperation {
+        versions("The versions of all resources of a type, newest first.")
+    }
+
+    static var systemHistory: APIOperation {
+        versions("The versions of all resources, newest first.")
     }
 
     static var vread: APIOperation {

@@ -70,7 +70,8 @@ extension Loader {
                 result.count(
                     Loader.effect(entry, status, answer["response"], isReplay: response.isReplay))
             case 200..<400: break
-            case 409 where entry.request?.method == .put:
+            case 409
+            where entry.request?.method == .put && entry.request?.interaction.changedRecord != nil:
                 // As above: alone it can say what it follows.
                 try await send(
                     resource: Array(entry.resource?.rawBytes ?? []), place: here, file: digest,
@@ -97,7 +98,7 @@ extension Loader {
     ) -> LoadEffect {
         if isReplay { return .existing }
         switch entry.request?.method {
-        case .put: return status == 201 ? .created : .updated
+        case .put, .patch: return status == 201 ? .created : .updated
         // What was not there has no version to name.
         case .delete: return response?["etag"] == nil ? .existing : .updated
         default: return status == 201 ? .created : .existing

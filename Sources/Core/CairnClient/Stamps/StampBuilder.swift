@@ -74,12 +74,12 @@ package struct StampBuilder: Sendable {
     /// Stamps a transaction (one intent) or a batch (one intent for each entry that writes).
     ///
     /// - Returns: `nil` where the author cannot stamp it and the node must on behalf: nothing in it
-    ///   writes, more than one intent can hold, or it deletes, which names a record that only a
-    ///   request of its own can follow.
+    ///   writes, more than one intent can hold, or it deletes, patches or updates by a condition,
+    ///   which names a record that only a request of its own can follow.
     package func bundle(_ bundle: BundleReader) throws -> Stamp? {
         let writing = bundle.entries.filter(BundleWrites.writes)
         let isTransaction = bundle.kind == .transaction
-        guard !writing.isEmpty, !writing.contains(where: BundleWrites.deletes),
+        guard !writing.isEmpty, !writing.contains(where: BundleWrites.follows),
             !isTransaction || writing.count <= WireLimit.writesPerIntent
         else { return nil }
         let request = request(follows: nil)
@@ -162,18 +162,13 @@ extension StampBuilder {
 package enum BundleWrites {
     /// Whether the entry creates, updates or deletes. One that cannot be understood does not.
     package static func writes(_ entry: BundleEntry) -> Bool {
-        switch entry.request?.interaction {
-        case .create, .update, .delete, .conditionalUpdate, .conditionalDelete, .patch,
-            .conditionalPatch:
-            true
-        case .read, .vread, .historyInstance, .search, nil: false
-        }
+        entry.request?.interaction.writes ?? false
     }
 
-    /// Whether the entry names, by id or query, a record that must exist already.
-    static func deletes(_ entry: BundleEntry) -> Bool {
+    /// Whether the entry names a record that must exist already, or names one by a query.
+    static func follows(_ entry: BundleEntry) -> Bool {
         switch entry.request?.interaction {
-        case .delete, .conditionalDelete, .patch, .conditionalPatch: true
+        case .delete, .conditionalDelete, .patch, .conditionalPatch, .conditionalUpdate: true
         default: false
         }
     }

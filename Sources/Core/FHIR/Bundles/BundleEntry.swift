@@ -36,4 +36,10 @@ package struct BundleEntry: Sendable {
     package let request: BundleRequest?
     /// Why the entry of a batch cannot be carried out. In a transaction it is thrown instead.
     package let problem: Issue?
+
+    /// The same entry with another resource: the result of its patch.
+    package func with(resource: JSONView) -> BundleEntry {
+        BundleEntry(
+            index: index, fullUrl: fullUrl, resource: resource, request: request, problem: problem)
+    }
 }

@@ -63,7 +63,7 @@ package struct BundleReader: Sendable {
                 throw Issue(
                     .duplicate, at: path + ".fullUrl", "Two entries have the same fullUrl")
             }
-            if let record = entry.request?.interaction.changedRecord,
+            if let record = entry.request?.interaction.changedTarget,
                 !records.insert(record).inserted
             {
                 throw Issue(
@@ -71,18 +71,20 @@ package struct BundleReader: Sendable {
             }
         }
         for entry in entries where Self.names(fullUrls, in: entry.request) {
+            let element = entry.request?.ifNoneExist == nil ? "url" : "ifNoneExist"
             throw Issue(
-                .notSupported, at: "Bundle.entry[\(entry.index)].request.ifNoneExist",
+                .notSupported, at: "Bundle.entry[\(entry.index)].request.\(element)",
                 "A condition must match stored resources, not an entry of the bundle")
         }
     }
 
-    /// Whether the condition of a create refers to an entry by its URN. No stored resource does, so
-    /// that each repetition would create one more.
+    /// Whether the condition of a create or update refers to an entry by its URN. No stored
+    /// resource does, so that each repetition would create one more.
     private static func names(_ fullUrls: Set<String>, in request: BundleRequest?) -> Bool {
-        guard let request, let condition = request.ifNoneExist,
-            let pairs = try? QueryString.pairs(condition)
-        else { return false }
+        guard let request else { return false }
+        var condition = request.ifNoneExist
+        if case .conditionalUpdate(_, let query) = request.interaction { condition = query }
+        guard let condition, let pairs = try? QueryString.pairs(condition) else { return false }
         return pairs.contains { name, value in
             let code = String(name.prefix { $0 != ":" })
             let parameter = SearchTables.shared.parameter(code, of: request.interaction.type)

@@ -7,6 +7,8 @@ package enum Interaction: Sendable, Equatable {
     case delete(type: String, id: String)
     case patch(type: String, id: String)
     case historyInstance(type: String, id: String, query: String?)
+    case historyType(type: String, query: String?)
+    case historySystem(query: String?)
     case search(type: String, query: String?)
     case conditionalUpdate(type: String, query: String)
     case conditionalDelete(type: String, query: String)
@@ -20,6 +22,10 @@ package enum Interaction: Sendable, Equatable {
         let parts = bytes[..<(mark ?? bytes.count)].split(
             separator: UInt8(ascii: "/"), omittingEmptySubsequences: false
         ).map { String(decoding: $0, as: UTF8.self) }
+        if parts == ["_history"], method == .get {
+            self = .historySystem(query: query)
+            return
+        }
         guard let type = parts.first, FHIRDefinitions.shared.isResourceType(type) else {
             return nil
         }
@@ -29,6 +35,7 @@ package enum Interaction: Sendable, Equatable {
             switch parts.count {
             case 1: Self.onType(method, type, query)
             case 2 where parts[1] != "_history": Self.onRecord(method, type, parts[1], query)
+            case 2 where method == .get: Self.historyType(type: type, query: query)
             case 3 where parts[2] == "_history" && method == .get:
                 Self.historyInstance(type: type, id: parts[1], query: query)
             case 4 where parts[2] == "_history" && method == .get:
@@ -64,14 +71,16 @@ package enum Interaction: Sendable, Equatable {
         }
     }
 
-    /// The resource type that the url begins with.
+    /// The resource type that the url begins with; empty for the history of the system.
     package var type: String {
         switch self {
         case .create(let type), .read(let type, _), .vread(let type, _, _), .update(let type, _),
             .delete(let type, _), .patch(let type, _), .historyInstance(let type, _, _),
             .search(let type, _), .conditionalUpdate(let type, _),
-            .conditionalDelete(let type, _), .conditionalPatch(let type, _):
+            .conditionalDelete(let type, _), .conditionalPatch(let type, _),
+            .historyType(let type, _):
             type
+        case .historySystem: ""
         }
     }
 
@@ -84,13 +93,26 @@ package enum Interaction: Sendable, Equatable {
         }
     }
 
+    /// What it changes as the url names it: `Type/id`, or `Type?criteria`.
+    package var changedTarget: String? {
+        switch self {
+        case .conditionalUpdate(let type, let query), .conditionalDelete(let type, let query),
+            .conditionalPatch(let type, let query):
+            type + "?" + query
+        default: changedRecord
+        }
+    }
+
+    /// Whether it creates, changes or deletes a record.
+    package var writes: Bool { transactionRank < 3 }
+
     /// FHIR's order inside a transaction: DELETE, POST, PUT and PATCH, GET and HEAD.
     package var transactionRank: Int {
         switch self {
         case .delete, .conditionalDelete: 0
         case .create: 1
         case .update, .conditionalUpdate, .patch, .conditionalPatch: 2
-        case .read, .vread, .search, .historyInstance: 3
+        case .read, .vread, .search, .historyInstance, .historyType, .historySystem: 3
         }
     }
 }

@@ -1,19 +1,18 @@
 /// What the server can do, by type.
 package enum CapabilityStatement {
-    private static let interactions = [
-        "create", "read", "vread", "update", "delete", "history-instance", "search-type",
-    ]
-
     /// The CapabilityStatement of a server at `baseURL`, for `GET [base]/metadata`.
     ///
     /// - Parameters:
+    ///   - routes: from which its interactions and operations follow.
+    ///   - formats: in which it reads and writes resources, such as `json`.
     ///   - signIn: below which applications ask for tokens; `nil` where they cannot.
     ///   - topics: of which subscriptions tell.
     package static func json(
-        baseURL: String, softwareVersion: String, dateMs: Int64, signIn: String? = nil,
-        topics: [String] = []
+        baseURL: String, softwareVersion: String, dateMs: Int64, routes: RESTRoutes,
+        formats: [String] = ["json"], signIn: String? = nil, topics: [String] = []
     ) -> [UInt8] {
-        document(baseURL, softwareVersion, dateMs) { writeRest(signIn: signIn, topics, to: &$0) }
+        document(baseURL, softwareVersion, dateMs, formats, patches: routes.has("PATCH *", on: "*"))
+        { writeRest(routes, signIn: signIn, topics, to: &$0) }
     }
 
     /// The same for a directory at `baseURL`, in which these types are read and searched.
@@ -21,7 +20,7 @@ package enum CapabilityStatement {
         directory types: [String], links: [LinkedQuery.Link], baseURL: String,
         softwareVersion: String, dateMs: Int64
     ) -> [UInt8] {
-        document(baseURL, softwareVersion, dateMs) { writer in
+        document(baseURL, softwareVersion, dateMs, ["json"], patches: false) { writer in
             writer.beginObject()
             writer.member("mode", "server")
             writer.key("resource")
@@ -41,8 +40,8 @@ package enum CapabilityStatement {
     }
 
     private static func document(
-        _ baseURL: String, _ softwareVersion: String, _ dateMs: Int64,
-        _ writeRest: (inout JSONWriter) -> Void
+        _ baseURL: String, _ softwareVersion: String, _ dateMs: Int64, _ formats: [String],
+        patches: Bool, _ writeRest: (inout JSONWriter) -> Void
     ) -> [UInt8] {
         var writer = JSONWriter(capacityBytes: 256 << 10)
         writer.beginObject()
@@ -59,7 +58,13 @@ package enum CapabilityStatement {
             $0.member("url", baseURL)
         }
         writer.member("fhirVersion", FHIRDefinitions.fhirVersion)
-        strings("format", ["json", "application/fhir+json"], in: &writer)
+        let mediaTypes = formats.map { "application/fhir+" + $0 }
+        strings("format", formats + mediaTypes, in: &writer)
+        if patches {
+            strings(
+                "patchFormat", [JSONPatch.mediaType, JSONMergePatch.mediaType] + mediaTypes,
+                in: &writer)
+        }
         writer.key("rest")
         writer.beginArray()
         writeRest(&writer)
@@ -69,7 +74,7 @@ package enum CapabilityStatement {
     }
 
     private static func writeRest(
-        signIn: String?, _ topics: [String], to writer: inout JSONWriter
+        _ routes: RESTRoutes, signIn: String?, _ topics: [String], to writer: inout JSONWriter
     ) {
         writer.beginObject()
         writer.member("mode", "server")
@@ -85,13 +90,14 @@ package enum CapabilityStatement {
         writer.beginArray()
         for type in FHIRDefinitions.shared.resourceTypes {
             if type == "Subscription" {
-                writeSubscription(topics, to: &writer)
+                writeSubscription(routes, topics, to: &writer)
             } else {
-                write(type, to: &writer)
+                write(type, routes, to: &writer)
             }
         }
         writer.endArray()
-        write(interactions: ["transaction", "batch"], to: &writer)
+        write(interactions: routes.interactions(on: nil), to: &writer)
+        write(operations: routes.operations(on: nil), to: &writer)
         writer.endObject()
     }
 
@@ -135,11 +141,11 @@ package enum CapabilityStatement {
         "Searches, by GET or by POST to _search, take the parameters listed for each type, with "
         + "the modifiers :missing, :exact and :contains (string), :not (token) and :[type] "
         + "(reference); _count up to \(SearchQuery.countMax), _total, _sort by _lastUpdated, "
-        + "_summary=count, and next links for paging. Any other parameter is refused. A day "
+        + "_summary=count, and next links for paging. A larger _count is capped, a parameter "
+        + "without a value is ignored, and any other parameter is refused. A day "
         + "without a time zone is a day in UTC; for a local one, say when it begins and ends, with "
         + "the zone: date=ge2024-03-03T00:00%2B01:00&date=lt2024-03-04T00:00%2B01:00. Entries of a "
-        + "transaction or batch are created, updated, deleted, read and searched; conditional "
-        + "updates, conditional deletions, patches and operations are refused."
+        + "transaction or batch may be any interaction, but not an operation."
 
     private static let security =
         "Every request needs a bearer token (by SMART App Launch, or from POST /api/v1/tokens) or "
@@ -147,9 +153,10 @@ package enum CapabilityStatement {
         + "ledger decide what a person may do."
 
     /// As clients of HL7's backport find what they can be told of.
-    private static func writeSubscription(_ topics: [String], to writer: inout JSONWriter) {
-        let backport = "http://hl7.org/fhir/uv/subscriptions-backport/"
-        let structure = backport + "StructureDefinition/"
+    private static func writeSubscription(
+        _ routes: RESTRoutes, _ topics: [String], to writer: inout JSONWriter
+    ) {
+        let structure = "http://hl7.org/fhir/uv/subscriptions-backport/StructureDefinition/"
         writer.beginObject()
         if !topics.isEmpty {
             writer.key("extension")
@@ -169,48 +176,59 @@ package enum CapabilityStatement {
             "documentation",
             "Topic-based subscriptions as in HL7's R5 Backport guide, not stored as records, "
                 + "with $status and $events. Each person sees their own.")
-        write(interactions: ["create", "read", "delete", "search-type"], to: &writer)
-        flag("conditionalUpdate", false, in: &writer)
-        writer.member("conditionalDelete", "not-supported")
-        strings("referencePolicy", ["literal", "logical"], in: &writer)
-        writer.key("operation")
-        writer.beginArray()
-        for name in ["status", "events"] {
-            writer.beginObject()
-            writer.member("name", name)
-            writer.member(
-                "definition", backport + "OperationDefinition/backport-subscription-" + name)
-            writer.endObject()
-        }
-        writer.endArray()
+        write(interactions: routes.interactions(on: "Subscription"), to: &writer)
+        writeConditions(of: "Subscription", routes, to: &writer)
+        write(operations: routes.operations(on: "Subscription"), to: &writer)
         writer.endObject()
     }
 
-    private static func write(_ type: String, to writer: inout JSONWriter) {
+    private static func write(_ type: String, _ routes: RESTRoutes, to writer: inout JSONWriter) {
         writer.beginObject()
         writer.member("type", type)
         writer.member("profile", "http://hl7.org/fhir/StructureDefinition/" + type)
         if type == "Binary" {
             writer.member(
                 "documentation",
-                "A body of any type but application/fhir+json is stored as a file, as it is; "
+                "A body that is not a Binary resource is stored as a file, as it is; "
                     + "in a Bundle it comes without its data, tagged SUBSETTED. If-None-Exist "
                     + "applies only to a Binary in FHIR JSON.")
         }
-        write(interactions: interactions, to: &writer)
+        write(interactions: routes.interactions(on: type), to: &writer)
         writer.member("versioning", "versioned")
-        flag("readHistory", true, in: &writer)
-        flag("updateCreate", true, in: &writer)
-        flag("conditionalCreate", true, in: &writer)
+        flag("readHistory", routes.has("GET * _history *", on: type), in: &writer)
+        flag("updateCreate", routes.has("PUT *", on: type), in: &writer)
+        flag("conditionalCreate", routes.has("POST", on: type), in: &writer)
         writer.member("conditionalRead", "full-support")
-        flag("conditionalUpdate", false, in: &writer)
-        writer.member("conditionalDelete", "not-supported")
-        strings("referencePolicy", ["literal", "logical"], in: &writer)
+        writeConditions(of: type, routes, to: &writer)
         writeParameters(of: type, to: &writer)
+        write(operations: routes.operations(on: type), to: &writer)
         writer.endObject()
     }
 
+    private static func writeConditions(
+        of type: String, _ routes: RESTRoutes, to writer: inout JSONWriter
+    ) {
+        flag("conditionalUpdate", routes.has("PUT", on: type), in: &writer)
+        writer.member(
+            "conditionalDelete", routes.has("DELETE", on: type) ? "single" : "not-supported")
+        strings("referencePolicy", ["literal", "logical"], in: &writer)
+    }
+
+    private static func write(operations: [RESTRoutes.Operation], to writer: inout JSONWriter) {
+        guard !operations.isEmpty else { return }
+        writer.key("operation")
+        writer.beginArray()
+        for operation in operations {
+            writer.beginObject()
+            writer.member("name", operation.name)
+            writer.member("definition", operation.definition)
+            writer.endObject()
+        }
+        writer.endArray()
+    }
+
     private static func write(interactions: [String], to writer: inout JSONWriter) {
+        guard !interactions.isEmpty else { return }
         writer.key("interaction")
         writer.beginArray()
         for code in interactions {

@@ -15,6 +15,26 @@ package enum ConditionalQuery {
         return known.contains(place) ? String(text[text.index(after: mark)...]) : nil
     }
 
+    /// What the value of a parameter may mean, its decoding as a form first. Clients often put a
+    /// value into a condition unescaped: then `+`, `%`, `,` and `\` stand for themselves.
+    ///
+    /// - Returns: values in the syntax of search, each once.
+    package static func readings(of written: Substring) -> [String] {
+        let plusKept = written.split(separator: "+", omittingEmptySubsequences: false)
+            .joined(separator: "%2B")
+        let decoded =
+            [written, plusKept[...]].compactMap { try? QueryString.decode($0.utf8) }
+            + [String(written)]
+        let literal = decoded.map { value in
+            let escaped = value.utf8.flatMap { byte in
+                ",\\".utf8.contains(byte) ? [UInt8(ascii: "\\"), byte] : [byte]
+            }
+            return String(decoding: escaped, as: UTF8.self)
+        }
+        var seen: Set<String> = []
+        return (decoded + literal).filter { seen.insert($0).inserted }
+    }
+
     /// What is said about a text that has none of these forms.
     package static func refusal(type: String) -> String {
         "The criteria must be a query for the type that is created, such as "

@@ -35,7 +35,7 @@ package struct LinkedQuery: Sendable {
     /// `nil` where none was asked for.
     package private(set) var order: Order?
 
-    /// Parse decoded parameters. Unknown or malformed ones are refused.
+    /// Parse decoded parameters. Empty ones are ignored, unknown or malformed ones refused.
     ///
     /// - Parameter links: those that can be followed.
     package init(
@@ -44,7 +44,7 @@ package struct LinkedQuery: Sendable {
     ) throws(SearchError) {
         let links = links.filter { $0.type == type }
         var rest: [(name: String, value: String)] = []
-        for (name, value) in parameters {
+        for (name, value) in SearchQuery.withoutEmpty(parameters) {
             if name == "_include" {
                 guard let link = links.first(where: { Self.names($0.name, $0, value) }) else {
                     let known = links.map(\.name).joined(separator: ", ")

@@ -45,6 +45,20 @@ package struct SearchQuery: Sendable, Equatable {
         }
     }
 
+    /// The parameters that have a value: a search ignores the others, as FHIR demands. A condition
+    /// or a scope must not, because it would then match more than its author meant.
+    package static func withoutEmpty(
+        _ parameters: [(name: String, value: String)]
+    ) -> [(name: String, value: String)] {
+        parameters.filter { !$0.value.isEmpty }
+    }
+
+    /// The value of `_count`, capped; `nil` where it is not a whole number.
+    package static func pageSize(_ text: String, atMost limit: Int = countMax) -> Int? {
+        guard !text.isEmpty, text.utf8.allSatisfy(ASCII.isDigit) else { return nil }
+        return min(Int(text) ?? limit, limit)
+    }
+
     /// The criteria in one form whatever their order, for comparing conditional requests.
     package var canonicalCriteria: String {
         criteria.map(\.source).sorted().joined(separator: "&")
@@ -54,11 +68,8 @@ package struct SearchQuery: Sendable, Equatable {
     private mutating func control(_ name: String, _ value: String) throws(SearchError) -> Bool {
         switch name {
         case "_count":
-            guard let number = Int(value), (0...Self.countMax).contains(number),
-                value.utf8.allSatisfy(ASCII.isDigit)
-            else {
-                throw SearchError(
-                    .malformedValue, name, "expected a number from 0 to \(Self.countMax)")
+            guard let number = Self.pageSize(value) else {
+                throw SearchError(.malformedValue, name, "expected a whole number")
             }
             count = number
         case "_summary":

@@ -1,5 +1,6 @@
 import FHIR
 import LedgerCore
+import NodeSupport
 
 /// The writes of a transaction: their records first, so that references between entries resolve,
 /// then their content.
@@ -9,47 +10,51 @@ struct BundlePlan {
     /// The position among the writes of each entry that writes, by the entry's index.
     private(set) var position: [Int: Int] = [:]
 
+    /// An entry with the record that it is about. That of a patch has the patched resource.
+    private struct Step {
+        let entry: BundleEntry
+        var target: Planner.Target
+        /// `Records.Patched.settled`.
+        var settled: Set<String> = []
+    }
+
     init(_ bundle: BundleReader, records: Records, _ request: WriteRequest) async throws {
-        let planner = try records.planner(request)
+        // All that its patches read is in memory at once.
+        let planner = try records.planner(request.together())
         let resolver = ReferenceResolver(
             index: records.index, request, isTransaction: true)
-        // Deletions come first (http://hl7.org/fhir/R4/http.html#trules): what goes meets nobody's
-        // condition.
-        let deleted = Set(
-            bundle.entries.compactMap { entry in
-                if case .delete(let type, let id)? = entry.request?.interaction {
-                    "\(type)/\(id)"
-                } else {
-                    nil as String?
-                }
-            })
-        var targets: [(entry: BundleEntry, target: Planner.Target)] = []
+        let deleted = try BundlePlan.deleted(by: bundle, planner)
+        var steps: [Step] = []
         var taken: [Digest: Planner.Target] = [:]
+        var changed = Set<String>()
         for entry in bundle.entries {
-            guard var target = try BundlePlan.target(entry, targets.count, planner) else {
-                continue
+            let next = try await BundlePlan.step(entry, steps.count, deleted, planner, records)
+            guard var step = next else { continue }
+            if let found = step.target.satisfiedBy, deleted.contains(found.reference) {
+                step.target.satisfiedBy = nil
             }
-            if let found = target.satisfiedBy, deleted.contains(found.reference) {
-                target.satisfiedBy = nil
-            }
-            if let claim = target.held.first, target.satisfiedBy == nil {
-                // Two entries with the same condition: the first one satisfies the second.
+            if let claim = step.target.held.first, step.target.satisfiedBy == nil {
+                // Two entries with the same condition: the first one satisfies a second create.
                 if let first = taken[claim.id] {
-                    target.satisfiedBy = BundlePlan.row(of: first)
+                    guard step.target.conditional else { throw BundlePlan.overlap(entry) }
+                    step.target.satisfiedBy = BundlePlan.row(of: first)
                 } else if let resource = entry.resource,
-                    planner.matches(resource, target, criteria: claim.criteria)
+                    planner.matches(resource, step.target, criteria: claim.criteria)
                 {
-                    taken[claim.id] = target
+                    taken[claim.id] = step.target
                 }
             }
-            resolver.add(entry, target)
-            position[entry.index] = targets.count
-            targets.append((entry, target))
+            if step.target.satisfiedBy == nil, !changed.insert(step.target.reference).inserted {
+                throw BundlePlan.overlap(entry)
+            }
+            resolver.add(step.entry, step.target)
+            position[entry.index] = steps.count
+            steps.append(step)
         }
         // A condition that two entries meet only with their references resolved is the first one's.
         var conditions = Set<Digest>()
-        for (entry, target) in targets {
-            var write = try BundlePlan.write(entry, target, planner, resolver)
+        for step in steps {
+            var write = try BundlePlan.write(step, planner, resolver)
             try await records.finish(&write, planner)
             let again = write.claims.filter { claim in
                 claim.kind == .condition && !conditions.insert(claim.id).inserted
@@ -61,23 +66,59 @@ struct BundlePlan {
         writes.inherit()
     }
 
+    /// `Type/id` of what a transaction deletes. Deletions come first
+    /// (http://hl7.org/fhir/R4/http.html#trules): what goes meets nobody's condition.
+    private static func deleted(by bundle: BundleReader, _ planner: Planner) throws -> Set<String> {
+        Set(
+            try bundle.entries.compactMap { entry -> String? in
+                switch entry.request?.interaction {
+                case .delete(let type, let id): "\(type)/\(id)"
+                case .conditionalDelete(let type, let query):
+                    try planner.match(type: type, criteria: query)?.reference
+                default: nil
+                }
+            })
+    }
+
+    private static func overlap(_ entry: BundleEntry) -> NodeError {
+        NodeError(
+            .badRequest, "entry \(entry.index) changes the same resource as an earlier entry",
+            hint: "a transaction may change each resource once, by its id or by a condition")
+    }
+
     /// What an entry is about; `nil` where it writes nothing.
-    private static func target(
-        _ entry: BundleEntry, _ position: Int, _ planner: Planner
-    ) throws -> Planner.Target? {
+    private static func step(
+        _ entry: BundleEntry, _ position: Int, _ deleted: Set<String>, _ planner: Planner,
+        _ records: Records
+    ) async throws -> Step? {
         guard let request = entry.request else { return nil }
-        switch request.interaction {
-        case .create(let type):
-            return try planner.createTarget(
-                type: type, ifNoneExist: request.ifNoneExist, position: position)
-        case .update(let type, let id):
-            return try planner.updateTarget(
-                type: type, id: id, ifMatch: request.ifMatch, position: position)
-        case .delete(let type, let id):
-            return try planner.deleteTarget(
-                type: type, id: id, ifMatch: request.ifMatch, position: position)
-        default: return nil
+        let (type, ifMatch) = (request.interaction.type, request.ifMatch)
+        let target: Planner.Target?
+        switch (request.method, request.interaction.selector, entry.resource) {
+        case (.post, _, let resource):
+            target = try planner.createTarget(
+                type: type, ifNoneExist: request.ifNoneExist, resource: resource,
+                position: position)
+        case (.put, .id(let id)?, _):
+            target = try planner.updateTarget(
+                type: type, id: id, ifMatch: ifMatch, position: position)
+        case (.put, .criteria(let criteria)?, let resource?):
+            target = try planner.updateTarget(
+                type: type, criteria: criteria, resource, ifMatch: ifMatch, position: position,
+                deleted: deleted)
+        case (.delete, let selector?, _):
+            target = try planner.deleteTarget(
+                type: type, selector, ifMatch: ifMatch, position: position)
+        case (.patch, let selector?, let resource?):
+            let patched = try await records.patched(
+                type: type, selector, with: try ResourcePatch(resource: resource), ifMatch: ifMatch,
+                position: position, planner)
+            return Step(
+                entry: entry.with(resource: patched.resource), target: patched.target,
+                settled: patched.settled)
+        default: target = nil
         }
+        return target.map { Step(entry: entry, target: $0) }
     }
 
     /// The row that a planned creation will have.
@@ -93,28 +134,41 @@ struct BundlePlan {
         _ entry: BundleEntry, position: Int, planner: Planner, resolver: ReferenceResolver,
         records: Records
     ) async throws -> PlannedWrite? {
-        if let resource = entry.resource, let type = entry.request?.interaction.type,
-            entry.request?.method != .delete
+        if let resource = entry.resource, let request = entry.request,
+            request.method == .post || request.method == .put
         {
-            try planner.validate(resource, type: type)
+            try planner.validate(resource, type: request.interaction.type)
         }
-        guard let target = try target(entry, position, planner) else { return nil }
-        var write = try write(entry, target, planner, resolver)
+        guard let step = try await step(entry, position, [], planner, records) else { return nil }
+        var write = try write(step, planner, resolver)
         try await records.finish(&write, planner)
         return write
     }
 
     private static func write(
-        _ entry: BundleEntry, _ target: Planner.Target, _ planner: Planner,
-        _ resolver: ReferenceResolver
+        _ step: Step, _ planner: Planner, _ resolver: ReferenceResolver
     ) throws -> PlannedWrite {
-        guard let resource = entry.resource, entry.request?.method != .delete else {
-            return planner.deletion(target)
+        guard let resource = step.entry.resource, step.entry.request?.method != .delete else {
+            return planner.deletion(step.target)
         }
         let references =
-            target.satisfiedBy == nil
-            ? try resolver.replacements(in: resource, fullURL: entry.fullUrl) : []
-        return planner.write(target, resource: resource, references: references)
+            step.target.satisfiedBy == nil
+            ? try resolver.replacements(
+                in: resource, fullURL: step.entry.fullUrl, settled: step.settled) : []
+        return planner.write(step.target, resource: resource, references: references)
+    }
+}
+
+extension Interaction {
+    /// How an update, patch or delete names its resource.
+    var selector: ResourceSelector? {
+        switch self {
+        case .update(_, let id), .patch(_, let id), .delete(_, let id): .id(id)
+        case .conditionalUpdate(_, let query), .conditionalPatch(_, let query),
+            .conditionalDelete(_, let query):
+            .criteria(query)
+        default: nil
+        }
     }
 }
 
@@ -131,10 +185,7 @@ struct BatchPlan: Sendable {
         let planner = try records.planner(request)
         var intents = [Digest]()
         for entry in bundle.entries {
-            switch entry.request?.interaction {
-            case .create, .update, .delete: break
-            default: continue
-            }
+            guard entry.request?.interaction.writes == true else { continue }
             let index = position.count
             position[entry.index] = index
             guard let stamp = request.stamp else { continue }

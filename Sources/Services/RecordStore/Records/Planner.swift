@@ -38,13 +38,17 @@ package struct Planner {
     // MARK: Targets: which record a write is about
 
     /// A new record under a server-given id, or the one that already satisfies `ifNoneExist`.
-    func createTarget(type: String, ifNoneExist: String?, position: Int) throws -> Target {
+    ///
+    /// - Parameter resource: what is created.
+    func createTarget(
+        type: String, ifNoneExist: String?, resource: JSONView? = nil, position: Int
+    ) throws -> Target {
         let record = newRecord(position)
         var target = Target(
             record: record, previous: 0, type: type, fhirID: record.description,
             position: position, lastUpdatedMs: Int64(clamping: nowMs))
         guard let ifNoneExist else { return target }
-        let query = try search(type: type, ifNoneExist)
+        let query = try condition(type: type, ifNoneExist, for: resource)
         let criteria = query.canonicalCriteria
         target.conditional = true
         // What an identifier names must not be there twice. By anything else somebody could ask
@@ -56,7 +60,7 @@ package struct Planner {
         var passed = 0
         // A claim whose row is not in the index yet belongs to a block that is being published.
         while let holder = try holder(of: claims), let row = try index.current(record: holder) {
-            let ofHolder = try search(type: type, ifNoneExist, id: row.fhirID)
+            let ofHolder = try condition(type: type, ifNoneExist, for: resource, id: row.fhirID)
             // What is sent under the number of somebody who was registered twice is for the Patient
             // that goes on.
             if try !row.deleted && !index.isReplaced(row)
@@ -79,11 +83,7 @@ package struct Planner {
         guard target.satisfiedBy == nil else { return target }
         let matches = try index.matches(query, atMost: 2, in: scope)
         for match in matches { try request.reader?.requireKnown(match) }
-        guard matches.count < 2 else {
-            throw NodeError(
-                .preconditionFailed, "If-None-Exist matches more than one \(type)",
-                hint: "narrow the criteria")
-        }
+        guard matches.count < 2 else { throw NodeError.severalMatches(type) }
         target.satisfiedBy = matches.first
         return target
     }
@@ -101,7 +101,15 @@ package struct Planner {
     func updateTarget(
         type: String, id: String, ifMatch: String?, position: Int
     ) throws -> Target {
-        let current = try index.current(type: type, fhirID: id)
+        try updateTarget(
+            after: try index.current(type: type, fhirID: id), type: type, id: id, ifMatch: ifMatch,
+            position: position)
+    }
+
+    /// The same after the version that was found. If another one came since, the ledger refuses.
+    func updateTarget(
+        after current: VersionRow?, type: String, id: String, ifMatch: String?, position: Int
+    ) throws -> Target {
         if current == nil, ifMatch != nil { request.reader?.noteAbsence() }
         if let current, try request.reader?.hides(current, for: .update) == true {
             try check(ifMatch, against: nil, type: type)
@@ -137,12 +145,11 @@ package struct Planner {
         return target
     }
 
-    /// The record to delete; `nil` where there is none, or it is gone already.
+    /// The deletion of the version that was found; `nil` where there is none, or it is a deletion.
     func deleteTarget(
-        type: String, id: String, ifMatch: String?, position: Int
+        after found: VersionRow?, type: String, ifMatch: String?, position: Int
     ) throws -> Target? {
-        var current = try index.current(type: type, fhirID: id)
-        if current == nil { request.reader?.noteAbsence() }
+        var current = found
         if let hidden = current, try request.reader?.hides(hidden, for: .delete) == true {
             current = nil
         }
@@ -151,8 +158,8 @@ package struct Planner {
         guard let current, !current.deleted else { return nil }
         try checkStamped(current)
         return Target(
-            record: current.record, previous: index.newest(current), type: type, fhirID: id,
-            position: position,
+            record: current.record, previous: index.newest(current), type: type,
+            fhirID: current.fhirID, position: position,
             lastUpdatedMs: max(Int64(clamping: nowMs), current.lastUpdatedMs + 1))
     }
 
@@ -176,38 +183,20 @@ package struct Planner {
         }
     }
 
-    /// The search of `If-None-Exist`; with `id`, whether that one resource matches.
-    private func search(
-        type: String, _ ifNoneExist: String, id: String? = nil
-    ) throws -> SearchQuery {
-        let text = ConditionalQuery.query(ifNoneExist, type: type, base: request.base)
-        guard let text else {
-            throw NodeError(.badRequest, ConditionalQuery.refusal(type: type))
-        }
-        do {
-            var parameters = try QueryString.pairs(text)
-            if let id { parameters.append(("_id", id)) }
-            let query = try SearchQuery(type: type, parameters: parameters, base: request.base)
-            guard !query.criteria.isEmpty else {
-                throw NodeError(.badRequest, "If-None-Exist has no search criteria")
-            }
-            return query
-        } catch let error as SearchError {
-            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
-        } catch let error as QueryString.Failure {
-            throw NodeError(.badRequest, error.description)
-        }
-    }
-
     // MARK: Content
 
-    /// Checks a resource against the definitions of its type.
-    func validate(_ resource: JSONView, type: String) throws {
+    /// Refuses Subscriptions, which are kept apart from the records.
+    func requireRecordType(_ type: String) throws {
         guard type != "Subscription" else {
             throw NodeError(
                 .unprocessable, "a Subscription cannot be stored as a record",
                 hint: "create one with POST /fhir/Subscription, and end it with DELETE")
         }
+    }
+
+    /// Checks a resource against the definitions of its type.
+    func validate(_ resource: JSONView, type: String) throws {
+        try requireRecordType(type)
         let issues = validator.validate(resource, expectedType: type)
         guard issues.contains(where: \.isError) else {
             if type == "Consent" { try requireHarmless(resource) }

@@ -156,8 +156,10 @@ package final class RecordIndex: Sendable {
 
     /// The first few matches of a query among this member's own records, whatever its page size. Of
     /// somebody who was registered twice it is the Patient that goes on, where that one alone is.
+    ///
+    /// - Parameter prefersInUse: `false` gives the replaced Patients, too.
     func matches(
-        _ query: SearchQuery, atMost limit: Int, in scope: IndexScope
+        _ query: SearchQuery, atMost limit: Int, in scope: IndexScope, prefersInUse: Bool = true
     ) throws -> [VersionRow] {
         var plan = try SearchPlan.query(query)
         plan.clauses.append(CopyMark.absent)
@@ -166,7 +168,7 @@ package final class RecordIndex: Sendable {
         plan.countOnly = false
         // A page that ended early would say that nothing matches, or only one.
         let found = try rows(plan, in: scope).map(\.row)
-        guard found.count > 1 else { return found }
+        guard found.count > 1, prefersInUse else { return found }
         plan.clauses.append(ReplacedMark.absent)
         let inUse = try rows(plan, in: scope).map(\.row)
         return inUse.count == 1 ? inUse : found

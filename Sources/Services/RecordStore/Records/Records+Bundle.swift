@@ -62,7 +62,7 @@ extension Records {
         let idempotency = try idempotencyReservation(request, entry: 0)
         let start = ContinuousClock.now
         let turn = await turns.take(
-            bundle.entries.compactMap { $0.request?.interaction.changedRecord })
+            bundle.entries.compactMap { $0.request?.interaction.changedTarget })
         defer { turn.end() }
         var attempt = 1
         while true {
@@ -93,9 +93,10 @@ extension Records {
         let planner = try self.planner(request)
         for entry in bundle.entries {
             try entry.requireRecord()
-            guard let resource = entry.resource, let interaction = entry.request?.interaction else {
-                continue
-            }
+            // What a patch makes is validated when it is applied.
+            guard let resource = entry.resource, let interaction = entry.request?.interaction,
+                entry.request?.method != .patch
+            else { continue }
             do {
                 try planner.validate(resource, type: interaction.type)
             } catch let error as NodeError {
@@ -133,20 +134,13 @@ extension Records {
     private func checkReads(
         _ bundle: BundleReader, _ request: WriteRequest, since start: ContinuousClock.Instant
     ) async throws {
-        let written = Set(
-            bundle.entries.compactMap { entry in
-                switch entry.request?.interaction {
-                case .update(let type, let id), .delete(let type, let id): "\(type)/\(id)"
-                default: nil
-                }
-            })
+        let written = Set(bundle.entries.compactMap { $0.request?.interaction.changedRecord })
         let asked = bundle.entries.filter { entry in
             switch entry.request?.interaction {
-            case .create, .update, .delete: false
             case .read(let type, let id), .vread(let type, let id, _),
                 .historyInstance(let type, let id, _):
                 !written.contains("\(type)/\(id)")
-            default: true
+            case let other: other?.writes != true
             }
         }
         let found = await answers(to: asked, request, since: start)
@@ -162,40 +156,39 @@ extension Records {
     ) async throws -> BundleOutcome? {
         let earlier = try await replay(claim)
         guard !earlier.isEmpty else { return nil }
+        let repeats = try bundle.entries.map { try $0.repeated }
         let others = await answers(
-            to: bundle.entries.filter { $0.repeated == nil }, request, since: start)
+            to: bundle.entries.filter { repeats[$0.index] == nil }, request, since: start)
+        let named = Set(bundle.entries.compactMap { $0.request?.interaction.changedRecord })
         var rest = earlier[...]
         var entries = [EntryOutcome]()
         // Those ahead that wrote something: of deletions, not all did.
-        var ahead = bundle.entries.count { $0.repeated.map { !$0.deletes } ?? false }
-        for entry in bundle.entries {
-            switch entry.request?.interaction {
-            case .create, .update:
-                ahead -= 1
-                guard let next = rest.popFirst(), let repeated = entry.repeated else {
-                    throw NodeError(
-                        .unprocessable, "the Idempotency-Key was used for another request",
-                        hint: "use a new key for a new request")
-                }
-                try await check(next, repeats: repeated)
-                // What made the write needless then may be hidden by now.
-                if next.effect == .unchanged, let row = next.row {
-                    try request.reader?.requireKnown(row)
-                }
-                entries.append(.written(next))
-            case .delete(let type, let id):
-                // Of one that was erased since, nobody can say what it was called.
-                if let next = rest.first,
-                    next.row.map({ $0.reference == "\(type)/\(id)" }) ?? (rest.count > ahead)
-                {
-                    rest.removeFirst()
-                    entries.append(.written(next))
-                } else {
-                    entries.append(
-                        .written(WriteOutcome(effect: .unchanged, row: nil, receipt: nil)))
-                }
-            default: if let answer = others[entry.index] { entries.append(answer) }
+        var ahead = repeats.count { $0?.deletes == false }
+        for (entry, repeated) in zip(bundle.entries, repeats) {
+            guard let repeated else {
+                if let answer = others[entry.index] { entries.append(answer) }
+                continue
             }
+            if repeated.deletes {
+                // Of one that was erased since, nobody can say what it was called.
+                let isNext =
+                    rest.first?.row.map { row in
+                        row.deleted && row.type == repeated.type
+                            && repeated.id.map { $0 == row.fhirID } ?? !named.contains(
+                                row.reference)
+                    } ?? (rest.count > ahead)
+                let nothing = WriteOutcome(effect: .unchanged, row: nil, receipt: nil)
+                entries.append(.written(isNext ? rest.removeFirst() : nothing))
+                continue
+            }
+            ahead -= 1
+            guard let next = rest.popFirst() else { throw RepeatedWrite.isAnother }
+            try await check(next, repeats: repeated)
+            // What made the write needless then may be hidden by now.
+            if next.effect == .unchanged, let row = next.row {
+                try request.reader?.requireKnown(row)
+            }
+            entries.append(.written(next))
         }
         return BundleOutcome(
             kind: .transaction, entries: entries, transaction: nil, isReplay: true)
@@ -203,7 +196,8 @@ extension Records {
 
     // MARK: Batch
 
-    /// Entries stand alone; they are committed side by side, each under its own intent.
+    /// Entries stand alone; they are committed side by side, each under its own intent. Those with
+    /// the same target keep their order.
     private func batch(
         _ bundle: BundleReader, _ request: WriteRequest
     ) async throws -> BundleOutcome {
@@ -241,11 +235,11 @@ extension Records {
         _ entry: BundleEntry, _ position: Int, _ batch: BatchPlan, _ request: WriteRequest
     ) async throws -> WriteOutcome {
         let idempotency = try idempotencyReservation(request, entry: entry.index)
-        let turn = await turns.take(entry.request?.interaction.changedRecord.map { [$0] } ?? [])
+        let turn = await turns.take(entry.request?.interaction.changedTarget.map { [$0] } ?? [])
         defer { turn.end() }
         var attempt = 1
         while true {
-            if let idempotency, let repeated = entry.repeated,
+            if let idempotency, let repeated = try entry.repeated,
                 let earlier = try await replay(idempotency, of: repeated)
             {
                 return earlier
@@ -285,12 +279,16 @@ extension BundleEntry {
 
     /// What a repetition of the entry must ask for; `nil` for one that writes nothing.
     fileprivate var repeated: RepeatedWrite? {
-        switch request?.interaction {
-        case .create(let type): RepeatedWrite(type: type, content: resource?.rawBytes)
-        case .update(let type, let id):
-            RepeatedWrite(type: type, id: id, content: resource?.rawBytes)
-        case .delete(let type, let id): RepeatedWrite(type: type, id: id, deletes: true)
-        default: nil
+        get throws {
+            guard let request, request.interaction.writes else { return nil }
+            var write = RepeatedWrite(
+                type: request.interaction.type, id: request.interaction.selector?.id)
+            switch request.method {
+            case .delete: write.deletes = true
+            case .patch: write.patch = try resource.map(ResourcePatch.init(resource:))
+            default: write.content = resource?.rawBytes
+            }
+            return write
         }
     }
 }

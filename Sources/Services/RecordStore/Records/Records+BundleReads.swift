@@ -18,24 +18,46 @@ extension Records {
         _ entries: [BundleEntry], _ request: WriteRequest, since start: ContinuousClock.Instant,
         _ carryOut: @escaping @Sendable (BundleEntry) async -> EntryOutcome
     ) async -> [EntryOutcome] {
-        await withTaskGroup(of: (Int, EntryOutcome).self) { group in
+        await withTaskGroup(of: [(Int, EntryOutcome)].self) { group in
             var running = 0
             var results = [EntryOutcome?](repeating: nil, count: entries.count)
-            for (index, entry) in entries.enumerated() {
-                if running == Records.width, let (done, outcome) = await group.next() {
-                    results[done] = outcome
+            for sequence in Records.sequences(entries) {
+                if running == Records.width, let done = await group.next() {
+                    for (index, outcome) in done { results[index] = outcome }
                     running -= 1
                 }
                 group.addTask {
-                    let outcome = await carryOut(entry)
-                    if !outcome.namesRecord { await request.reader?.waitForStep(since: start) }
-                    return (index, outcome)
+                    var done: [(Int, EntryOutcome)] = []
+                    for index in sequence {
+                        let outcome = await carryOut(entries[index])
+                        if !outcome.namesRecord { await request.reader?.waitForStep(since: start) }
+                        done.append((index, outcome))
+                    }
+                    return done
                 }
                 running += 1
             }
-            for await (done, outcome) in group { results[done] = outcome }
+            for await done in group {
+                for (index, outcome) in done { results[index] = outcome }
+            }
             return results.compactMap { $0 }
         }
+    }
+
+    /// The places of entries that go one after another: those that change the same target.
+    private static func sequences(_ entries: [BundleEntry]) -> [[Int]] {
+        var sequences: [[Int]] = []
+        var places: [String: Int] = [:]
+        for (index, entry) in entries.enumerated() {
+            let target = entry.request?.interaction.changedTarget
+            if let place = target.flatMap({ places[$0] }) {
+                sequences[place].append(index)
+                continue
+            }
+            if let target { places[target] = sequences.count }
+            sequences.append([index])
+        }
+        return sequences
     }
 
     /// What became of entries that write nothing, by their index in the bundle.
@@ -72,15 +94,22 @@ extension Records {
                 path: "\(type)/\(id)/_history", query: query ?? "")
         case .search(let type, let query):
             .searched(try await search(type, query, request), path: type, query: query ?? "")
-        case .delete: .written(WriteOutcome(effect: .unchanged, row: nil, receipt: nil))
+        case .historyType(let type, let query):
+            .history(
+                try await history(type, query, request.reader), path: "\(type)/_history",
+                query: query ?? "")
+        case .historySystem(let query):
+            .history(
+                try await history(nil, query, request.reader), path: "_history", query: query ?? "")
+        case .delete, .conditionalDelete:
+            .written(WriteOutcome(effect: .unchanged, row: nil, receipt: nil))
         default:
             throw NodeError(
-                .unprocessable, "entry \(entry.index) requests an unsupported interaction",
-                hint: "bundles support POST, PUT, DELETE, GET by id and searches")
+                .unprocessable, "entry \(entry.index) requests an unsupported interaction")
         }
     }
 
-    private func read(
+    func read(
         _ type: String, _ id: String, _ version: String?, _ reader: (any WriteAuthorizer)?
     ) async throws -> StoredVersion {
         if let reader {
@@ -94,18 +123,29 @@ extension Records {
         _ type: String, _ id: String, _ query: String?, _ reader: (any WriteAuthorizer)?
     ) async throws -> HistoryPage {
         let asked = try HistoryQuery(query: query)
+        let before = try asked.before()
         if let reader {
             return try await reader.history(
-                type: type, id: id, count: asked.count, before: asked.before)
+                type: type, id: id, count: asked.count, before: before, sinceMs: asked.sinceMs)
         }
-        return try await history(type: type, id: id, count: asked.count, before: asked.before)
+        return try await history(
+            type: type, id: id, count: asked.count, before: before, sinceMs: asked.sinceMs)
+    }
+
+    private func history(
+        _ type: String?, _ query: String?, _ reader: (any WriteAuthorizer)?
+    ) async throws -> HistoryPage {
+        guard let reader else {
+            throw NodeError(.forbidden, "the history of many records is read on a user's behalf")
+        }
+        return try await reader.history(type: type, try HistoryQuery(query: query))
     }
 
     private func search(
         _ type: String, _ query: String?, _ request: WriteRequest
     ) async throws -> SearchPage {
         do {
-            let parameters = try QueryString.pairs(query ?? "")
+            let parameters = SearchQuery.withoutEmpty(try QueryString.pairs(query ?? ""))
             let asked = try SearchQuery(type: type, parameters: parameters, base: request.base)
             if let reader = request.reader { return try await reader.search(asked) }
             return try await search(asked)

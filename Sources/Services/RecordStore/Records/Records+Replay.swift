@@ -1,3 +1,4 @@
+import FHIR
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -45,10 +46,8 @@ extension Records {
             guard let row = try index.version(record: write.record, write.previous + 1) else {
                 return nil
             }
-            let effect: WriteOutcome.Effect =
-                row.deleted ? .deleted : write.previous == 0 ? .created : .updated
             outcomes.append(
-                WriteOutcome(effect: effect, row: row, receipt: nil, isReplay: true))
+                WriteOutcome(effect: effect(of: row), row: row, receipt: nil, isReplay: true))
         }
         return outcomes
     }
@@ -81,8 +80,18 @@ extension Records {
             if isSame, let content = write.content {
                 isSame = try await open(row).content.elementsEqual(content)
             }
+            if isSame, let patch = write.patch { isSame = try await isResult(row, of: patch) }
         }
         guard isSame else { throw RepeatedWrite.isAnother }
+    }
+
+    /// Whether a patch makes this version of the one before it.
+    private func isResult(_ row: VersionRow, of patch: ResourcePatch) async throws -> Bool {
+        let earlier = try index.history(record: row.record).first { $0.version < row.version }
+        guard let earlier, !earlier.deleted else { return false }
+        let before = try await open(earlier)
+        guard let result = try? patch.apply(to: try patchable(before)) else { return false }
+        return try await open(row).content.elementsEqual(result.rawBytes)
     }
 }
 
@@ -93,6 +102,7 @@ struct RepeatedWrite {
     var id: String?
     /// The resource's exact bytes; `nil` for deletions, and for files, which are not held whole.
     var content: ArraySlice<UInt8>?
+    var patch: ResourcePatch?
     var deletes = false
 
     static var isAnother: NodeError {

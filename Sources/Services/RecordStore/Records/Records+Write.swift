@@ -16,8 +16,8 @@ extension Records {
         return try await single(request, repeated) { planner in
             try planner.validate(resource, type: type)
             let target = try planner.createTarget(
-                type: type, ifNoneExist: ifNoneExist, position: 0)
-            return (try await self.plan(target, resource, planner), target.previous)
+                type: type, ifNoneExist: ifNoneExist, resource: resource, position: 0)
+            return try await self.plan(target, resource, planner)
         }
     }
 
@@ -27,7 +27,7 @@ extension Records {
     ) async throws -> WriteOutcome {
         let resource = try parse(body)
         let repeated = RepeatedWrite(type: type, id: id, content: resource.rawBytes)
-        return try await single(request, repeated) { planner in
+        return try await single(request, repeated, on: .id(id)) { planner in
             try planner.validate(resource, type: type)
             guard resource["id"]?.string == id else {
                 throw NodeError(
@@ -36,7 +36,22 @@ extension Records {
             }
             let target = try planner.updateTarget(
                 type: type, id: id, ifMatch: ifMatch, position: 0)
-            return (try await self.plan(target, resource, planner), target.previous)
+            return try await self.plan(target, resource, planner)
+        }
+    }
+
+    /// Updates the one resource that matches the criteria, or creates one.
+    package func update(
+        type: String, criteria: String, body: [UInt8], ifMatch: String? = nil,
+        _ request: WriteRequest
+    ) async throws -> WriteOutcome {
+        let resource = try parse(body)
+        let repeated = RepeatedWrite(type: type, content: resource.rawBytes)
+        return try await single(request, repeated, on: .criteria(criteria)) { planner in
+            try planner.validate(resource, type: type)
+            let target = try planner.updateTarget(
+                type: type, criteria: criteria, resource, ifMatch: ifMatch, position: 0)
+            return try await self.plan(target, resource, planner)
         }
     }
 
@@ -44,14 +59,22 @@ extension Records {
     package func delete(
         type: String, id: String, ifMatch: String? = nil, _ request: WriteRequest
     ) async throws -> WriteOutcome {
-        try await single(request, RepeatedWrite(type: type, id: id, deletes: true)) { planner in
+        try await delete(type: type, .id(id), ifMatch: ifMatch, request)
+    }
+
+    /// The same of a resource that is named by its id, or by criteria that it alone matches.
+    package func delete(
+        type: String, _ selector: ResourceSelector, ifMatch: String? = nil, _ request: WriteRequest
+    ) async throws -> WriteOutcome {
+        let repeated = RepeatedWrite(type: type, id: selector.id, deletes: true)
+        return try await single(request, repeated, on: selector) { planner in
             guard
                 let target = try planner.deleteTarget(
-                    type: type, id: id, ifMatch: ifMatch, position: 0)
+                    type: type, selector, ifMatch: ifMatch, position: 0)
             else { return nil }
             var write = planner.deletion(target)
             try await self.finish(&write, planner)
-            return (write, target.previous)
+            return write
         }
     }
 
@@ -70,11 +93,14 @@ extension Records {
         }
     }
 
-    private func plan(
-        _ target: Planner.Target, _ resource: JSONView, _ planner: Planner
+    func plan(
+        _ target: Planner.Target, _ resource: JSONView, settled: Set<String> = [],
+        _ planner: Planner
     ) async throws -> PlannedWrite {
         let resolver = ReferenceResolver(index: index, planner.request, isTransaction: false)
-        let references = target.satisfiedBy == nil ? try resolver.replacements(in: resource) : []
+        let references =
+            target.satisfiedBy == nil
+            ? try resolver.replacements(in: resource, settled: settled) : []
         var write = planner.write(target, resource: resource, references: references)
         try await finish(&write, planner)
         return write
@@ -104,12 +130,12 @@ extension Records {
 
     /// Plans and commits one write; plans anew where another one came between and the caller set no
     /// condition that this would break.
-    private func single(
-        _ request: WriteRequest, _ repeated: RepeatedWrite,
-        _ plan: (Planner) async throws -> (write: PlannedWrite, previous: UInt32)?
+    func single(
+        _ request: WriteRequest, _ repeated: RepeatedWrite, on selector: ResourceSelector? = nil,
+        _ plan: (Planner) async throws -> PlannedWrite?
     ) async throws -> WriteOutcome {
         let idempotency = try idempotencyReservation(request, entry: 0)
-        let turn = await turns.take(repeated.id.map { ["\(repeated.type)/\($0)"] } ?? [])
+        let turn = await turns.take(selector.map { [$0.target(repeated.type)] } ?? [])
         defer { turn.end() }
         var attempt = 1
         while true {
@@ -117,7 +143,7 @@ extension Records {
                 return earlier
             }
             let planner = try self.planner(request)
-            guard let (write, _) = try await plan(planner) else {
+            guard let write = try await plan(planner) else {
                 return WriteOutcome(effect: .unchanged, row: nil, receipt: nil)
             }
             if let existing = write.satisfiedBy {
@@ -140,10 +166,13 @@ extension Records {
         if let existing = write.satisfiedBy {
             return WriteOutcome(effect: .unchanged, row: existing, receipt: nil)
         }
-        let effect: WriteOutcome.Effect =
-            write.sidecar.form == .tombstone
-            ? .deleted : write.previous == 0 ? .created : .updated
-        return WriteOutcome(effect: effect, row: write.row, receipt: committed?.receipt)
+        return WriteOutcome(
+            effect: effect(of: write.row), row: write.row, receipt: committed?.receipt)
+    }
+
+    /// What a version did. It is written, so a failure of the index must not fail the request.
+    func effect(of row: VersionRow) -> WriteOutcome.Effect {
+        row.deleted ? .deleted : (try? index.isCreation(row)) == true ? .created : .updated
     }
 
     /// Whether planning anew may help; else the refusal as the caller reads it.

@@ -78,22 +78,23 @@ package final class Records: Sendable {
         return try await open(row)
     }
 
-    /// The versions of a resource, newest first, from below `before` on.
+    /// The versions of a resource, newest first, from below `before` on and back to `sinceMs`.
     package func history(
-        type: String, id: String, count: Int, before: UInt32? = nil
+        type: String, id: String, count: Int, before: UInt32? = nil, sinceMs: Int64? = nil
     ) async throws -> HistoryPage {
         guard let current = try index.current(type: type, fhirID: id) else {
             return HistoryPage(erased: try state.erased(type, id))
         }
-        return try await history(of: current, count: count, before: before)
+        return try await history(of: current, count: count, before: before, sinceMs: sinceMs)
     }
 
     /// The same of a record that was found.
     package func history(
-        of current: VersionRow, count: Int, before: UInt32?, isDecided: Bool = false,
-        room: ResponseMemoryBudget? = nil
+        of current: VersionRow, count: Int, before: UInt32?, sinceMs: Int64? = nil,
+        isDecided: Bool = false, room: ResponseMemoryBudget? = nil
     ) async throws -> HistoryPage {
         let rows = try index.history(record: current.record)
+            .filter { $0.lastUpdatedMs >= sinceMs ?? .min }
         let asked = rows.filter { $0.version < before ?? .max }.prefix(max(1, count))
         let page = asked.prefix(try await fitting(Array(asked), room))
         let next = page.last.flatMap { last in
@@ -102,12 +103,10 @@ package final class Records: Sendable {
         await bring(page.filter { !$0.deleted })
         var versions = [HistoryEntry]()
         for row in page {
-            let stored =
-                row.deleted ? nil : try await open(row, isDecided: isDecided, room: room)
-            versions.append(HistoryEntry(row: row, stored: stored))
+            versions.append(try await historyEntry(row, isDecided: isDecided, room: room))
         }
         return HistoryPage(
-            versions: versions, total: rows.count, nextBefore: next)
+            versions: versions, total: rows.count, nextCursor: next.map { String($0) })
     }
 
     /// A page of what matches.
@@ -255,27 +254,30 @@ package struct SearchPage: Sendable {
 
 }
 
-/// One line of a resource's history; a deletion has no content.
+/// One line of a history; a deletion has no content.
 package struct HistoryEntry: Sendable {
     package let row: VersionRow
     package let stored: StoredVersion?
+    /// Whether it is the first version, or the first after a deletion.
+    package let isCreation: Bool
 }
 
-/// A page of a resource's history.
+/// A page of a history.
 package struct HistoryPage: Sendable {
     package let versions: [HistoryEntry]
-    package let total: Int
-    /// Continue with versions below this one.
-    package let nextBefore: UInt32?
+    /// `nil` where the versions of many records were not counted.
+    package let total: Int?
+    /// The `_cursor` of the next page; for one resource, the version below which it goes on.
+    package let nextCursor: String?
     /// What ended the record for good, and all its versions with it.
     package var erasure: ErasedRecord?
 
     package init(
-        versions: [HistoryEntry], total: Int, nextBefore: UInt32?, erasure: ErasedRecord? = nil
+        versions: [HistoryEntry], total: Int?, nextCursor: String?, erasure: ErasedRecord? = nil
     ) {
         self.versions = versions
         self.total = total
-        self.nextBefore = nextBefore
+        self.nextCursor = nextCursor
         self.erasure = erasure
     }
 

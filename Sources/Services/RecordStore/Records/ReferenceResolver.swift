@@ -111,12 +111,14 @@ final class ReferenceResolver {
 
     /// The replacements for one resource.
     ///
-    /// - Parameter fullURL: of the entry that it stands in: relative references count from there.
+    /// - Parameters:
+    ///   - fullURL: of the entry that it stands in: relative references count from there.
+    ///   - settled: references that stay as they are.
     /// - Throws: `NodeError` for a conditional reference that matches none or several, for one that
     ///   may mean several entries, and for a `urn:uuid:` reference in a transaction that no entry
     ///   has.
     func replacements(
-        in resource: JSONView, fullURL: String? = nil
+        in resource: JSONView, fullURL: String? = nil, settled: Set<String> = []
     ) throws -> [(occurrence: ReferenceOccurrence, replacement: String)] {
         // A document keeps its own names: inside of a Bundle, references are its entries' affair.
         let isBundle = resource["resourceType"]?.isString("Bundle") ?? false
@@ -124,7 +126,9 @@ final class ReferenceResolver {
         let root = isBundle ? nil : fullURL.flatMap { RESTfulURL($0)?.root } ?? base?.url
         var result: [(occurrence: ReferenceOccurrence, replacement: String)] = []
         for occurrence in ReferenceFinder.references(in: resource) {
-            guard !inner.contains(occurrence.text) else { continue }
+            guard !inner.contains(occurrence.text), !settled.contains(occurrence.text) else {
+                continue
+            }
             let named = entry(occurrence, root: root)
             if let text = try named ?? (isBundle ? nil : unnamedEntry(occurrence)) {
                 if text != occurrence.text { result.append((occurrence, text)) }

@@ -21,6 +21,8 @@ package protocol WriteAuthorizer: Sendable {
     func requireScope(
         to interaction: TokenScope.Interactions, _ type: String, about patient: Identifier?
     ) throws
+    /// Refuses a condition where the caller's token may not search: nothing would ever match.
+    func requireSearchScope(_ type: String) throws
     /// Refuses to answer a condition with a record that is hidden from the author.
     func requireKnown(_ row: VersionRow) throws
     /// Refuses a resource that makes its author a patient or a guardian.
@@ -49,7 +51,11 @@ package protocol WriteAuthorizer: Sendable {
         type: String, id: String, version: String?, to operation: AccessOperation
     ) async throws -> StoredVersion
     /// Reads a resource's history for an entry of a bundle.
-    func history(type: String, id: String, count: Int, before: UInt32?) async throws -> HistoryPage
+    func history(
+        type: String, id: String, count: Int, before: UInt32?, sinceMs: Int64?
+    ) async throws -> HistoryPage
+    /// Reads the history of a type, or of all types, for an entry of a bundle.
+    func history(type: String?, _ asked: HistoryQuery) async throws -> HistoryPage
     /// Searches for an entry of a bundle.
     func search(_ query: SearchQuery) async throws -> SearchPage
     /// A copy for entries whose responses share one memory budget.

@@ -47,8 +47,8 @@ extension APIOperation {
                     summary: "A date filter such as ge2026-03-01; may be given twice.",
                     schema: APISchema.string),
                 Parameter(
-                    name: "_count", summary: "The maximum number of audit events.",
-                    schema: APISchema.number(1, 500)),
+                    name: "_count", summary: "The maximum number of audit events, capped at 500.",
+                    schema: APISchema.number(1, Int(Int32.max))),
                 Parameter(
                     name: "_cursor", summary: "The cursor from the next-page link.",
                     schema: APISchema.string),

@@ -31,7 +31,7 @@ extension Handlers {
         var call = call
         call.query = query
         let caller = try call.requireCaller()
-        let parameters = try call.fhirParameters()
+        let parameters = FHIRParameters(SearchQuery.withoutEmpty(try call.fhirParameters().rest))
         let patient = parameters.value("patient").map { text in
             text.utf8.starts(with: "Patient/".utf8) ? String(text.dropFirst(8)) : text
         }
@@ -53,8 +53,8 @@ extension Handlers {
         }
         try parameters.requireOnly(["patient", "date", "_count", "_cursor"])
         let times = try times(parameters)
-        let count = try number("_count", parameters, atMost: UInt64(Handlers.countMax))
-        let before = try number("_cursor", parameters, atMost: .max)
+        let count = try number("_count", parameters).map { min($0, UInt64(Handlers.countMax)) }
+        let before = try number("_cursor", parameters)
         let trace = try await trace(call, of: patient, .listing)
         let newest = count.map { Int($0) } ?? Handlers.countUsual
         let page: AccessLog.Page
@@ -194,12 +194,10 @@ extension Handlers {
             "AuditEvent", .search, isPatients: subject == request.only) ?? true
     }
 
-    private func number(
-        _ name: String, _ parameters: FHIRParameters, atMost most: UInt64
-    ) throws -> UInt64? {
+    private func number(_ name: String, _ parameters: FHIRParameters) throws -> UInt64? {
         try parameters.value(name).map { text in
-            guard let number = UInt64(text), (1...most).contains(number) else {
-                throw NodeError(.badRequest, "\(name) must be a number from 1 to \(most)")
+            guard let number = UInt64(text), number > 0 else {
+                throw NodeError(.badRequest, "\(name) must be a whole number above 0")
             }
             return number
         }

@@ -1,0 +1,159 @@
+import FHIR
+import Identity
+import NodeSupport
+
+/// How a write names the resource that it changes.
+package enum ResourceSelector: Sendable {
+    case id(String)
+    /// The query of a conditional interaction, as written.
+    case criteria(String)
+
+    var id: String? { if case .id(let id) = self { id } else { nil } }
+
+    /// As `Interaction.changedTarget` has it.
+    func target(_ type: String) -> String {
+        switch self {
+        case .id(let id): "\(type)/\(id)"
+        case .criteria(let query): "\(type)?\(query)"
+        }
+    }
+}
+
+/// Conditional update, patch and delete, and the criteria that they share with conditional create.
+extension Planner {
+    /// The one resource that matches, or a new one. A new one takes the reservations of a
+    /// conditional create, so that concurrent requests create it once.
+    ///
+    /// - Parameter deleted: `Type/id` of what the same transaction deletes first.
+    func updateTarget(
+        type: String, criteria: String, _ resource: JSONView, ifMatch: String?, position: Int,
+        deleted: Set<String> = []
+    ) throws -> Target {
+        try request.reader?.requireSearchScope(type)
+        var new = try createTarget(
+            type: type, ifNoneExist: criteria, resource: resource, position: position)
+        let id = resource["id"]?.string
+        if let match = new.satisfiedBy, !deleted.contains(match.reference) {
+            guard id ?? match.fhirID == match.fhirID else {
+                throw NodeError(
+                    .badRequest, "the resource's id differs from that of the \(type) that matches",
+                    hint: "leave the id out, or correct the criteria")
+            }
+            return try updateTarget(
+                after: match, type: type, id: match.fhirID, ifMatch: ifMatch, position: position)
+        }
+        guard let id else {
+            try check(ifMatch, against: nil, type: type)
+            // Unlike a conditional create, this write is never satisfied by another record.
+            new.conditional = false
+            new.satisfiedBy = nil
+            return new
+        }
+        let current = try index.current(type: type, fhirID: id)
+        var target = try updateTarget(
+            after: current, type: type, id: id, ifMatch: ifMatch, position: position)
+        if let current, !current.deleted {
+            // It may have been created since the search, by a request with the same criteria.
+            let query = try condition(type: type, criteria, for: resource, id: id)
+            let scope = request.reader?.scope ?? RecordIndex.everything
+            guard try index.matches(query, atMost: 1, in: scope).isEmpty else { return target }
+            try request.reader?.noteNamed([current])
+            throw NodeError(
+                .conflict, "a \(type) with this id exists, but does not match the criteria",
+                hint: "update it by its id, or leave the id out to create another one")
+        }
+        target.claims += new.claims
+        target.held = new.held
+        return target
+    }
+
+    /// The one resource that a conditional patch or delete is about, among those that its author
+    /// may see; `nil` where none matches.
+    ///
+    /// - Throws: `preconditionFailed` where several do.
+    func match(type: String, criteria: String) throws -> VersionRow? {
+        try requireRecordType(type)
+        try request.reader?.requireSearchScope(type)
+        let rows = try index.matches(
+            try condition(type: type, criteria), atMost: 2,
+            in: request.reader?.scope ?? RecordIndex.everything, prefersInUse: false)
+        try request.reader?.noteNamed(rows)
+        guard rows.count < 2 else { throw NodeError.severalMatches(type) }
+        return rows.first
+    }
+
+    /// The record to delete; `nil` where there is none, or it is gone already.
+    func deleteTarget(
+        type: String, _ selector: ResourceSelector, ifMatch: String?, position: Int
+    ) throws -> Target? {
+        let current: VersionRow?
+        switch selector {
+        case .id(let id):
+            current = try index.current(type: type, fhirID: id)
+            if current == nil { request.reader?.noteAbsence() }
+        case .criteria(let criteria): current = try match(type: type, criteria: criteria)
+        }
+        return try deleteTarget(after: current, type: type, ifMatch: ifMatch, position: position)
+    }
+
+    /// The search of a condition.
+    ///
+    /// - Parameters:
+    ///   - resource: what is created if nothing matches. It decides between the readings of a value
+    ///     that was not escaped: by one that it does not meet, each repetition creates it anew.
+    ///   - id: asks whether that one resource matches.
+    func condition(
+        type: String, _ text: String, for resource: JSONView? = nil, id: String? = nil
+    ) throws -> SearchQuery {
+        guard let text = ConditionalQuery.query(text, type: type, base: request.base) else {
+            throw NodeError(.badRequest, ConditionalQuery.refusal(type: type))
+        }
+        do {
+            var parameters = try QueryString.pairs(text)
+            if let resource { reread(&parameters, as: text, type: type, resource) }
+            if let id { parameters.append(("_id", id)) }
+            let query = try SearchQuery(type: type, parameters: parameters, base: request.base)
+            guard !query.criteria.isEmpty else {
+                throw NodeError(
+                    .badRequest, "the condition has no search criteria",
+                    hint: "name the resource, as in \(type)?identifier=system|value")
+            }
+            return query
+        } catch let error as SearchError {
+            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
+        } catch let error as QueryString.Failure {
+            throw NodeError(.badRequest, error.description)
+        }
+    }
+
+    /// Gives each parameter the first reading of its value that the resource meets, if any.
+    private func reread(
+        _ parameters: inout [(name: String, value: String)], as text: String, type: String,
+        _ resource: JSONView
+    ) {
+        var known: [FHIR.SearchEntry]?
+        for (place, part) in text.utf8.split(separator: UInt8(ascii: "&")).enumerated() {
+            let written = Substring(part.drop { $0 != UInt8(ascii: "=") }.dropFirst())
+            let readings = ConditionalQuery.readings(of: written)
+            guard readings.count > 1 else { continue }
+            let entries = known ?? SearchIndexer.entries(of: resource)
+            known = entries
+            let name = parameters[place].name
+            let met = readings.first { value in
+                let query = try? SearchQuery(
+                    type: type, parameters: [(name, value)], base: request.base)
+                return query?.criteria.first?.matches(entries) ?? false
+            }
+            if let met { parameters[place].value = met }
+        }
+    }
+}
+
+extension NodeError {
+    /// A condition must name one resource.
+    static func severalMatches(_ type: String) -> NodeError {
+        NodeError(
+            .preconditionFailed, "the condition matches more than one \(type)",
+            hint: "narrow the criteria")
+    }
+}

@@ -1,0 +1,36 @@
+import NodeSupport
+package import SearchIndex
+
+extension RecordIndex {
+    /// A page of the versions of many records, newest first, each with its record as it is now.
+    package func history(
+        _ query: IndexHistoryQuery, in scope: IndexScope
+    ) throws -> (versions: [(row: VersionRow, of: FoundRecord)], nextCursor: String?) {
+        do {
+            let page = try ask { try $0.history(query, in: scope) }
+            return (try page.versions.map { (row($0.version), try found($0.newest)) }, page.next)
+        } catch IndexError.cursorUnusable {
+            throw NodeError(
+                .badRequest, "the _cursor is not valid for this history",
+                hint: "follow the page's next link unchanged")
+        }
+    }
+
+    /// Whether a version brings a resource into being: its first, or the first after a deletion.
+    func isCreation(_ row: VersionRow) throws -> Bool {
+        guard !row.deleted else { return false }
+        return try row.version == 1 || version(record: row.record, row.version - 1)?.deleted == true
+    }
+}
+
+extension Records {
+    /// A version as a line of a history, once it is decided that it may be read.
+    package func historyEntry(
+        _ row: VersionRow, isDecided: Bool, room: ResponseMemoryBudget?
+    ) async throws -> HistoryEntry {
+        HistoryEntry(
+            row: row,
+            stored: row.deleted ? nil : try await open(row, isDecided: isDecided, room: room),
+            isCreation: try index.isCreation(row))
+    }
+}
