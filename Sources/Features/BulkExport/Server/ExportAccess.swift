@@ -1,0 +1,81 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+extension AccessControl {
+    /// The records as the requester of an export sees them now, with the roles they hold now.
+    ///
+    /// - Throws: `NodeError.forbidden` where they have lost the right to read for its purpose.
+    func exportReader(_ request: AccessRequest) throws -> RecordReader {
+        let before = request.caller
+        let person = try PeopleDirectory(state: state).person(before.person)
+        let roles = person?.knownRoles ?? []
+        guard person?.member == member, PurposeOfUse.own(of: roles).contains(request.purpose) else {
+            throw NodeError(
+                .forbidden, "your roles no longer allow reading records for this export's purpose")
+        }
+        if let hold = hold(on: before.person) { throw hold }
+        var caller = Caller(
+            person: before.person, member: member, roles: roles, tier: before.tier,
+            key: before.key, evidence: before.evidence)
+        caller.scope = before.scope
+        var current = AccessRequest(
+            caller, purpose: request.purpose, workstation: request.workstation)
+        // A scope that only reads by id must not list records.
+        current.interactions = .search
+        return try reader(current, trail(), records)
+    }
+}
+
+extension RecordReader {
+    func mayRead(_ found: FoundRecord) throws -> Bool {
+        try judge(found, .read).decision.isPermitted
+    }
+
+    /// Copies of other members' records are never exported: their custodian can withdraw them, and
+    /// that would not reach an export's files.
+    func mayExport(_ found: FoundRecord) throws -> Bool {
+        try found.data.share == nil && judge(found, .export).decision.isPermitted
+    }
+
+    /// Decides again on every record of a file, and audits their export.
+    ///
+    /// - Throws: `NodeError.forbidden` unless all are still permitted.
+    func auditDownload(of file: ExportFile, in job: ExportJob) async throws {
+        for exported in try job.versions(in: file) {
+            guard try await note(exported, isDeletion: file.section == .deleted) else {
+                // Nothing leaves, so the notes made so far are dropped.
+                let refusal = access.trail()
+                refusal.add(AccessNote(.refusal, of: nil, nil))
+                try await refusal.settle(request)
+                throw NodeError(
+                    .forbidden, "you may no longer export every resource in this file",
+                    hint: "start a new export")
+            }
+        }
+        try await trail.settle(request)
+    }
+
+    private func note(_ exported: ExportedVersion, isDeletion: Bool) async throws -> Bool {
+        guard let found = try records.index.found(record: exported.record), try mayRead(found),
+            try note(.export, found, .export)
+        else { return false }
+        guard found.row.version != exported.version, !isDeletion else { return true }
+        // The exported version may be more sensitive than the newest, or about another patient.
+        do {
+            for operation in [AccessOperation.read, .export] {
+                _ = try await read(
+                    type: found.row.type, id: found.row.fhirID, version: String(exported.version),
+                    to: operation)
+            }
+            return true
+        } catch let error as NodeError where [.notFound, .gone].contains(error.code) {
+            return false
+        }
+    }
+}

@@ -1,0 +1,161 @@
+import AccessAudit
+import AccessPolicy
+import FeatureKit
+import Identity
+import LedgerCore
+import NodeSupport
+import Ordering
+
+/// The export jobs of a node: queues them, runs them, and removes them.
+///
+/// Jobs and their keys are held in memory only. A restart ends all of them, and no backup has any.
+final class ExportService: Sendable {
+    private struct State {
+        /// Oldest first.
+        var jobs: [ExportJob] = []
+        var queue: [ExportJob] = []
+    }
+
+    private let access: AccessControl
+    private let folder: String
+    private let state = Watched(State())
+
+    private static let missing = NodeError(
+        .notFound, "you have no export with this id",
+        hint: "it may have expired, been deleted, or ended with a restart; start a new export")
+
+    init(_ access: AccessControl) {
+        self.access = access
+        folder = access.directory.path + "/exports"
+        // What a crash has left cannot be decrypted.
+        FileSystem.removeTree(folder)
+    }
+
+    /// Queues a job.
+    ///
+    /// - Throws: `NodeError.busy` where the person or the node has too many unfinished ones.
+    func start(_ request: ExportRequest, by requester: AccessRequest, url: String) throws
+        -> ExportJob
+    {
+        let job = ExportJob(request, by: requester, url: url, in: folder, access)
+        let admission = state.change { state -> Result<ExportJob?, NodeError> in
+            let own = state.jobs.filter { $0.requester.caller.person == requester.caller.person }
+            guard own.count(where: { $0.expiresMs == nil }) < ExportLimits.unfinishedPerPersonMax
+            else { return .failure(Self.busy("you have", ExportLimits.unfinishedPerPersonMax)) }
+            guard state.jobs.count(where: { $0.expiresMs == nil }) < ExportLimits.unfinishedMax
+            else { return .failure(Self.busy("this node has", ExportLimits.unfinishedMax)) }
+            state.jobs.append(job)
+            state.queue.append(job)
+            guard own.count >= ExportLimits.keptPerPersonMax else { return .success(nil) }
+            return .success(own.first { $0.expiresMs != nil })
+        }
+        if let oldest = try admission.get() { remove(oldest) }
+        return job
+    }
+
+    private static func busy(_ who: String, _ limit: Int) -> NodeError {
+        NodeError(
+            .busy, "\(who) \(limit) unfinished exports, which is the limit",
+            hint: "try again when one has finished or been cancelled")
+    }
+
+    /// A job of the caller's.
+    ///
+    /// - Throws: `NodeError.notFound`, also for somebody else's.
+    func job(_ id: String, of caller: Caller) throws -> ExportJob {
+        let id = Identifier(hex: id)
+        guard let job = state.withLock({ $0.jobs.first { $0.id == id } }), job.belongs(to: caller)
+        else { throw ExportService.missing }
+        return job
+    }
+
+    /// Cancels a job and destroys its files.
+    func remove(_ job: ExportJob) {
+        state.withLock { state in
+            state.jobs.removeAll { $0 === job }
+            state.queue.removeAll { $0 === job }
+        }
+        job.discard(because: ExportService.missing)
+    }
+
+    /// Runs the blocking work of a request off the cooperative threads.
+    func offThread<Result: Sendable>(_ work: @Sendable () async throws -> Result) async rethrows
+        -> Result
+    {
+        try await withTaskExecutorPreference(SerialThread("cairn.export.request")) {
+            try await work()
+        }
+    }
+}
+
+extension ExportService: BackgroundWorker {
+    func run(_ environment: WorkerEnvironment) async {
+        await withTaskGroup(of: Void.self) { group in
+            for _ in 0..<ExportLimits.runningMax {
+                group.addTask(executorPreference: SerialThread("cairn.export")) {
+                    await self.work()
+                }
+            }
+            group.addTask(executorPreference: SerialThread("cairn.export.expiry")) {
+                await self.sweep()
+            }
+        }
+    }
+
+    private func work() async {
+        while !Task.isCancelled {
+            await state.wait { $0.queue.isEmpty }
+            guard let job = state.withLock({ $0.queue.isEmpty ? nil : $0.queue.removeFirst() })
+            else { continue }
+            do {
+                try await Task.sleep(until: job.startsAt, clock: .continuous)
+                var run = ExportRun(job, access)
+                try await run.run()
+                job.complete()
+            } catch {
+                job.discard(because: ExportService.failure(error))
+            }
+            // A job that was discarded while it ran may have stored another chunk.
+            if case .failed(let reason) = job.status { job.discard(because: reason) }
+        }
+    }
+
+    /// The status of a job that has failed. It is never a transient one, which clients would poll
+    /// again.
+    private static func failure(_ error: any Error) -> NodeError {
+        let known = error as? NodeError
+        if let known, known.code == .forbidden { return known }
+        let cause = known?.message ?? "internal error (\(type(of: error)))"
+        return NodeError(
+            known?.code == .storageFull ? .storageFull : .damaged, "the export failed: \(cause)",
+            hint: "start a new export; if that fails too, tell the node's operator")
+    }
+
+    private func sweep() async {
+        while !Task.isCancelled {
+            let nowMs = access.clock()
+            for job in state.withLock({ $0.jobs }) where job.expiresMs ?? .max <= nowMs {
+                remove(job)
+            }
+            try? await Task.sleep(for: ExportLimits.sweepInterval)
+        }
+    }
+}
+
+extension ExportService: ErasureParticipant {
+    func erase(_ records: [Identifier], for erasure: Digest) {
+        let erased = Set(records)
+        for job in state.withLock({ $0.jobs }) where job.mayHold(erased) {
+            job.discard(
+                because: NodeError(
+                    .gone, "this export was removed because a record in it was erased",
+                    hint: "start a new export"))
+        }
+    }
+}
+
+extension ExportService: ClosableService {
+    func close() {
+        for job in state.withLock({ $0.jobs }) { remove(job) }
+    }
+}

@@ -1,0 +1,122 @@
+import AccessAudit
+import AccessPolicy
+@testable import BulkExport
+import CairnServer
+import Contracts
+import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Synchronization
+import Testing
+
+/// Export jobs at a node whose workers and clock the test controls.
+@Suite struct BulkExportJobTests {
+    private struct Stage {
+        let node: CairnNode
+        let ahead: TestServer.Ahead
+        let requester: AccessRequest
+
+        var folder: String { node.configuration.directory.path + "/exports" }
+
+        /// Queues an export that has an error file and nothing else.
+        func start() throws -> ExportJob {
+            let request = try ExportRequest(
+                [("_type", "Nothing")], isAboutPatients: false, isLenient: true)
+            return try node.exports.start(request, by: requester, url: "")
+        }
+
+        func has(_ job: ExportJob) -> Bool {
+            (try? node.exports.job("\(job.id)", of: requester.caller)) != nil
+        }
+    }
+
+    /// Opens a node in whose export folder a crash has left a file. It does not run yet.
+    private func withStage(_ body: (Stage) async throws -> Void) async throws {
+        let folder = FileManager.default.temporaryDirectory.path + "/export-\(UUID())"
+        defer { FileSystem.removeTree(folder) }
+        let (directory, ahead) = (DataDirectory(folder), TestServer.Ahead())
+        func open() async throws -> CairnNode {
+            try await CairnNode.open(
+                NodeConfiguration(directory: directory, reserveBytes: 1 << 20)
+            ) { UInt64(Date().timeIntervalSince1970 * 1_000) + ahead.ms.load(ordering: .relaxed) }
+        }
+        try await open().close()
+        try FileSystem.makeDirectory(folder + "/exports/left", mode: 0o700)
+        try FileSystem.write([1], to: folder + "/exports/left/1", mode: 0o600)
+        let node = try await open()
+        #expect(!FileSystem.exists(folder + "/exports"))
+        let wallet = try WalletFile.read(directory.administratorWallet).unlock(passphrase: nil)
+        let caller = Caller(
+            person: wallet.person, member: node.identity.member, roles: [.practitioner],
+            tier: .ownKey, key: nil, evidence: .zero)
+        let requester = AccessRequest(caller, purpose: .treat, workstation: "test")
+        try await body(Stage(node: node, ahead: ahead, requester: requester))
+        try node.close()
+        #expect(try FileSystem.names(in: folder + "/exports") == [])
+    }
+
+    private func eventually(_ condition: () -> Bool) async throws {
+        for _ in 0..<1_000 where !condition() { try await Task.sleep(for: .milliseconds(20)) }
+        #expect(condition())
+    }
+
+    @Test func aFinishedJobExpiresWithItsFiles() async throws {
+        try await withStage { stage in
+            let node = stage.node
+            async let running: Void = node.run()
+            do {
+                defer { node.stop() }
+                let job = try stage.start()
+                try await eventually { job.expiresMs != nil }
+                stage.ahead.turn(toMinutes: 24 * 60 - 1)
+                try await Task.sleep(for: ExportLimits.sweepInterval * 1.2)
+                #expect(stage.has(job) && FileSystem.exists("\(stage.folder)/\(job.id)"))
+                stage.ahead.turn(toMinutes: 24 * 60)
+                try await eventually { !FileSystem.exists("\(stage.folder)/\(job.id)") }
+                #expect(!stage.has(job))
+            }
+            try await running
+        }
+    }
+
+    @Test func jobsAndFilesKeepToTheirLimits() async throws {
+        try await withStage { stage in
+            var jobs = try (0..<ExportLimits.unfinishedPerPersonMax).map { _ in try stage.start() }
+            #expect(#expect(throws: NodeError.self) { try stage.start() }?.code == .busy)
+
+            var writer = ExportWriter(jobs[1], .output, type: "Basic")
+            for _ in 0...ExportLimits.fileResourcesMax {
+                try writer.append(Array("{ }".utf8), of: nil)
+            }
+            try writer.finishFile()
+            for job in jobs { job.complete() }
+            guard case .complete(let files) = jobs[1].status else { throw CancellationError() }
+            #expect(files.map(\.lines) == [ExportLimits.fileResourcesMax, 1])
+            #expect(try files[1].chunks.flatMap(jobs[1].chunk) == Array("{}\n".utf8))
+
+            while jobs.count <= ExportLimits.keptPerPersonMax {
+                jobs.append(try stage.start())
+                jobs.last?.complete()
+            }
+            #expect(!stage.has(jobs[0]) && jobs.dropFirst().allSatisfy(stage.has))
+        }
+    }
+
+    @Test func anErasureStopsAJobThatIsWritingTheRecord() async throws {
+        try await withStage { stage in
+            let (job, other) = (try stage.start(), try stage.start())
+            let record = stage.node.identity.node
+            job.willOpen(record)
+            _ = try job.store([1])
+            stage.node.exports.erase([record], for: .zero)
+            #expect(throws: CancellationError.self) { try job.report(resources: 1) }
+            #expect(throws: NodeError.self) { try job.store([2]) }
+            #expect(try FileSystem.names(in: stage.folder) == [])
+            try other.report(resources: 1)
+        }
+    }
+}
