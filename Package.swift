@@ -124,11 +124,12 @@ struct Feature {
 
 let features = [
     Feature("Backup", [.tests]),
+    Feature("BulkExport"),
     Feature("Directory", [.tests]),
     Feature("Erasure", [.tests]),
     Feature("FHIROperations", uses: ["FHIRPath"]),
-    Feature("Terminology"),
     Feature("Releases", [.contract, .assets, .tests]),
+    Feature("Terminology"),
     Feature("BreakGlass", [.assets, .tests]),
     Feature("Consent", uses: ["Directory"], [.assets, .tests]),
     Feature("AuditReports", uses: ["Consent", "Directory"], [.tests]),
@@ -184,7 +185,7 @@ let services: [Target] = [
         ["FHIR", "Identity", "Ordering", "S3Backend", "StandardContracts"]),
     target(.services, "LedgerRuntime", ["ChainStore", "NodeSupport"]),
     target(.services, "Replication", ["LedgerRuntime"]),
-    target(.services, "RecordStore", ["Replication", "SearchIndex", "VaultSharing"]),
+    target(.services, "RecordStore", ["FHIRPath", "Replication", "SearchIndex", "VaultSharing"]),
     target(.services, "AccessAudit", ["RecordStore"]),
     target(.services, "AccessPolicy", ["AccessAudit"]),
     target(.services, "Proofs", ["AccessAudit"]),

@@ -33,7 +33,9 @@ struct PathPattern: Sendable {
         for (index, (segment, text)) in zip(segments, path).enumerated() {
             switch segment {
             case .literal(let literal):
-                guard literal.utf8.elementsEqual(text.utf8) else { return nil }
+                // Some clients escape the dollar sign of an operation's name.
+                let sent = text.hasPrefix("%24") ? "$" + text.dropFirst(3) : text
+                guard literal.utf8.elementsEqual(sent.utf8) else { return nil }
             case .placeholder: arguments.append(text)
             case .rest: arguments.append(path[index...].joined(separator: "/"))
             }

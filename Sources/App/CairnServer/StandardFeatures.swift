@@ -1,6 +1,7 @@
 import AuditReports
 import Backup
 import BreakGlass
+import BulkExport
 import Consent
 import Directory
 import Erasure
@@ -30,6 +31,7 @@ package enum StandardFeatures {
         AuditReportsFeature.self,
         FHIROperationsFeature.self,
         TerminologyFeature.self,
+        BulkExportFeature.self,
     ]
 }
 

@@ -157,6 +157,15 @@ import Testing
         ("PUT /fhir/Binary/{id}", "pc"),
         ("GET /fhir/Binary/{id}", "pcr"),
         ("GET /fhir/Binary/{id}/_history/{vid}", "pcr"),
+        ("GET /fhir/$export", "pcr"),
+        ("POST /fhir/$export", "pcr"),
+        ("GET /fhir/Patient/$export", "pcr"),
+        ("POST /fhir/Patient/$export", "pcr"),
+        ("GET /fhir/Group/{id}/$export", "pcr"),
+        ("POST /fhir/Group/{id}/$export", "pcr"),
+        ("GET /fhir/_export/{id}", "pcr"),
+        ("DELETE /fhir/_export/{id}", "pcr"),
+        ("GET /fhir/_export/{id}/{name}", "pcr"),
         ("GET /fhir/AuditEvent", "h"),
         ("POST /fhir/AuditEvent/_search", "h"),
         ("GET /fhir/Subscription", "h"),
@@ -175,6 +184,13 @@ import Testing
         ("DELETE /fhir/{type}/{id}", "pc"),
         ("GET /fhir/{type}/{id}/_history", "pcr"),
         ("GET /fhir/{type}/{id}/_history/{vid}", "pcr"),
+        ("PATCH /fhir/{type}/{id}", "pc"),
+        ("PUT /fhir/{type}", "pc"),
+        ("PATCH /fhir/{type}", "pc"),
+        ("DELETE /fhir/{type}", "pc"),
+        ("GET /fhir/_history", "pcr"),
+        ("GET /fhir/{type}/_history", "pcr"),
+        ("GET /fhir/Binary/_history", "pcr"),
     ]
 
     static let initials: [Role: Character] = [
@@ -330,12 +346,12 @@ import Testing
     @Test func otherMethodsNameTheAllowedOnes() {
         guard
             case .otherMethod(let allowed) = RouteTable.standard.match(
-                .patch, path: "/fhir/Patient/1")
+                .post, path: "/fhir/Patient/1")
         else {
             Issue.record("not refused")
             return
         }
-        #expect(allowed == [.delete, .get, .head, .put])
+        #expect(allowed == [.delete, .get, .head, .patch, .put])
     }
 
     private var home: Identifier { identifier(2) }

@@ -63,6 +63,7 @@ struct Question: Sendable {
 
     private static let paths: [String] = [
         "/fhir/\(sugar)", "/fhir/Binary", "/fhir/Binary/parent-scan",
+        "/fhir/Binary/_history", "/fhir/_history?_count=3",
         "/fhir/Binary/parent-scan/_history/1", "/fhir/AuditEvent?patient=parent",
         "/fhir/Subscription/{subscription}/$status",
         "/fhir/Subscription/{subscription}/$events",
@@ -122,8 +123,18 @@ struct Question: Sendable {
             body: #"{"resourceType":"Condition","subject":{"reference":"Patient/child"}}"#)
         second.isByStatus = true
         let first = [("if-match", "W/\"1\"")]
-        return [
+        // A test that fails tells what the record says.
+        let patches = ["/fhir/\(sugar)", "/fhir/Observation?_id=parent-sugar"].map { path in
+            var patch = Question("PATCH", path, body: #"[{"op":"test","path":"/id","value":1}]"#)
+            patch.type = "application/json-patch+json"
+            return patch
+        }
+        return patches + [
             search, looks, release, directory, second,
+            Question(
+                "PUT", "/fhir/Condition?patient=parent", [("if-match", "W/\"9\"")],
+                body: #"{"resourceType":"Condition","subject":{"reference":"Patient/parent"}}"#),
+            Question("DELETE", "/fhir/Observation?_id=parent-sugar", [("if-match", "W/\"9\"")]),
             Question("POST", "/api/v1/shares?subject=parent"),
             Question("POST", "/api/v1/shares?subject=child"),
             Question("POST", "/api/v1/consents", body: consent),
@@ -201,6 +212,9 @@ struct Question: Sendable {
         "validateCodeSystemCodeInstance", "validateCodeSystemCodeInstanceByPost", "subsumes",
         "subsumesByPost", "subsumesInstance", "subsumesInstanceByPost", "translate",
         "translateByPost", "translateInstance", "translateInstanceByPost",
+        // They take several requests: BulkExportTests compares their results.
+        "systemExport", "systemExportByPost", "patientExport", "patientExportByPost",
+        "groupExport", "groupExportByPost", "exportStatus", "cancelExport", "exportFile",
         // What somebody began themselves.
         "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
         "cancelUpload", "subscriptions", "subscription", "endSubscription",
