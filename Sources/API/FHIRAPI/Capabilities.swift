@@ -15,7 +15,7 @@ extension Handlers {
         return Response.json(
             CapabilityStatement.json(
                 baseURL: call.fhirBase, softwareVersion: configuration.version,
-                dateMs: Int64(clamping: startedMs), routes: restRoutes,
+                dateMs: Int64(clamping: startedMs), routes: restRoutes, formats: ["json", "xml"],
                 signIn: authenticator.address.base(call.head).map { "\($0)/oauth" },
                 topics: node.features.all((any TopicProvider.Type).self).flatMap { $0.topics }),
             isFHIR: true)
