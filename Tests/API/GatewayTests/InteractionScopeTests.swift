@@ -51,7 +51,7 @@ extension ApplicationTests {
         for path in ["_history", "Observation/_history"] {
             let receipts = try server.node.access.newestPlace().receipts
             let history = try await server.send("GET", "/fhir/\(path)", as: token)
-            #expect(history.bundleEntries.count == 2, "\(history.text)")
+            #expect(history.text.ranges(of: stage.patient).count == 2, "\(history.text)")
             #expect(!history.text.contains(stage.other))
             #expect(try server.node.access.newestPlace().receipts > receipts)
         }

@@ -107,6 +107,8 @@ struct RealDataLoadTests {
             "Import-InvalidPatient.ndjson:4: invalid JSON at line 4",
             // An operation inside a bundle.
             "does not support this method on this url",
+            // Another file, loaded at the same time, may replace the Patient that this one patches.
+            "Bundle-FhirPatch.json: Bundle.entry[2]",
             // Invalid by their names.
             "ObservationWithInvalidStatus", "PatientWithUnknownElements",
             "Bundle-TransactionWithInvalidBundleEntry", "Bundle-TransactionForRollBack",
