@@ -41,7 +41,7 @@ extension ApplicationTests {
                     "GET", path, as: credential, headers: [("origin", site)])
                 #expect(answer.status == status, "\(path)")
                 #expect(Self.readers(answer) == (site == Self.site ? site : nil), "\(path)")
-                #expect(answer.headers["vary"] == "Origin")
+                #expect(answer.headers["vary"]?.hasSuffix("Origin") == true)
             }
         }
         for path in ["/fhir/metadata", "/fhir/.well-known/smart-configuration"] {

@@ -58,7 +58,6 @@ import Testing
         "bundle-id-search-3.json": "search results are not compared with their self link",
         "list-bad-reference.xml":
             "a relative reference that is not Type/id is refused, as in writes",
-        "binary-ref-internal.xml": "the expression of dom-3 does not count links in narrative",
     ]
 
     @Test(.enabled(if: SharedData.isPresent, "\(SharedData.absence)"))
