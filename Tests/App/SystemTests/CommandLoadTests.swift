@@ -50,7 +50,7 @@ struct CommandLoadTests {
         #expect(try await newest(bench, "Patient/chg") == "3 true")
         let gone = try await bench.client.send("DELETE", "/fhir/Patient/chg")
         #expect(gone.status < 300, "\(gone)")
-        #expect(try await load(bench, try write(true)) == Counts(updated: 1))
+        #expect(try await load(bench, try write(true)) == Counts(created: 1))
         #expect(try await newest(bench, "Patient/chg") == "5 true")
         try await bench.unchanged {
             let again = try await load(bench, try write(true))

@@ -75,10 +75,13 @@ struct NetworkLagTests {
         try await network.agree()
         #expect(try await mine.acknowledged.problems(client) == [])
         #expect(try await mine.duplicates(client) == [])
-        let ready = try await HTTPClient(url: clinic.url).get("/readyz")
-        #expect(ready.status == 200, "\(ready)")
-        #expect(ready.text.contains("following; up to date"), "\(ready)")
-        #expect(try await gauge("cairn_follower_blocks_behind", clinic) == 0)
+        // The reads above are counted on the ledger, so another block may be on its way.
+        try await Network.eventually("the clinic is up to date") {
+            let ready = try await HTTPClient(url: clinic.url).get("/readyz")
+            let behind = try await gauge("cairn_follower_blocks_behind", clinic)
+            let isReady = ready.status == 200 && ready.text.contains("following; up to date")
+            return (isReady && behind == 0, "\(ready) \(String(describing: behind))")
+        }
         #expect(try await gauge("cairn_follower_connected", clinic) == 1)
         try await Network.eventually("the hospital sees that it has caught up") {
             let behind = try await cosigned(member, network.hospital)
