@@ -153,7 +153,7 @@ struct CommandOutputTests {
 
     @Test func benchEndsWithItsFigures() async throws {
         let result = try await CairnBinary.run(
-            ["bench", "ledger", "--seconds", "2", "--json"], timeoutSeconds: 120)
+            ["bench", "ledger", "--seconds", "1", "--json"], timeoutSeconds: 120)
         #expect(result.exit == 0, "\(result)")
         let last = try #require(result.stdout.split(separator: "\n").last)
         let figures = try JSONText(Data(last.utf8))
