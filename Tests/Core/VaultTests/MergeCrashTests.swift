@@ -20,6 +20,8 @@ struct MergeCrashTests {
         var random = item.random
         let trap = Fixture.Trap()
         var fixture = Fixture()
+        // Copying the image delays one write, which a put would otherwise give up on.
+        fixture.configuration.durableMargin = 2
         let image = fixture.elsewhere()
         defer {
             fixture.remove()
