@@ -8,7 +8,7 @@ struct RequestStrangerTests {
     static let paths = [
         "/", "/fhir", "/fhir/", "/fhir/Patient", "/fhir/Patient/example", "/fhir/Patient/nobody",
         "/fhir/Starship/1", "/fhir/Patient/example/_history", "/fhir/Patient/example/_history/1",
-        "/fhir/Binary/1", "/fhir/Patient?name=x", "/fhir/$absent", "/metrics", "/api/v1/tokens",
+        "/fhir/Binary/1", "/fhir/Patient?name=x", "/fhir/$export", "/metrics", "/api/v1/tokens",
         "/api/v1/people", "/api/v1/people/me", "/api/v1/genesis", "/api/v1/ledger/main/head",
         "/api/v1/ledger/other/head", "/api/v1/ledger/main/transactions",
         "/api/v1/ledger/main/transactions/00", "/api/v1/proofs/Patient/example", "/nothing",
@@ -138,7 +138,7 @@ struct RequestStrangerTests {
         let paths = [
             "/fhir/../metrics/..", "/fhir/Patient/../../metrics", "/fhir/Patient/%2e%2e",
             "/fhir/Patient/..%2f..%2fetc%2fpasswd", "/fhir/Patient/....//", "/fhir//Patient",
-            "/fhir/patient", "/fhir/Starship", "/fhir/Patient/x/y", "/nothing", "/fhir/$export",
+            "/fhir/patient", "/fhir/Starship", "/fhir/Patient/x/y", "/nothing", "/fhir/$absent",
             "/fhir/Patient/$everything", "/../data/wallets/administrator.wallet",
         ]
         try await bench.unchanged {
