@@ -170,6 +170,7 @@ let core: [Target] = [
         settings: alwaysOptimised),
     target(.core, "S3Backend", ["Vault", httpClient, nioHTTP1]),
     target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", grdb]),
+    target(.core, "FHIRSearch", ["FHIRPath", "SearchIndex"]),
     target(.core, "VaultSharing", ["CGFShare", "Vault"]),
     target(
         .core, "StandardContracts",
@@ -185,7 +186,7 @@ let services: [Target] = [
         ["FHIR", "Identity", "Ordering", "S3Backend", "StandardContracts"]),
     target(.services, "LedgerRuntime", ["ChainStore", "NodeSupport"]),
     target(.services, "Replication", ["LedgerRuntime"]),
-    target(.services, "RecordStore", ["FHIRPath", "Replication", "SearchIndex", "VaultSharing"]),
+    target(.services, "RecordStore", ["FHIRSearch", "Replication", "VaultSharing"]),
     target(.services, "AccessAudit", ["RecordStore"]),
     target(.services, "AccessPolicy", ["AccessAudit"]),
     target(.services, "Proofs", ["AccessAudit"]),
@@ -242,9 +243,10 @@ let testing: [Target] = [
 
     tests("Core", "CairnClientTests", ["TestSupport", "cairn"]),
     tests("Core", "ContractsTests", ["StandardContracts", "TestSupport"]),
-    tests("Core", "FHIRTests", ["FHIR", "TestSupport"]),
+    tests("Core", "FHIRTests", ["FHIRSearch", "TestSupport"]),
     tests("Core", "FHIRXMLTests", ["FHIRXML", "TestSupport"]),
     tests("Core", "FHIRPathTests", ["FHIRPath", "FHIRXML", "TestSupport"]),
+    tests("Core", "FHIRSearchTests", ["FHIRSearch", "TestSupport"]),
     tests("Core", "IdentityTests", ["Identity", "TestSupport"]),
     tests("Core", "KeyValueTests", ["KeyValue", "TestSupport"]),
     tests("Core", "LedgerCoreTests", ["TestSupport"]),

@@ -42,6 +42,7 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-protobuf", from: "1.39.0", traits: []),
         .package(url: "https://github.com/apple/swift-http-types", from: "1.8.0"),
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
+        .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
     ],
     targets: [
         .systemLibrary(name: "CRocksDB", path: sources + "System/CRocksDB"),
@@ -56,7 +57,16 @@ let package = Package(
             path: "Features/Releases/Contract"),
         shared("StandardContracts", ["LedgerCore", "Contracts", "ReleasesContract", protobuf]),
         shared("FHIR", []),
+        shared("FHIRPath", ["FHIR"]),
         shared("KeyValue", ["CRocksDB"]),
+        shared("ChainStore", ["KeyValue", "LedgerCore"]),
+        .target(
+            name: "CSealedVFS", path: sources + "System/CSealedVFS",
+            linkerSettings: [.linkedLibrary("sqlite3")]),
+        shared(
+            "SearchIndex",
+            ["CSealedVFS", "ChainStore", .product(name: "GRDB", package: "GRDB.swift")]),
+        shared("FHIRSearch", ["FHIRPath", "SearchIndex"]),
         shared(
             "Vault",
             [
@@ -76,7 +86,7 @@ let package = Package(
             name: "Micro",
             dependencies: [
                 "LedgerCore", "Contracts", "StandardContracts", "FHIR", "Vault", "Identity",
-                "CairnClient", "CMalloc",
+                "CairnClient", "CMalloc", "FHIRSearch",
                 crypto, protobuf,
             ],
             path: "Micro", swiftSettings: strict),

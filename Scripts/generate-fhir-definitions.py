@@ -17,13 +17,13 @@ ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 SOURCE = os.path.join(os.path.dirname(ROOT), "shared", "data", "fhir-r4-definitions")
 TARGET = os.path.join(ROOT, "Sources", "Core", "FHIR", "Generated")
 
-# The search parameters that the server indexes. A new one needs an extraction rule for its type.
+# The search parameters that releases up to 0.4.0 indexed: they answer while a node reindexes.
 SEARCH_CODES = [
     "identifier", "patient", "subject", "practitioner", "code", "category", "date", "name",
     "birthdate", "gender",
 ]  # fmt: skip
 
-# What IHE's Mobile Care Services Discovery (mCSD) asks of who works where, and who is in a team.
+# The same, of single types.
 DIRECTORY_CODES = {
     "CareTeam": ["category", "participant", "status"],
     "Endpoint": ["connection-type", "organization", "payload-type", "status"],
@@ -296,25 +296,116 @@ def all_elements(model, block):
     return model.blocks[block][1]
 
 
-def search_lines(model, values, parameters):
-    """S type code kind path …; a path is json names joined by dots, then :datatype."""
-    wanted = {}
-    for parameter in parameters:
-        if "expression" not in parameter:
-            continue
-        for base in parameter["base"]:
-            if parameter["code"] not in SEARCH_CODES + DIRECTORY_CODES.get(base, []):
-                continue
-            entry = wanted.setdefault((base, parameter["code"]), (parameter["type"], []))
-            for part in split_union(parameter["expression"]):
-                for path in compile_part(model, values, base, part):
-                    if path not in entry[1]:
-                        entry[1].append(path)
+def branches(expression: str, base: str) -> list[str]:
+    """The branches of a union that apply to one type."""
+    return [p for p in split_union(expression) if re.match(rf"\(?{base}\b|[a-z]", p)]
+
+
+def is_single(model: Model, base: str, paths: list[str]) -> bool:
+    """Whether a resource has at most one value: one element, or one choice, that does not repeat."""
+    elements = set()
+    for path in paths:
+        block, names = base, []
+        for step in path.split(":")[0].split("."):
+            element = next(
+                e for e in model.blocks[block][1]
+                if step in dict(model.children(block, e[0].replace("[x]", ""))))
+            if element[2] != "1":
+                return False
+            names.append(element[0])
+            block = dict(model.children(block, element[0].replace("[x]", "")))[step].lstrip("@")
+        elements.add(tuple(names))
+    return len(elements) == 1
+
+
+def value_sources(model: Model, values: Values, base: str, expression: str) -> list[str]:
+    """The paths of an expression; `= member expression` where it is more than paths."""
+    parts = branches(expression, base)
+    try:
+        return list(dict.fromkeys(p for part in parts for p in compile_part(model, values, base, part)))
+    except ValueError:
+        # Without this member of the resource there is no result, and no need to evaluate.
+        members = {re.match(rf"\(?{base}\.(\w+)", part).group(1) for part in parts}
+        member = members.pop() if len(members) == 1 else "-"
+        is_plain = model.children(base, member)[:1] and model.children(base, member)[0][0] == member
+        # R4 uses a function that FHIRPath does not have.
+        text = re.sub(r"hasExtension(\(.*?\))", r"extension\1.exists()", " | ".join(parts))
+        return ["=", member if is_plain else "-", text]
+
+
+def component_lines(
+    model: Model, values: Values, base: str, parameter: dict, simple: dict[str, tuple[str, list[str]]]
+) -> tuple[str, list[str]]:
+    """The root of a composite, and `P kind code path …` for each component.
+
+    The code is that of the simple parameter with the same values. It is found by the paths, because
+    R4 names the wrong one in places. A path that begins with % starts at the resource.
+    """
+    (root,) = branches(parameter["expression"], base)
+    steps = root[len(base) + 1:]
     lines = []
-    for (base, code), (kind, paths) in sorted(wanted.items()):
-        if paths:
-            lines.append(" ".join(["S", base, code, kind] + paths))
+    for component in parameter["component"]:
+        paths, relative = [], []
+        for part in split_union(component["expression"].replace("DateTime", "dateTime")):
+            is_absolute = part.startswith("%resource")
+            whole = part.replace("%resource", base) if is_absolute else root + "." + part
+            for path in compile_part(model, values, base, whole):
+                paths.append(path)
+                relative.append("%" + path if is_absolute else path[len(steps):].lstrip("."))
+        named = [code for code, (_, own) in simple.items() if set(paths) & set(own)]
+        if named:
+            code = min(named, key=lambda c: len(simple[c][1]))
+        else:
+            code = component["definition"].rsplit("/", 1)[1].removeprefix(base + "-")
+        lines.append(" ".join(["P", simple[code][0], code] + relative))
+    return (steps or "-") + ":Element", lines
+
+
+def search_lines(model: Model, values: Values, parameters: list[dict]) -> list[str]:
+    """S type code kind flags definition targets source …
+
+    A source is a path: JSON names joined by dots, then :datatype. Or `+code`, for a parameter that
+    is the union of others. Flags: o for one that 0.4.0 indexed, s for a single value.
+    """
+    by_type: dict[str, dict[str, dict]] = {}
+    for parameter in parameters:
+        if "expression" in parameter and not parameter["id"].startswith("example"):
+            for base in parameter["base"]:
+                by_type.setdefault(base, {})[parameter["code"]] = parameter
+    lines = []
+    for base, own in sorted(by_type.items()):
+        simple = {
+            code: (p["type"], value_sources(model, values, base, p["expression"]))
+            for code, p in own.items() if p["type"] != "composite" and not code.startswith("combo-")}
+        for code, parameter in sorted(own.items()):
+            flags, more = "-", []
+            if code.startswith("combo-"):
+                plain = code.removeprefix("combo-")
+                sources = ["+" + plain, "+component-" + plain]
+            elif parameter["type"] == "composite":
+                root, more = component_lines(model, values, base, parameter, simple)
+                sources = [root]
+            else:
+                sources = simple[code][1]
+                flags += "o" if code in SEARCH_CODES + DIRECTORY_CODES.get(base, []) else ""
+                flags += "s" if sources[0] != "=" and is_single(model, base, sources) else ""
+            targets = parameter.get("target", [])
+            narrowed = {s.split("?")[1] for s in sources if "?" in s}
+            targets = sorted(narrowed) or (["*"] if len(targets) > 100 else targets)
+            lines.append(" ".join(
+                ["S", base, code, parameter["type"], flags, parameter["id"], ",".join(targets) or "-"]
+                + sources))
+            lines += more
     return lines
+
+
+def membership_lines(definitions: list[dict]) -> list[str]:
+    """M compartment type code …: the parameters by which a resource is in a compartment."""
+    lines = {
+        " ".join(["M", definition["code"], resource["code"]] + resource["param"])
+        for definition in definitions if definition["id"] != "example"
+        for resource in definition["resource"] if "param" in resource}
+    return sorted(lines)
 
 
 def compartment_lines(model, values, parameters, definitions):
@@ -373,11 +464,12 @@ def main():
     os.makedirs(TARGET, exist_ok=True)
     types = type_lines(model, values)
     search = search_lines(model, values, parameters)
-    compartment = compartment_lines(
-        model, values, parameters, load(folder, "compartment-definitions"))
+    compartments = load(folder, "compartment-definitions")
+    compartment = compartment_lines(model, values, parameters, compartments)
+    compartment += membership_lines(compartments)
     write("DefinitionTable", "Element definitions of all resources and types.", types)
     write("ValueSetTable", "The codes of the required bindings.", value_lines(values))
-    write("SearchTable", "Where search parameters and the Patient compartment point.",
+    write("SearchTable", "Where search parameters and compartments point.",
           search + compartment)
 
 

@@ -1,4 +1,5 @@
 import FHIR
+import FHIRSearch
 
 /// Text to entries: what every write does before anything is sealed.
 enum FHIRCases {

@@ -1,6 +1,7 @@
 import CairnClient
 import Erasure
 import FHIR
+import FHIRSearch
 import FeatureKit
 import Foundation
 import Identity

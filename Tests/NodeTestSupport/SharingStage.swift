@@ -3,6 +3,7 @@ import AccessPolicy
 import CairnClient
 import Contracts
 import FHIR
+import FHIRSearch
 import FeatureKit
 import Foundation
 import Identity

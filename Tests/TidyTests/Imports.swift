@@ -17,6 +17,7 @@ enum Imports {
         "Contracts": ["LedgerCore"],
         "FHIRXML": ["FHIR", "CLibXML2"],
         "FHIRPath": ["FHIR"],
+        "FHIRSearch": ["FHIR", "FHIRPath", "SearchIndex"],
         "KeyValue": ["CRocksDB"],
         "Vault": ["LedgerCore", "KeyValue", "CISAL"],
         "S3Backend": ["LedgerCore", "Vault"],
@@ -58,7 +59,7 @@ enum Imports {
         "NIOSSL": ["Identity", "CairnClient", "PeerAPI"],
         "ArgumentParser": ["CLIKit", "RecordsCLI", "AdminCLI", "Features", "App"],
         // HTTP code never touches the index.
-        "SearchIndex": ["Services", "Features", "App"],
+        "SearchIndex": ["FHIRSearch", "Services", "Features", "App"],
     ]
 
     /// The module of an import line, or `nil`.

@@ -1,5 +1,6 @@
 package import AccessPolicy
 package import FHIR
+import FHIRSearch
 import FeatureKit
 package import HTTPKit
 package import Hummingbird

@@ -69,7 +69,8 @@ package enum FHIREndpoints: EndpointProvider {
         ) { try await $0.create($1) },
         Endpoint(
             .get, "/fhir/{type}", name: "search", permission: .roles(Permissions.readers),
-            traits: [.forApplications, .onRecords, .inEmergencies], documentation: .search
+            traits: [.forApplications, .onRecords, .inEmergencies],
+            documentation: .search("Searches resources of a type.")
         ) { try await $0.search($1) },
         Endpoint(
             .post, "/fhir/{type}/_search", name: "searchForm",
@@ -129,6 +130,44 @@ package enum FHIREndpoints: EndpointProvider {
             .get, "/fhir/{type}/_history", name: "typeHistory",
             permission: .roles(Permissions.readers), traits: reading, documentation: .typeHistory
         ) { try await $0.history($1, type: try $1.resourceType()) },
+        Endpoint(
+            .get, "/fhir", name: "searchSystem", permission: .roles(Permissions.readers),
+            traits: reading, documentation: .search("Searches resources of several types.")
+        ) {
+            try $1.body.requireNone()
+            return try await $0.searchSystem($1, query: $1.query ?? "")
+        },
+        Endpoint(
+            .post, "/fhir/_search", name: "searchSystemForm",
+            permission: .roles(Permissions.readers),
+            traits: reading, documentation: .searchForm
+        ) { handlers, call in
+            try await handlers.searchForm(call) { try await handlers.searchSystem(call, query: $0) }
+        },
+        Endpoint(
+            .get, "/fhir/{type}/{id}/{member}", name: "searchCompartment",
+            permission: .roles(Permissions.readers), traits: reading,
+            documentation: .search("Searches one type in a compartment, or with * all.")
+        ) {
+            try $1.body.requireNone()
+            return try await $0.searchCompartment($1, member: $1.argument(2), query: $1.query ?? "")
+        },
+        Endpoint(
+            .post, "/fhir/{type}/{id}/{member}/_search", name: "searchCompartmentForm",
+            permission: .roles(Permissions.readers), traits: reading, documentation: .searchForm
+        ) { handlers, call in
+            try await handlers.searchForm(call) {
+                try await handlers.searchCompartment(call, member: call.argument(2), query: $0)
+            }
+        },
+        Endpoint(
+            .post, "/fhir/{type}/{id}/_search", name: "searchWholeCompartmentForm",
+            permission: .roles(Permissions.readers), traits: reading, documentation: .searchForm
+        ) { handlers, call in
+            try await handlers.searchForm(call) {
+                try await handlers.searchCompartment(call, member: "*", query: $0)
+            }
+        },
         // Without it, `_history` would be taken for the id of a file.
         Endpoint(
             .get, "/fhir/Binary/_history", name: "binaryHistory",

@@ -1,5 +1,6 @@
 import AccessPolicy
 import FHIR
+import FHIRSearch
 package import HTTPKit
 import HTTPTypes
 package import Hummingbird
@@ -39,20 +40,59 @@ extension Handlers {
 
     package func search(_ call: Call, query: String) async throws -> Response {
         let type = try call.resourceType()
-        let search: SearchQuery
-        do {
+        return try await search(call, query: query, path: "/" + type) {
+            parameters, known, isLenient in
+            [
+                try SearchQuery(
+                    type: type, parameters: parameters, base: call.serverBase, known: known,
+                    isLenient: isLenient)
+            ]
+        }
+    }
+
+    /// GET /fhir, POST /fhir/_search
+    func searchSystem(_ call: Call, query: String) async throws -> Response {
+        try await search(call, query: query, path: "") { parameters, known, isLenient in
+            try SearchQuery.across(
+                type: nil, in: nil, parameters: parameters, base: call.serverBase, known: known,
+                isLenient: isLenient)
+        }
+    }
+
+    /// GET /fhir/{type}/{id}/{member}, where `*` stands for all types.
+    func searchCompartment(_ call: Call, member: String, query: String) async throws -> Response {
+        let (type, id) = (try call.resourceType(), try call.resourceID(1))
+        let isAll = ["*", "%2A", "%2a"].contains(member)
+        guard let compartment = SearchQuery.Compartment(type: type, id: id),
+            isAll || FHIRDefinitions.shared.isResourceType(member)
+        else {
+            throw NodeError(
+                .notFound, "there is no such operation or compartment",
+                hint: "a compartment search looks like Patient/ID/Observation or Patient/ID/*")
+        }
+        let path = "/\(type)/\(id)/\(member)"
+        return try await search(call, query: query, path: path) { parameters, known, isLenient in
+            try SearchQuery.across(
+                type: isAll ? nil : member, in: compartment, parameters: parameters,
+                base: call.serverBase, known: known, isLenient: isLenient)
+        }
+    }
+
+    /// - Parameter path: below the FHIR base, for the page's links.
+    private func search(
+        _ call: Call, query: String, path: String,
+        _ parse: (SearchQuery.Pairs, SearchParameters, _ isLenient: Bool) throws -> [SearchQuery]
+    ) async throws -> Response {
+        let reader = try reader(call)
+        let queries = try reader.records.index.parsing { known in
             let parameters = FHIRParameters(try QueryString.pairs(query))
             try ContentNegotiation.requireJSON(call, format: parameters.format)
-            search = try SearchQuery(
-                type: type, parameters: SearchQuery.withoutEmpty(parameters.rest),
-                base: call.serverBase)
-        } catch let error as SearchError {
-            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
-        } catch let failure as QueryString.Failure {
-            throw NodeError(.badRequest, failure.description)
+            let isLenient = call.preferences.contains("handling=lenient")
+            return try parse(SearchQuery.withoutEmpty(parameters.rest), known, isLenient)
         }
-        let page = try await reader(call).search(search)
-        let links = SearchLinks(base: "\(call.fhirBase)/\(type)", query: query)
+        let page = try await reader.search(queries)
+        let links = SearchLinks(
+            base: call.fhirBase + path, query: query, without: queries.first?.ignored ?? [])
         return Response.json(
             try SearchBundle.json(page, base: call.fhirBase, links: links), isFHIR: true)
     }
@@ -64,9 +104,15 @@ package struct SearchLinks {
     /// As sent.
     package let query: String
 
-    package init(base: String, query: String) {
+    /// - Parameter ignored: parameters that had no effect, and so stand in no link.
+    package init(base: String, query: String, without ignored: Set<String> = []) {
         self.base = base
-        self.query = query
+        let kept = query.split(separator: "&", omittingEmptySubsequences: false).filter { pair in
+            ignored.isEmpty
+                || !ignored.contains(
+                    (try? QueryString.decode(pair.prefix { $0 != "=" }.utf8)) ?? "")
+        }
+        self.query = kept.joined(separator: "&")
     }
 
     package var own: String { query.isEmpty ? base : "\(base)?\(query)" }
@@ -99,11 +145,12 @@ enum SearchBundle {
         var writer = BundleWriter(
             .searchset, total: page.total, selfLink: links?.own,
             nextLink: page.nextCursor.flatMap { links?.next($0) }, capacityBytes: 64 << 10)
-        for version in page.versions {
+        for (place, version) in (page.versions + page.included).enumerated() {
             writer.append(
                 BundleWriter.Entry(
                     fullUrl: "\(base)/\(version.row.reference)",
-                    resource: try ResourceResponse.json(version), searchMode: .match))
+                    resource: try ResourceResponse.json(version),
+                    searchMode: place < page.versions.count ? .match : .include))
         }
         if let withheld = page.withheld {
             let issue = Issue(

@@ -79,12 +79,9 @@ enum Preference {
     case unsaid, minimal, representation, outcome
 
     init(_ call: Call) {
-        let entries = (call.header(.prefer) ?? "").utf8.split {
-            $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ";")
-        }
         self = .unsaid
-        for entry in entries {
-            switch String(decoding: entry.filter { $0 != 0x20 }, as: UTF8.self) {
+        for entry in call.preferences {
+            switch entry {
             case "return=minimal": self = .minimal
             case "return=representation": self = .representation
             case "return=OperationOutcome": self = .outcome
@@ -92,5 +89,13 @@ enum Preference {
             }
             return
         }
+    }
+}
+
+extension Call {
+    /// The entries of `Prefer`, without blanks and quotes.
+    var preferences: [String] {
+        (header(.prefer) ?? "").utf8.split { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ";") }
+            .map { String(decoding: $0.filter { $0 != 0x20 && $0 != 0x22 }, as: UTF8.self) }
     }
 }

@@ -89,6 +89,7 @@ package final class Index: Sendable {
                 db.configuration.readonly
                 ? IndexLimits.readerCacheBytes : IndexLimits.writerCacheBytes
             try db.execute(sql: "PRAGMA cache_size = -\(cacheBytes >> 10)")
+            db.add(function: CompiledLink.targets)
             guard !db.configuration.readonly else { return }
             // The first page of a new database is written before there is a write-ahead log.
             if try String.fetchOne(db, sql: "PRAGMA journal_mode") != "wal" {
@@ -288,8 +289,13 @@ package final class Index: Sendable {
                 parameter(number), .token(system: names.text(.system, system, db), code: code))
         case .string(let number, let value):
             return try SearchEntry(parameter(number), .string(value))
-        case .date(let number, let low, let high):
-            return try SearchEntry(parameter(number), .date(lowMs: low, highMs: high))
+        case .date(let number, let low, let high, let offsets):
+            return try SearchEntry(
+                parameter(number), .date(lowMs: low, highMs: high, offsets: offsets))
+        case .text(let number, let text): return try SearchEntry(parameter(number), .text(text))
+        case .group(let number, let bytes):
+            return try SearchEntry(
+                parameter(number), .group(bytes.withUnsafeBytes(PackedGroup.entries)))
         case .reference(let number, let type, let target):
             return try SearchEntry(
                 parameter(number), .reference(type: names.text(.type, type, db), id: target))

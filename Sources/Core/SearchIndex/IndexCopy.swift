@@ -10,8 +10,7 @@ package struct IndexedRecord: Sendable {
     package let versions: [IndexVersionRow]
     /// What searches find the resource by: the rows of the search tables, in no order.
     package let entries: [SearchEntry]
-    /// What the resource's own row says of it; equal to `entries`, but for their order, in a sound
-    /// index.
+    /// What the resource's own row says of it; in a sound index `entries` are the `row`s of these.
     package let packedEntries: [SearchEntry]
 }
 

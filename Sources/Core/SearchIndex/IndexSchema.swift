@@ -6,7 +6,8 @@ import GRDB
 /// parameter and end with the resource, so that every clause is one or a few index seeks, and the
 /// rows of an exact value come in the order of the resources. What rows a resource has also stands
 /// packed in `resources.entries`: an update needs no search for the old rows, and a query tests its
-/// remaining clauses on a candidate without looking into other tables.
+/// remaining clauses on a candidate without looking into other tables. Texts and groups
+/// stand only there. `dates` also holds numbers, as integers that sort alike.
 enum IndexSchema {
     static var migrator: DatabaseMigrator {
         var migrator = DatabaseMigrator()
@@ -23,15 +24,16 @@ enum IndexSchema {
         }
         migrator.registerMigration("3") { try $0.execute(sql: version3) }
         migrator.registerMigration("4") { try $0.execute(sql: version4) }
+        migrator.registerMigration("5", migrate: foldAnew)
         return migrator
     }
 
     /// Which program's rows an index has. It goes up with what is read out of records.
-    static let reading: Int64 = 3
+    static let reading: Int64 = 4
 
     /// Strings were folded otherwise before. However many there are, this takes no more memory than
     /// SQLite's caches: the rest goes to the disk.
-    private static func foldAnew(_ db: Database) throws {
+    @Sendable private static func foldAnew(_ db: Database) throws {
         db.add(
             function: DatabaseFunction("fold", argumentCount: 1, pure: true) { values in
                 String.fromDatabaseValue(values[0]).map(IndexText.fold)

@@ -2,10 +2,10 @@ import Foundation
 
 /// How strings are compared in searches.
 package enum IndexText {
-    /// Letters that no accent makes, and what people type for them.
+    /// Letters that no accent makes, typographic marks, and what people type for them.
     private static let plain: [Unicode.Scalar: String] = [
         "æ": "ae", "đ": "d", "ð": "d", "ħ": "h", "ı": "i", "ĳ": "ij", "ł": "l", "ŋ": "n", "ø": "o",
-        "œ": "oe", "ß": "ss", "þ": "th", "ŧ": "t",
+        "œ": "oe", "ß": "ss", "þ": "th", "ŧ": "t", "‘": "'", "’": "'", "ʼ": "'", "‐": "-", "‑": "-",
     ]
 
     /// Without case and diacritics, in plain letters: "Müller" and "MULLER" fold to "muller",
@@ -21,6 +21,37 @@ package enum IndexText {
         let folded = text.decomposedStringWithCanonicalMapping.folding(
             options: [.caseInsensitive, .diacriticInsensitive], locale: nil)
         return folded.unicodeScalars.reduce(into: "") { $0 += plain[$1] ?? String($1) }
+    }
+
+    /// The rest of a name from each word on but the first: "Darrow" of "O'Vell-Darrow", too.
+    package static func laterWords(of name: String) -> [String] {
+        guard name.utf8.contains(where: { $0 >= 0x80 || !isInWord($0) }) else { return [] }
+        let folded = Array(fold(name).utf8)
+        let starts = folded.indices.dropFirst().lazy.filter {
+            !isInWord(folded[$0 - 1]) && isInWord(folded[$0])
+        }
+        return starts.prefix(wordsMax).map { String(decoding: folded[$0...], as: UTF8.self) }
+    }
+
+    /// More than any name has; each repeats the rest of the text.
+    private static let wordsMax = 16
+
+    /// Of folded text: letters, digits, and all beyond ASCII.
+    private static func isInWord(_ byte: UInt8) -> Bool {
+        byte >= 0x80 || (0x61...0x7A).contains(byte) || (0x30...0x39).contains(byte)
+    }
+
+    /// Whether a part stands in a folded text: anywhere, or where a word begins. Scripts without
+    /// blanks begin one with any character.
+    static func finds(_ part: [UInt8], in text: UnsafeRawBufferPointer, atWord: Bool) -> Bool {
+        guard let first = part.first else { return true }
+        guard let start = text.baseAddress, text.count >= part.count else { return false }
+        let atWord = atWord && isInWord(first) && first < 0xE0
+        for place in 0...text.count - part.count where text[place] == first {
+            if atWord, place > 0, isInWord(text[place - 1]) { continue }
+            if memcmp(start + place, part, part.count) == 0 { return true }
+        }
+        return false
     }
 
     /// The first text behind all those that start with `prefix`, in the order of UTF-8 bytes; `nil`

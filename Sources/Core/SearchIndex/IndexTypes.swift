@@ -11,6 +11,26 @@ package struct SearchEntry: Hashable, Sendable {
         self.parameter = parameter
         self.value = value
     }
+
+    /// What its row in a search table holds; `nil` where it stands in the resource's row alone.
+    package var row: SearchEntry? {
+        switch value {
+        case .text, .group: nil
+        case .date(let low, let high, _): SearchEntry(parameter, .date(lowMs: low, highMs: high))
+        case .token, .string, .reference: self
+        }
+    }
+}
+
+/// The zones in which the two ends of a date were written, in minutes ahead of UTC.
+package struct UTCOffsets: Hashable, Sendable {
+    /// The farthest that FHIR allows.
+    static let reachMs: Int64 = 14 * 3_600_000
+
+    package var low: Int16
+    package var high: Int16
+
+    package init(low: Int16 = 0, high: Int16 = 0) { (self.low, self.high) = (low, high) }
 }
 
 package enum SearchValue: Hashable, Sendable {
@@ -18,10 +38,14 @@ package enum SearchValue: Hashable, Sendable {
     case token(system: String?, code: String)
     /// As the resource has it; the index folds case and diacritics itself.
     case string(String)
-    /// The first and last millisecond that the value covers.
-    case date(lowMs: Int64, highMs: Int64)
+    /// The first and last millisecond that the value covers. Other ranges use it too.
+    case date(lowMs: Int64, highMs: Int64, offsets: UTCOffsets = UTCOffsets())
     /// A literal reference, or a URL without a type.
     case reference(type: String?, id: String)
+    /// Folded text in which words are looked for. Tested on candidates, never sought.
+    case text(String)
+    /// Values that must match together. Tested on candidates, never sought.
+    case group([SearchEntry])
 }
 
 /// How a version came about. Raw values are stored and never change.
@@ -119,7 +143,7 @@ package enum IndexError: Error, Sendable, Equatable, CustomStringConvertible {
     case identityConflict(record: Identifier)
     /// The cursor is not one of this query's.
     case cursorUnusable
-    /// More alternatives than `IndexLimits.alternativesMax`.
+    /// More alternatives than `IndexLimits.alternativesMax`, or too much to count or sort in time.
     case queryTooLarge
     /// A row has not the form that this version writes; rebuild the index.
     case malformed(table: String, row: Int64)
@@ -178,7 +202,7 @@ package enum IndexLimits {
     /// Rows of one page.
     package static let pageRowsMax = 1_000
     /// Values over all clauses of a query: below SQLite's 32,766 bound variables, five a value.
-    package static let alternativesMax = 4_000
+    package static let alternativesMax = 6_000
     /// Connections for reading; each costs a page cache.
     package static let readersMax = 5
     /// The writer's page cache: what a batch of inserts touches at a million resources.
@@ -198,7 +222,7 @@ package enum IndexLimits {
 }
 
 /// The numbers by which a query's way is chosen. They change what it costs, never what it answers,
-/// but for the last.
+/// but for the last two.
 package struct IndexPlanning: Sendable {
     /// A clause with fewer rows drives the query without a look at how many more others have.
     package var fewRows = 256
@@ -208,9 +232,11 @@ package struct IndexPlanning: Sendable {
     package var walkMax = 5_000
     /// Rows that are collected and sorted at most: in 0.3 s from memory, and 20 s from a disk.
     package var collectMax = 300_000
-    /// How long rows are looked at, up to 100 µs each for somebody who may not know of all. Then
-    /// the page ends, and the next one goes on from there; and there is no total.
-    package var judgesFor = Duration.seconds(1)
+    /// Records that are counted for `IndexQuery.countsFewOnly`.
+    package var countMax = 20_000
+    /// How long rows are looked at. Then the page ends, and the next one goes on from there; and
+    /// there is no total.
+    package var judgesFor = Duration.seconds(10)
 
     /// The numbers that were measured to suit.
     package init() {}

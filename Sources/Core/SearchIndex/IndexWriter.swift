@@ -107,7 +107,10 @@ struct IndexWriter {
             let system = try system.map { try names.number(.system, $0, db) } ?? IndexNames.none
             return .token(parameter: parameter, system: system, code: code)
         case .string(let value): return .string(parameter: parameter, value: value)
-        case .date(let low, let high): return .date(parameter: parameter, low: low, high: high)
+        case .date(let low, let high, let offsets):
+            return .date(parameter: parameter, low: low, high: high, offsets: offsets)
+        case .text(let text): return .text(parameter: parameter, text)
+        case .group(let entries): return .group(parameter: parameter, PackedGroup.encoded(entries))
         case .reference(let type, let id):
             let type = try type.map { try names.number(.type, $0, db) } ?? IndexNames.none
             return .reference(parameter: parameter, type: type, target: id)
@@ -119,10 +122,15 @@ struct IndexWriter {
         let old = try unpack(stored)
         let oldKeys = Set(old.map(\.bytes))
         let newKeys = Set(entries.map(\.bytes))
+        // Two dates that differ in their zones alone share a row.
+        var lostDate = false
         for entry in old where !newKeys.contains(entry.bytes) {
+            if case .date = entry.packed { lostDate = true }
             try delete(entry.packed, type: stored.type, resource: stored.id)
         }
-        for entry in entries where !oldKeys.contains(entry.bytes) {
+        for entry in entries {
+            let isDate = if case .date = entry.packed { true } else { false }
+            guard isDate && lostDate || !oldKeys.contains(entry.bytes) else { continue }
             try insert(entry.packed, type: stored.type, resource: stored.id)
         }
     }
@@ -158,7 +166,8 @@ struct IndexWriter {
             try run(
                 "INSERT OR IGNORE INTO strings VALUES (?, ?, ?, ?, ?)",
                 [type, parameter, IndexText.fold(value), resource, value])
-        case .date(let parameter, let low, let high):
+        case .text, .group: break
+        case .date(let parameter, let low, let high, _):
             try run(
                 "INSERT OR IGNORE INTO dates VALUES (?, ?, ?, ?, ?)",
                 [type, parameter, low, high, resource])
@@ -180,7 +189,8 @@ struct IndexWriter {
             try run(
                 "DELETE FROM strings WHERE \(key) AND folded = ? AND value = ?",
                 [type, parameter, resource, IndexText.fold(value), value])
-        case .date(let parameter, let low, let high):
+        case .text, .group: break
+        case .date(let parameter, let low, let high, _):
             try run(
                 "DELETE FROM dates WHERE \(key) AND low = ? AND high = ?",
                 [type, parameter, resource, low, high])

@@ -3,12 +3,15 @@ import ChainStore
 /// A search entry with its names as numbers: what a search row holds, and its packed form.
 ///
 /// Packed: parameter varint · kind byte · then token: system varint, code; string: text; date: low
-/// and high, 8 bytes little-endian each; reference: type varint, target. The text goes to the end.
+/// and high, 8 bytes little-endian each, and their offsets of 2 unless both are 0; reference: type
+/// varint, target; text: itself; group: see `PackedGroup`. The text goes to the end.
 enum PackedEntry {
     case token(parameter: Int64, system: Int64, code: String)
     case string(parameter: Int64, value: String)
-    case date(parameter: Int64, low: Int64, high: Int64)
+    case date(parameter: Int64, low: Int64, high: Int64, offsets: UTCOffsets = UTCOffsets())
     case reference(parameter: Int64, type: Int64, target: String)
+    case text(parameter: Int64, String)
+    case group(parameter: Int64, [UInt8])
 
     func encoded() -> [UInt8] {
         var bytes = [UInt8]()
@@ -23,11 +26,18 @@ enum PackedEntry {
             bytes.append(varint: UInt64(parameter))
             bytes.append(PackedView.stringKind)
             bytes.append(contentsOf: value.utf8)
-        case .date(let parameter, let low, let high):
+        case .date(let parameter, let low, let high, let offsets):
             bytes.append(varint: UInt64(parameter))
             bytes.append(PackedView.dateKind)
-            bytes.append(littleEndian: low)
-            bytes.append(littleEndian: high)
+            bytes.append(low: low, high: high, offsets)
+        case .text(let parameter, let text):
+            bytes.append(varint: UInt64(parameter))
+            bytes.append(PackedView.textKind)
+            bytes.append(contentsOf: text.utf8)
+        case .group(let parameter, let group):
+            bytes.append(varint: UInt64(parameter))
+            bytes.append(PackedView.groupKind)
+            bytes += group
         case .reference(let parameter, let type, let target):
             bytes.append(varint: UInt64(parameter))
             bytes.append(PackedView.referenceKind)
@@ -55,8 +65,10 @@ enum PackedEntry {
         case .token(let system, let code):
             self = .token(parameter: view.parameter, system: system, code: text(code))
         case .string(let value): self = .string(parameter: view.parameter, value: text(value))
-        case .date(let low, let high):
-            self = .date(parameter: view.parameter, low: low, high: high)
+        case .date(let low, let high, let offsets):
+            self = .date(parameter: view.parameter, low: low, high: high, offsets: offsets)
+        case .text(let value): self = .text(parameter: view.parameter, text(value))
+        case .group(let group): self = .group(parameter: view.parameter, [UInt8](group))
         case .reference(let type, let target):
             self = .reference(parameter: view.parameter, type: type, target: text(target))
         }
@@ -68,7 +80,9 @@ struct PackedView {
     enum Value {
         case token(system: Int64, code: UnsafeRawBufferPointer)
         case string(UnsafeRawBufferPointer)
-        case date(low: Int64, high: Int64)
+        case date(low: Int64, high: Int64, offsets: UTCOffsets)
+        case text(UnsafeRawBufferPointer)
+        case group(UnsafeRawBufferPointer)
         case reference(type: Int64, target: UnsafeRawBufferPointer)
     }
 
@@ -76,6 +90,8 @@ struct PackedView {
     static let stringKind: UInt8 = 2
     static let dateKind: UInt8 = 3
     static let referenceKind: UInt8 = 4
+    static let textKind: UInt8 = 5
+    static let groupKind: UInt8 = 6
 
     let parameter: Int64
     let value: Value
@@ -91,10 +107,10 @@ struct PackedView {
             value = .token(system: system, code: rest)
         case PackedView.stringKind: value = .string(rest)
         case PackedView.dateKind:
-            guard rest.count == 16 else { return nil }
-            value = .date(
-                low: Int64(littleEndian: rest.loadUnaligned(as: Int64.self)),
-                high: Int64(littleEndian: rest.loadUnaligned(fromByteOffset: 8, as: Int64.self)))
+            guard let (low, high, offsets) = rest.range else { return nil }
+            value = .date(low: low, high: high, offsets: offsets)
+        case PackedView.textKind: value = .text(rest)
+        case PackedView.groupKind: value = .group(rest)
         case PackedView.referenceKind:
             guard let type = rest.takeVarint() else { return nil }
             value = .reference(type: type, target: rest)
@@ -118,8 +134,16 @@ struct PackedView {
 }
 
 extension [UInt8] {
+    mutating func append(low: Int64, high: Int64, _ offsets: UTCOffsets) {
+        append(littleEndian: low)
+        append(littleEndian: high)
+        guard offsets != UTCOffsets() else { return }
+        append(littleEndian: offsets.low)
+        append(littleEndian: offsets.high)
+    }
+
     /// LEB128.
-    fileprivate mutating func append(varint value: UInt64) {
+    mutating func append(varint value: UInt64) {
         var value = value
         while value >= 0x80 {
             append(UInt8(truncatingIfNeeded: value) | 0x80)
@@ -130,8 +154,22 @@ extension [UInt8] {
 }
 
 extension UnsafeRawBufferPointer {
+    /// What `append(low:high:_:)` wrote.
+    var range: (low: Int64, high: Int64, offsets: UTCOffsets)? {
+        guard count == 16 || count == 20 else { return nil }
+        func offset(_ place: Int) -> Int16 {
+            count == 16
+                ? 0 : Int16(littleEndian: loadUnaligned(fromByteOffset: place, as: Int16.self))
+        }
+        return (
+            Int64(littleEndian: loadUnaligned(as: Int64.self)),
+            Int64(littleEndian: loadUnaligned(fromByteOffset: 8, as: Int64.self)),
+            UTCOffsets(low: offset(16), high: offset(18))
+        )
+    }
+
     /// Reads a LEB128 number below 2^63 and steps over it.
-    fileprivate mutating func takeVarint() -> Int64? {
+    mutating func takeVarint() -> Int64? {
         var value: UInt64 = 0
         for index in 0..<Swift.min(count, 9) {
             value |= UInt64(self[index] & 0x7F) << UInt64(7 * index)

@@ -7,6 +7,7 @@ import LedgerRuntime
 import NodeSupport
 import Ordering
 package import RecordStore
+package import SearchIndex
 import Vault
 
 /// Carries records between members, under shares, orders and treatment relationships.
@@ -22,7 +23,7 @@ package enum SharingFeature: NodeFeature {
 
 extension SharingFeature: IndexContributor {
     package static func indexEntries(of resource: JSONView?, _ row: VersionRow, isCopy: Bool)
-        -> [FHIR.SearchEntry]
+        -> [SearchEntry]
     {
         isCopy ? [] : OrderMark.entries(of: resource, row)
     }

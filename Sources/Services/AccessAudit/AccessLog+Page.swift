@@ -1,7 +1,9 @@
-package import FHIR
+import FHIR
+package import FHIRSearch
 package import LedgerCore
 package import NodeSupport
 import RecordStore
+import SearchIndex
 
 /// A page of it, and why there is none.
 extension AccessLog {
@@ -36,7 +38,7 @@ extension SearchQuery {
     /// Whether a time, in ms since 1970, is one that a search by `date` alone asks for.
     package func finds(dateMs ms: UInt64) -> Bool {
         let time = Int64(clamping: ms)
-        let entry = SearchEntry(parameter: "date", value: .date(lowMs: time, highMs: time))
-        return criteria.allSatisfy { $0.matches([entry]) }
+        let entry = SearchEntry("date", .date(lowMs: time, highMs: time))
+        return matches([entry])
     }
 }

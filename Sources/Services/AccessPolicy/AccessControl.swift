@@ -135,13 +135,7 @@ package final class AccessControl: Sendable {
         question.isOwn = request.isOwn(data)
         question.sensitivity = data.sensitivity
         question.dataMs = data.dataMs
-        var rules =
-            try data.subject.map { try self.rules.rules(of: $0, for: caller, since: moment) } ?? []
-        rules += granted
-        let sources = ruleSources.withLock { $0 }
-        if let subject = data.subject {
-            for source in sources { rules += source.rules(of: subject, for: caller) }
-        }
+        var rules = try rules(about: data.subject, for: caller, since: moment, granted: granted)
         if let id = data.share {
             guard let share = shares.share(id), let custodian = Identifier(share.custodian) else {
                 return .shareOver
@@ -151,7 +145,9 @@ package final class AccessControl: Sendable {
             question.isTreating = data.type == "Patient"
             // What was opened here says nothing of what another member lets this one read.
             rules.removeAll { ![.emergency, .objection, .duty].contains($0.kind) }
-            for source in sources { rules += try source.rules(of: data, under: id, share) }
+            for source in ruleSources.withLock({ $0 }) {
+                rules += try source.rules(of: data, under: id, share)
+            }
         }
         // Who has lost the role by which they broke the glass sees nothing by it any more, and a
         // clock that was ahead then opens nothing for longer.
@@ -176,6 +172,16 @@ package final class AccessControl: Sendable {
         question.isTreating = true
         return Access.decide(
             question, at: house, under: data.share == nil ? rules + [rule] : rules, steps: steps)
+    }
+
+    /// All rules about a patient's own records here that may speak to a caller.
+    func rules(
+        about subject: Identifier?, for caller: AccessCaller, since moment: Int?,
+        granted: [AccessRule]
+    ) throws -> [AccessRule] {
+        guard let subject else { return granted }
+        return try rules.rules(of: subject, for: caller, since: moment) + granted
+            + ruleSources.withLock { $0 }.flatMap { $0.rules(of: subject, for: caller) }
     }
 
     /// Whether a copy may still be here.

@@ -1,20 +1,10 @@
 package import AccessAudit
 package import Contracts
-import FHIR
 import Identity
 package import LedgerCore
 package import RecordStore
-package import SearchIndex
 
 extension RecordReader {
-    /// What of the index the caller may know of.
-    package var scope: IndexScope {
-        guard !seesAll else { return .whole }
-        return IndexScope { row in
-            try judge(try records.index.found(row), .read).decision.isPermitted
-        }
-    }
-
     /// Decides about a record and leaves a note; gives whether it is permitted.
     package func note(
         _ kind: AccessNote.Kind, _ found: FoundRecord, _ operation: AccessOperation = .read
@@ -29,65 +19,6 @@ extension RecordReader {
         note.custodian = custodian(of: found)
         trail.add(note, record: found.row.record)
         return decision.isPermitted
-    }
-
-    /// Takes note of patients of whom a page tells without their records: that there are so many,
-    /// or more, says as much of each whom the search names. Gives whether there are any.
-    func noteCounted(_ query: SearchQuery, beside shown: [FoundRecord]) throws -> Bool {
-        var plan = try SearchPlan.query(query)
-        let isCount = plan.countOnly
-        plan.countOnly = false
-        plan.wantsTotal = false
-        plan.cursor = nil
-        plan.limit = AccessNote.recordsMax
-        plan.clauses += try owners(query)
-        var plans = isCount ? [plan] : []
-        for (place, clause) in plan.clauses.enumerated() {
-            let names = clause.names
-            // A single one is on the page, where there is anything.
-            guard names.count > 1 || shown.isEmpty else { continue }
-            for name in names {
-                var one = plan
-                one.clauses[place] = name
-                plans.append(one)
-            }
-        }
-        var known = Set(shown.map(\.data.subject))
-        var hasNoted = false
-        for plan in plans {
-            let found = try records.index.rows(plan, in: scope, isBrief: true)
-            let subjects = Set(found.map(\.data.subject))
-            guard subjects.count == 1, !subjects.isSubset(of: known) else { continue }
-            known.formUnion(subjects)
-            for one in found { _ = try note(query.type == "Patient" ? .listing : .opening, one) }
-            hasNoted = true
-        }
-        return hasNoted
-    }
-
-    /// The same of a patient of whom a page tells that documents were sealed.
-    func noteSealed(_ query: SearchQuery, beside shown: [FoundRecord]) throws -> Bool {
-        guard var plan = SealedMark.query(beside: try SearchPlan.query(query)) else {
-            return false
-        }
-        plan.limit = AccessNote.recordsMax
-        let found = try records.index.rows(plan, in: scope, isBrief: true)
-        let subjects = Set(found.map(\.data.subject))
-        guard subjects.count == 1, !subjects.isSubset(of: shown.map(\.data.subject)) else {
-            return false
-        }
-        for one in found { _ = try note(.listing, one) }
-        return true
-    }
-
-    /// Whom a search is about that names nobody, of patients and guardians: themselves, and for
-    /// whom they act. Else it would be decided about every record that there is, and all readers
-    /// of the index would be busy with that.
-    func owners(_ query: SearchQuery) throws -> [IndexClause] {
-        guard isPatientOrGuardian,
-            try !SearchPlan.query(query).clauses.contains(where: \.isOfFew)
-        else { return [] }
-        return [.subject(anyOf: request.own.sorted())]
     }
 
     /// Whether the caller has no role but these.
@@ -159,35 +90,6 @@ extension RecordReader {
         return try access.decide(
             data, operation, for: request, caller, at: house, since: moment, granted: granted,
             steps: steps)
-    }
-}
-
-extension IndexClause {
-    /// Whether it names records, or patients whom they are about.
-    fileprivate var isOfFew: Bool {
-        switch self {
-        case .fhirId, .record, .subject: true
-        case .reference(_, let targets): targets.allSatisfy { ($0.type ?? "Patient") == "Patient" }
-        case .token(let parameter, let codes, let negated):
-            parameter == "identifier" && !negated
-                && codes.allSatisfy { if case .system = $0 { false } else { true } }
-        default: false
-        }
-    }
-
-    /// The same for each alone whom it may name.
-    fileprivate var names: [IndexClause] {
-        switch self {
-        case .fhirId(let ids):
-            return ids.map { IndexClause.fhirId(anyOf: [$0]) }
-        case .reference(let parameter, let targets):
-            return targets.map { IndexClause.reference(parameter: parameter, anyOf: [$0]) }
-        case .token(let parameter, let codes, let negated):
-            guard parameter == "identifier", !negated else { return [] }
-            return codes.map { IndexClause.token(parameter: parameter, anyOf: [$0]) }
-        default:
-            return []
-        }
     }
 }
 

@@ -1,6 +1,7 @@
 import AccessAudit
 import Contracts
-package import FHIR
+import FHIR
+package import FHIRSearch
 import Identity
 package import LedgerCore
 package import NodeSupport
@@ -24,15 +25,20 @@ extension RecordReader {
     }
 
     /// All matches of a search, whatever its page size.
-    package func list(matching search: SearchQuery) throws -> [FoundRecord] {
-        let clauses = try SearchPlan.query(search).clauses + owners(search)
-        do {
-            let found = try list(IndexQuery(type: search.type, clauses: clauses))
-            if found.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
-            return found
-        } catch IndexError.queryTooLarge {
-            throw NodeError(.badRequest, "the search has too many values", hint: "split it")
-        }
+    package func list(matching search: SearchQuery) async throws -> [FoundRecord] {
+        let clauses = try await resolved([search]).flatMap { plan($0).clauses }
+        var query = IndexQuery(type: search.type, clauses: clauses, limit: IndexLimits.pageRowsMax)
+        let finding = doing(.search)
+        let scope = finding.scope
+        var found: [FoundRecord] = []
+        repeat {
+            let page = try records.index.page([query], in: scope)
+            found += page.found
+            for linked in page.linked { _ = try finding.note(.listing, linked) }
+            query.cursor = page.nextCursor
+        } while query.cursor != nil
+        if found.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
+        return found
     }
 
     private func list(_ query: IndexQuery) throws -> [FoundRecord] {

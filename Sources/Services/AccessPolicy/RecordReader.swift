@@ -1,6 +1,6 @@
 package import AccessAudit
 package import Contracts
-package import FHIR
+import FHIR
 import Identity
 import NodeSupport
 package import RecordStore
@@ -101,55 +101,6 @@ package struct RecordReader: Sendable {
             try version.stored.map { try isShown($0, of: found) } ?? true
         }
         return HistoryPage(versions: versions, total: page.total, nextCursor: page.nextCursor)
-    }
-
-    /// A page of what matches. What is hidden is not counted, and moves no page.
-    package func search(_ query: SearchQuery) async throws -> SearchPage {
-        let finding = doing(.search)
-        let owners = try owners(query)
-        var page = try records.index.search(query, in: finding.scope, and: owners)
-        let fitting = try await records.fitting(page.found.map(\.row), room)
-        if fitting < page.found.count {
-            page = try records.index.search(
-                query, in: finding.scope, and: owners, atMost: fitting)
-        }
-        // Resources come whole; patients are looked for before one of them is opened.
-        let shown = try page.found.filter {
-            try finding.note($0.row.type == "Patient" ? .listing : .opening, $0)
-        }
-        let isWhole =
-            query.cursor == nil && page.nextCursor == nil && !query.summaryCount && query.count > 0
-        let hasCounted = try !isWhole && finding.noteCounted(query, beside: shown)
-        let hasSealed = try page.sealedDocuments > 0 && finding.noteSealed(query, beside: shown)
-        if shown.isEmpty && !hasCounted && !hasSealed {
-            trail.add(AccessNote(.listing, of: nil, nil))
-        }
-        let (versions, unread) = try await open(shown.map(\.row))
-        return SearchPage(
-            versions: versions, total: page.total, nextCursor: page.nextCursor,
-            withheld: silence ?? sensitiveSilence, sealedDocuments: page.sealedDocuments,
-            unread: unread)
-    }
-
-    /// Opens what a search found. What cannot be read keeps no other record from anybody.
-    private func open(
-        _ rows: [VersionRow]
-    ) async throws -> (versions: [StoredVersion], unread: [VersionRow]) {
-        await records.bring(rows)
-        let start = ContinuousClock.now
-        var (versions, unread) = ([StoredVersion](), [VersionRow]())
-        var problem: NodeError?
-        for row in rows {
-            do {
-                versions += try await records.open([row], isDecided: true, room: room)
-            } catch let error as NodeError where error.isOfOne(since: start) {
-                unread.append(row)
-                problem = problem ?? error
-            }
-        }
-        // An empty page would say that there is nothing.
-        if versions.isEmpty, let problem { throw problem }
-        return (versions, unread)
     }
 
     /// Version and media type of a Binary, without its content; the newest where no version is

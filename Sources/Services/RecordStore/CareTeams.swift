@@ -9,7 +9,7 @@ enum LeavingMark {
     private static let parameter = "cairn-leaves"
     private static let type = "CareTeam"
 
-    static func entries(of resource: JSONView) -> [FHIR.SearchEntry] {
+    static func entries(of resource: JSONView) -> [SearchEntry] {
         guard resource["resourceType"]?.string == type, let places = CareParticipant.places[type]
         else {
             return []
@@ -17,13 +17,12 @@ enum LeavingMark {
         return CareParticipant.all(in: resource, places).filter { $0.value != .max }
             .map { (name: $0.text, end: TimeText.text($1)) }.sorted { $0.name < $1.name }
             .map { name, end in
-                FHIR.SearchEntry(parameter: parameter, value: .token(system: end, code: name))
+                SearchEntry(parameter, .token(system: end, code: name))
             }
     }
 
     /// Those who left before a moment, as `Type/id`.
-    fileprivate static func names(in entries: [SearchIndex.SearchEntry], atMs ms: Int64) -> [String]
-    {
+    fileprivate static func names(in entries: [SearchEntry], atMs ms: Int64) -> [String] {
         entries.compactMap { entry in
             guard entry.parameter == parameter, case .token(let end?, let name) = entry.value,
                 end < TimeText.text(ms)
@@ -53,7 +52,7 @@ extension RecordIndex {
         let isInForce = entries.allSatisfy { entry in
             switch (entry.parameter, entry.value) {
             case ("status", .token(_, let code)): code == "active"
-            case ("date", .date(let lowMs, let highMs)): lowMs <= ms && ms <= highMs
+            case ("date", .date(let lowMs, let highMs, _)): lowMs <= ms && ms <= highMs
             default: true
             }
         }

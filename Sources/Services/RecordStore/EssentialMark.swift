@@ -10,9 +10,9 @@ package enum EssentialMark {
     /// Types of documents, by LOINC, in which people say beforehand what they want.
     private static let directives: Set<String> = ["42348-3", "81334-5", "86533-7", "64298-3"]
 
-    static func entries(of resource: JSONView) -> [FHIR.SearchEntry] {
+    static func entries(of resource: JSONView) -> [SearchEntry] {
         guard isMeant(resource) else { return [] }
-        return [FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: code))]
+        return [SearchEntry(parameter, .token(system: nil, code: code))]
     }
 
     private static func isMeant(_ resource: JSONView) -> Bool {

@@ -11,11 +11,11 @@ enum FileMark {
 
     /// Of a record that names files of this server. A copy names those alone that its custodian
     /// keeps, as `CopySidecar` wrote them into it: whoever reads a record reads its files.
-    static func names(in resource: JSONView, _ sidecar: Sidecar) -> [FHIR.SearchEntry] {
+    static func names(in resource: JSONView, _ sidecar: Sidecar) -> [SearchEntry] {
         let isCopy = sidecar.origin != nil
         let ids = isCopy ? written(sidecar.edits).sorted() : Attachments.ids(in: resource)
         return ids.map {
-            FHIR.SearchEntry(parameter: naming, value: .reference(type: type, id: $0))
+            SearchEntry(naming, .reference(type: type, id: $0))
         }
     }
 
@@ -30,11 +30,11 @@ enum FileMark {
     }
 
     /// Of a file.
-    static func author(of sidecar: Sidecar) -> [FHIR.SearchEntry] {
+    static func author(of sidecar: Sidecar) -> [SearchEntry] {
         guard sidecar.type == type else { return [] }
         return [
-            FHIR.SearchEntry(
-                parameter: bringing, value: .token(system: nil, code: "\(sidecar.author)"))
+            SearchEntry(
+                bringing, .token(system: nil, code: "\(sidecar.author)"))
         ]
     }
 
@@ -49,7 +49,7 @@ enum FileMark {
     fileprivate static func isAuthor(
         _ person: Identifier, of file: VersionRow, _ index: SearchIndex.Index
     ) throws -> Bool {
-        let mark = SearchIndex.SearchEntry(bringing, .token(system: nil, code: "\(person)"))
+        let mark = SearchEntry(bringing, .token(system: nil, code: "\(person)"))
         return try index.entries(file.record).contains(mark)
     }
 }

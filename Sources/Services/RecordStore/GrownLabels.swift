@@ -33,10 +33,10 @@ enum AwaitedMark {
     fileprivate static let parameter = "cairn-awaited"
 
     /// - Parameter names: `Type/id`.
-    static func entries(_ names: [String]) -> [FHIR.SearchEntry] {
+    static func entries(_ names: [String]) -> [SearchEntry] {
         names.compactMap { name in
             guard case .relative(let type, let id, _) = ReferenceTarget(name) else { return nil }
-            return FHIR.SearchEntry(parameter: parameter, value: .reference(type: type, id: id))
+            return SearchEntry(parameter, .reference(type: type, id: id))
         }
     }
 }

@@ -73,7 +73,7 @@ package enum GuardianMark {
     /// Of a RelatedPerson that counts.
     static func entries(
         of resource: JSONView, about patient: Identifier?
-    ) -> [FHIR.SearchEntry] {
+    ) -> [SearchEntry] {
         guard let patient, let guardianship = Guardianship(resource) else { return [] }
         let people = resource["identifier"]?.elements.compactMap { identifier in
             identifier["system"]?.string == Records.personSystem
@@ -81,7 +81,7 @@ package enum GuardianMark {
         }
         return Set(people ?? []).sorted().map { person in
             let code = "\(person)/\(patient)/\(guardianship.text)"
-            return FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: code))
+            return SearchEntry(parameter, .token(system: nil, code: code))
         }
     }
 }

@@ -1,5 +1,6 @@
 package import FHIR
 package import NodeSupport
+package import SearchIndex
 
 /// A feature that adds search entries of its own to the query index.
 ///
@@ -13,5 +14,5 @@ package protocol IndexContributor: Feature {
     ///   - isCopy: whether another member is its custodian.
     static func indexEntries(
         of resource: JSONView?, _ row: VersionRow, isCopy: Bool
-    ) -> [FHIR.SearchEntry]
+    ) -> [SearchEntry]
 }

@@ -35,7 +35,7 @@ package enum OrderMark: String {
     /// Of a version of this member.
     ///
     /// - Parameter resource: `nil` where it was deleted.
-    package static func entries(of resource: JSONView?, _ row: VersionRow) -> [FHIR.SearchEntry] {
+    package static func entries(of resource: JSONView?, _ row: VersionRow) -> [SearchEntry] {
         guard types.contains(row.type) else { return [] }
         let mark = isOrder(row.type) ? OrderMark.performer : .basedOn
         let names = resource.map { mark.references(in: $0) } ?? []
@@ -44,7 +44,7 @@ package enum OrderMark: String {
         let code =
             "\(mark.rawValue)/\(TimeText.text(row.lastUpdatedMs))/"
             + names.sorted().joined(separator: " ")
-        return [FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: code))]
+        return [SearchEntry(parameter, .token(system: nil, code: code))]
     }
 
     private func references(in resource: JSONView) -> Set<String> {

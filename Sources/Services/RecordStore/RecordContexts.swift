@@ -78,12 +78,12 @@ enum ContextMark {
         "recorder", "requester", "resultsInterpreter", "sender", "source",
     ]
 
-    static func entries(of resource: JSONView, _ sidecar: Sidecar) -> [FHIR.SearchEntry] {
+    static func entries(of resource: JSONView, _ sidecar: Sidecar) -> [SearchEntry] {
         let names = names(in: resource, sidecar)
         guard !names.isEmpty else { return [] }
         // No reference has a blank.
         let code = names.joined(separator: " ")
-        return [FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: code))]
+        return [SearchEntry(parameter, .token(system: nil, code: code))]
     }
 
     /// `Type/id` of all that a resource belongs to and of who wrote it; where it does not say who,
@@ -165,7 +165,7 @@ enum ContextMark {
     }
 
     /// The same names, out of the index.
-    fileprivate static func names(in entries: [SearchIndex.SearchEntry]) -> [String] {
+    fileprivate static func names(in entries: [SearchEntry]) -> [String] {
         entries.flatMap { entry -> [String] in
             guard entry.parameter == parameter, case .token(_, let code) = entry.value else {
                 return []
@@ -180,8 +180,7 @@ enum ContextMark {
     }
 
     /// To what a visit belongs itself, and whose a role is.
-    fileprivate static func outer(_ type: String, _ entries: [SearchIndex.SearchEntry]) -> [String]
-    {
+    fileprivate static func outer(_ type: String, _ entries: [SearchEntry]) -> [String] {
         guard type != "PractitionerRole" else {
             return entries.compactMap { entry in
                 guard entry.parameter == "practitioner",

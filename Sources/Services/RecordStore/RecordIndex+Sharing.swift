@@ -8,9 +8,9 @@ package enum CopyMark {
     private static let parameter = "cairn-copy"
 
     /// Of a copy.
-    static func entry(_ origin: Sidecar.Origin) -> FHIR.SearchEntry {
-        FHIR.SearchEntry(
-            parameter: parameter, value: .token(system: nil, code: "\(origin.custodian)"))
+    static func entry(_ origin: Sidecar.Origin) -> SearchEntry {
+        SearchEntry(
+            parameter, .token(system: nil, code: "\(origin.custodian)"))
     }
 
     /// Holds for own records alone.

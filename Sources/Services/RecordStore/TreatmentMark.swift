@@ -24,7 +24,7 @@ package enum TreatmentMark {
     /// - Parameter writtenMs: when it ended, where it is over and does not say since when.
     static func entries(
         of resource: JSONView, about patient: Identifier?, writtenMs: Int64
-    ) -> [FHIR.SearchEntry] {
+    ) -> [SearchEntry] {
         guard let patient, let type = resource["resourceType"]?.string,
             let places = CareParticipant.places[type]
         else { return [] }
@@ -47,7 +47,7 @@ package enum TreatmentMark {
         return all.sorted { $0.name < $1.name }.map { name, untilMs in
             let end = TimeText.text(min(endMs, untilMs))
             let code = "\(patient)/\(end)/\(TimeText.text(startMs))/\(name)"
-            return FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: code))
+            return SearchEntry(parameter, .token(system: nil, code: code))
         }
     }
 
@@ -79,15 +79,15 @@ package enum TreatmentMark {
 enum HolderMark {
     private static let parameter = "cairn-holder"
 
-    static func entries(of resource: JSONView) -> [FHIR.SearchEntry] {
+    static func entries(of resource: JSONView) -> [SearchEntry] {
         guard resource["resourceType"]?.string == "PractitionerRole",
             resource["practitioner"] != nil
         else { return [] }
-        return [FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: "named"))]
+        return [SearchEntry(parameter, .token(system: nil, code: "named"))]
     }
 
     /// Whether there is one. What was indexed earlier has the reference alone.
-    fileprivate static func isNamed(in entries: [SearchIndex.SearchEntry]) -> Bool {
+    fileprivate static func isNamed(in entries: [SearchEntry]) -> Bool {
         entries.contains { $0.parameter == parameter || $0.parameter == "practitioner" }
     }
 }
@@ -205,7 +205,7 @@ extension RecordIndex {
         var endMs = Int64.max
         for entry in try ask({ try $0.entries(row.record) }) {
             switch (entry.parameter, entry.value) {
-            case ("date", .date(_, let highMs)): endMs = min(endMs, highMs)
+            case ("date", .date(_, let highMs, _)): endMs = min(endMs, highMs)
             // It does not say since when.
             case ("active", .token(_, "false")): endMs = min(endMs, row.lastUpdatedMs)
             default: continue

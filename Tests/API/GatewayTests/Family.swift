@@ -1,4 +1,5 @@
 import FHIR
+import FHIRSearch
 import Foundation
 import TestSupport
 

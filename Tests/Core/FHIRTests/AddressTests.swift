@@ -57,31 +57,6 @@ import Testing
     ])
     func otherTextsAreNone(_ url: String) { #expect(RESTfulURL(url) == nil) }
 
-    @Test func searchesTakeOwnAddressesForReferences() throws {
-        func query(_ value: String) throws -> SearchQuery {
-            try SearchQuery(
-                type: "Observation", parameters: [("patient", value)], base: try base())
-        }
-        let own = try query("http://localhost:8080/fhir/Patient/1,https://x.org/fhir/Patient/1")
-        #expect(
-            own.criteria.map(\.terms) == [
-                [
-                    .reference(type: "Patient", id: "1"),
-                    .referenceURL("https://x.org/fhir/Patient/1"),
-                ]
-            ])
-        #expect(
-            try query("http://localhost:8080/fhir/Patient/1").canonicalCriteria
-                == "patient=Patient/1")
-        let token = try SearchQuery(
-            type: "Patient", parameters: [("identifier", "http://localhost:8080/fhir/Patient/1|x")],
-            base: try base())
-        #expect(
-            token.criteria.first?.terms == [
-                .systemAndCode(system: "http://localhost:8080/fhir/Patient/1", code: "x")
-            ])
-    }
-
     @Test(arguments: [
         ("identifier=a", "identifier=a"), ("?identifier=a", "identifier=a"),
         ("Patient?identifier=a", "identifier=a"), ("/Patient?identifier=a", "identifier=a"),
@@ -98,13 +73,5 @@ import Testing
         if let found {
             #expect(ConditionalQuery.query(found, type: "Patient", base: base) == found)
         }
-    }
-
-    @Test func canonicalCriteriaReadAsTheQueryTheyCameFrom() throws {
-        let query = try SearchQuery(
-            type: "Patient", parameters: [("identifier", "http://x.org/a+b|1&2%3 4")])
-        let again = try SearchQuery(
-            type: "Patient", parameters: try QueryString.pairs(query.canonicalCriteria))
-        #expect(again.criteria == query.criteria)
     }
 }

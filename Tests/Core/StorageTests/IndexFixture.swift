@@ -3,6 +3,7 @@ import Foundation
 import LedgerCore
 import SearchIndex
 import TestSupport
+import Testing
 
 /// Random resources of few values, so that every clause meets some of them, and the plain answer to
 /// a query by looking at all of them.
@@ -177,6 +178,7 @@ struct IndexFixture {
                         case .anySystem(let text): code == text
                         case .noSystem(let text): system == nil && code == text
                         case .system(let wanted): system == wanted
+                        case .prefix(let start): code.hasPrefix(start)
                         }
                     }
                 }
@@ -187,7 +189,7 @@ struct IndexFixture {
             }
         case .date(let parameter, let matches):
             return values(parameter).contains { value in
-                guard case .date(let low, let high) = value else { return false }
+                guard case .date(let low, let high, _) = value else { return false }
                 return matches.contains { $0.matches(low: low, high: high) }
             }
         case .reference(let parameter, let matches):
@@ -202,6 +204,9 @@ struct IndexFixture {
         case .lastUpdated(let matches):
             let time = version.lastUpdatedMs
             return matches.contains { $0.matches(low: time, high: time) }
+        default:
+            Issue.record("the generator makes no such clause")
+            return false
         }
     }
 
@@ -212,7 +217,7 @@ struct IndexFixture {
         case .exact(let wanted): return Array(text.utf8) == Array(wanted.utf8)
         case .prefix(let wanted):
             return Array(folded(text).utf8).starts(with: folded(wanted).utf8)
-        case .contains(let wanted):
+        case .contains(let wanted), .word(let wanted):
             return wanted.isEmpty || folded(text).contains(folded(wanted))
         }
     }

@@ -5,6 +5,7 @@ import Consent
 import Contracts
 import Directory
 import FHIR
+import FHIRSearch
 import FeatureKit
 import Identity
 import LedgerCore

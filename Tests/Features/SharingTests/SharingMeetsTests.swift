@@ -5,6 +5,7 @@ import Contracts
 @testable import Erasure
 import FHIR
 @testable import FeatureKit
+import FHIRSearch
 import Foundation
 import Identity
 import LedgerCore

@@ -5,6 +5,7 @@ import CairnClient
 import Consent
 import Contracts
 import FHIR
+import FHIRSearch
 import FeatureKit
 import Foundation
 import LedgerCore

@@ -4,6 +4,7 @@ import CairnClient
 import Contracts
 import Crypto
 import FHIR
+import FHIRSearch
 import FeatureKit
 import Foundation
 @testable import Identity

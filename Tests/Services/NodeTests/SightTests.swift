@@ -2,6 +2,7 @@ import AccessAudit
 import AccessPolicy
 import Contracts
 import FHIR
+import FHIRSearch
 import FeatureKit
 import Identity
 import LedgerCore

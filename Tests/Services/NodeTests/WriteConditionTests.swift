@@ -1,5 +1,6 @@
 import AccessAudit
 import FHIR
+import FHIRSearch
 import FeatureKit
 import Foundation
 import Identity

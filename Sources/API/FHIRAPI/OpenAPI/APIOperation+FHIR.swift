@@ -98,10 +98,10 @@ extension APIOperation {
         write("Creates a resource.", body: [fhir], statuses: [200, 201, 204])
     }
 
-    static var search: APIOperation {
+    static func search(_ summary: String) -> APIOperation {
         APIOperation(
-            summary: "Searches resources of a type.", query: [format],
-            answers: [(200, [(fhir, resource)])], problems: [404, 406], form: .outcome)
+            summary: summary, query: [format],
+            answers: [(200, [(fhir, resource)])], problems: [404, 406, 503], form: .outcome)
     }
 
     package static var searchForm: APIOperation {

@@ -5,6 +5,16 @@ package enum FHIRTime {
         DateTimeParser.parse(Array(text.utf8)[...])?.range
     }
 
+    /// The same with the offset from UTC in minutes (0 where none is written), and whether the text
+    /// has a time of day.
+    package static func span(
+        _ text: ArraySlice<UInt8>
+    ) -> (lowMs: Int64, highMs: Int64, offsetMinutes: Int16, hasTime: Bool)? {
+        guard let value = DateTimeParser.parse(text) else { return nil }
+        let (low, high) = value.range
+        return (low, high, Int16(value.offsetMinutes ?? 0), value.precision >= .minute)
+    }
+
     /// "3 March 2021, 14:02", "March 2021" or "2021": as precise as it was written, in the zone in
     /// which it was written. What is no date is said as it stands.
     package static func words(_ text: String) -> String {

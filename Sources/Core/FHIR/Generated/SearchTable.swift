@@ -2,414 +2,1865 @@
 // definitions, which are CC0-1.0. Do not edit: change the script and run it again.
 // swift-format-ignore-file
 
-/// Where search parameters and the Patient compartment point.
+/// Where search parameters and compartments point.
 enum SearchTable {
     static let text: StaticString = #"""
-S Account identifier token identifier:Identifier
-S Account name string name:string
-S Account patient reference subject:Reference?Patient
-S Account subject reference subject:Reference
-S ActivityDefinition date date date:dateTime
-S ActivityDefinition identifier token identifier:Identifier
-S ActivityDefinition name string name:string
-S AdverseEvent category token category:CodeableConcept
-S AdverseEvent date date date:dateTime
-S AdverseEvent subject reference subject:Reference
-S AllergyIntolerance category token category:code=http://hl7.org/fhir/allergy-intolerance-category
-S AllergyIntolerance code token code:CodeableConcept reaction.substance:CodeableConcept
-S AllergyIntolerance date date recordedDate:dateTime
-S AllergyIntolerance identifier token identifier:Identifier
-S AllergyIntolerance patient reference patient:Reference
-S Appointment date date start:instant
-S Appointment identifier token identifier:Identifier
-S Appointment patient reference participant.actor:Reference?Patient
-S Appointment practitioner reference participant.actor:Reference?Practitioner
-S AppointmentResponse identifier token identifier:Identifier
-S AppointmentResponse patient reference actor:Reference?Patient
-S AppointmentResponse practitioner reference actor:Reference?Practitioner
-S AuditEvent date date recorded:instant
-S AuditEvent patient reference agent.who:Reference?Patient entity.what:Reference?Patient
-S Basic code token code:CodeableConcept
-S Basic identifier token identifier:Identifier
-S Basic patient reference subject:Reference?Patient
-S Basic subject reference subject:Reference
-S BodyStructure identifier token identifier:Identifier
-S BodyStructure patient reference patient:Reference
-S Bundle identifier token identifier:Identifier
-S CapabilityStatement date date date:dateTime
-S CapabilityStatement name string name:string
-S CarePlan category token category:CodeableConcept
-S CarePlan date date period:Period
-S CarePlan identifier token identifier:Identifier
-S CarePlan patient reference subject:Reference?Patient
-S CarePlan subject reference subject:Reference
-S CareTeam category token category:CodeableConcept
-S CareTeam date date period:Period
-S CareTeam identifier token identifier:Identifier
-S CareTeam participant reference participant.member:Reference
-S CareTeam patient reference subject:Reference?Patient
-S CareTeam status token status:code=http://hl7.org/fhir/care-team-status
-S CareTeam subject reference subject:Reference
-S ChargeItem code token code:CodeableConcept
-S ChargeItem identifier token identifier:Identifier
-S ChargeItem patient reference subject:Reference?Patient
-S ChargeItem subject reference subject:Reference
-S ChargeItemDefinition date date date:dateTime
-S ChargeItemDefinition identifier token identifier:Identifier
-S Claim identifier token identifier:Identifier
-S Claim patient reference patient:Reference
-S ClaimResponse identifier token identifier:Identifier
-S ClaimResponse patient reference patient:Reference
-S ClinicalImpression date date date:dateTime
-S ClinicalImpression identifier token identifier:Identifier
-S ClinicalImpression patient reference subject:Reference?Patient
-S ClinicalImpression subject reference subject:Reference
-S CodeSystem code token concept.code:code
-S CodeSystem date date date:dateTime
-S CodeSystem identifier token identifier:Identifier
-S CodeSystem name string name:string
-S Communication category token category:CodeableConcept
-S Communication identifier token identifier:Identifier
-S Communication patient reference subject:Reference?Patient
-S Communication subject reference subject:Reference
-S CommunicationRequest category token category:CodeableConcept
-S CommunicationRequest identifier token identifier:Identifier
-S CommunicationRequest patient reference subject:Reference?Patient
-S CommunicationRequest subject reference subject:Reference
-S CompartmentDefinition code token code:code=http://hl7.org/fhir/compartment-type
-S CompartmentDefinition date date date:dateTime
-S CompartmentDefinition name string name:string
-S Composition category token category:CodeableConcept
-S Composition date date date:dateTime
-S Composition identifier token identifier:Identifier
-S Composition patient reference subject:Reference?Patient
-S Composition subject reference subject:Reference
-S ConceptMap date date date:dateTime
-S ConceptMap identifier token identifier:Identifier
-S ConceptMap name string name:string
-S Condition category token category:CodeableConcept
-S Condition code token code:CodeableConcept
-S Condition identifier token identifier:Identifier
-S Condition patient reference subject:Reference?Patient
-S Condition subject reference subject:Reference
-S Consent category token category:CodeableConcept
-S Consent date date dateTime:dateTime
-S Consent identifier token identifier:Identifier
-S Consent patient reference patient:Reference
-S Contract identifier token identifier:Identifier
-S Contract patient reference subject:Reference?Patient
-S Contract subject reference subject:Reference
-S Coverage identifier token identifier:Identifier
-S Coverage patient reference beneficiary:Reference
-S CoverageEligibilityRequest identifier token identifier:Identifier
-S CoverageEligibilityRequest patient reference patient:Reference
-S CoverageEligibilityResponse identifier token identifier:Identifier
-S CoverageEligibilityResponse patient reference patient:Reference
-S DetectedIssue code token code:CodeableConcept
-S DetectedIssue identifier token identifier:Identifier
-S DetectedIssue patient reference patient:Reference
-S Device identifier token identifier:Identifier
-S Device patient reference patient:Reference
-S DeviceDefinition identifier token identifier:Identifier
-S DeviceMetric category token category:code=http://hl7.org/fhir/metric-category
-S DeviceMetric identifier token identifier:Identifier
-S DeviceRequest code token codeCodeableConcept:CodeableConcept
-S DeviceRequest identifier token identifier:Identifier
-S DeviceRequest patient reference subject:Reference?Patient
-S DeviceRequest subject reference subject:Reference
-S DeviceUseStatement identifier token identifier:Identifier
-S DeviceUseStatement patient reference subject:Reference
-S DeviceUseStatement subject reference subject:Reference
-S DiagnosticReport category token category:CodeableConcept
-S DiagnosticReport code token code:CodeableConcept
-S DiagnosticReport date date effectiveDateTime:dateTime effectivePeriod:Period
-S DiagnosticReport identifier token identifier:Identifier
-S DiagnosticReport patient reference subject:Reference?Patient
-S DiagnosticReport subject reference subject:Reference
-S DocumentManifest identifier token masterIdentifier:Identifier identifier:Identifier
-S DocumentManifest patient reference subject:Reference?Patient
-S DocumentManifest subject reference subject:Reference
-S DocumentReference category token category:CodeableConcept
-S DocumentReference date date date:instant
-S DocumentReference identifier token masterIdentifier:Identifier identifier:Identifier
-S DocumentReference patient reference subject:Reference?Patient
-S DocumentReference subject reference subject:Reference
-S EffectEvidenceSynthesis date date date:dateTime
-S EffectEvidenceSynthesis identifier token identifier:Identifier
-S EffectEvidenceSynthesis name string name:string
-S Encounter date date period:Period
-S Encounter identifier token identifier:Identifier
-S Encounter patient reference subject:Reference?Patient
-S Encounter practitioner reference participant.individual:Reference?Practitioner
-S Encounter subject reference subject:Reference
-S Endpoint connection-type token connectionType:Coding
-S Endpoint identifier token identifier:Identifier
-S Endpoint name string name:string
-S Endpoint organization reference managingOrganization:Reference
-S Endpoint payload-type token payloadType:CodeableConcept
-S Endpoint status token status:code=http://hl7.org/fhir/endpoint-status
-S EnrollmentRequest identifier token identifier:Identifier
-S EnrollmentRequest patient reference candidate:Reference
-S EnrollmentRequest subject reference candidate:Reference
-S EnrollmentResponse identifier token identifier:Identifier
-S EpisodeOfCare date date period:Period
-S EpisodeOfCare identifier token identifier:Identifier
-S EpisodeOfCare patient reference patient:Reference
-S EventDefinition date date date:dateTime
-S EventDefinition identifier token identifier:Identifier
-S EventDefinition name string name:string
-S Evidence date date date:dateTime
-S Evidence identifier token identifier:Identifier
-S Evidence name string name:string
-S EvidenceVariable date date date:dateTime
-S EvidenceVariable identifier token identifier:Identifier
-S EvidenceVariable name string name:string
-S ExampleScenario date date date:dateTime
-S ExampleScenario identifier token identifier:Identifier
-S ExampleScenario name string name:string
-S ExplanationOfBenefit identifier token identifier:Identifier
-S ExplanationOfBenefit patient reference patient:Reference
-S FamilyMemberHistory code token condition.code:CodeableConcept
-S FamilyMemberHistory date date date:dateTime
-S FamilyMemberHistory identifier token identifier:Identifier
-S FamilyMemberHistory patient reference patient:Reference
-S Flag date date period:Period
-S Flag identifier token identifier:Identifier
-S Flag patient reference subject:Reference?Patient
-S Flag subject reference subject:Reference
-S Goal category token category:CodeableConcept
-S Goal identifier token identifier:Identifier
-S Goal patient reference subject:Reference?Patient
-S Goal subject reference subject:Reference
-S GraphDefinition date date date:dateTime
-S GraphDefinition name string name:string
-S Group code token code:CodeableConcept
-S Group identifier token identifier:Identifier
-S GuidanceResponse identifier token identifier:Identifier
-S GuidanceResponse patient reference subject:Reference?Patient
-S GuidanceResponse subject reference subject:Reference
-S HealthcareService identifier token identifier:Identifier
-S HealthcareService name string name:string
-S ImagingStudy identifier token identifier:Identifier
-S ImagingStudy patient reference subject:Reference?Patient
-S ImagingStudy subject reference subject:Reference
-S Immunization date date occurrenceDateTime:dateTime occurrenceString:string
-S Immunization identifier token identifier:Identifier
-S Immunization patient reference patient:Reference
-S ImmunizationEvaluation date date date:dateTime
-S ImmunizationEvaluation identifier token identifier:Identifier
-S ImmunizationEvaluation patient reference patient:Reference
-S ImmunizationRecommendation date date date:dateTime
-S ImmunizationRecommendation identifier token identifier:Identifier
-S ImmunizationRecommendation patient reference patient:Reference
-S ImplementationGuide date date date:dateTime
-S ImplementationGuide name string name:string
-S InsurancePlan identifier token identifier:Identifier
-S InsurancePlan name string name:string alias:string
-S Invoice date date date:dateTime
-S Invoice identifier token identifier:Identifier
-S Invoice patient reference subject:Reference?Patient
-S Invoice subject reference subject:Reference
-S Library date date date:dateTime
-S Library identifier token identifier:Identifier
-S Library name string name:string
-S List code token code:CodeableConcept
-S List date date date:dateTime
-S List identifier token identifier:Identifier
-S List patient reference subject:Reference?Patient
-S List subject reference subject:Reference
-S Location identifier token identifier:Identifier
-S Location name string name:string alias:string
-S Measure date date date:dateTime
-S Measure identifier token identifier:Identifier
-S Measure name string name:string
-S MeasureReport date date date:dateTime
-S MeasureReport identifier token identifier:Identifier
-S MeasureReport patient reference subject:Reference?Patient
-S MeasureReport subject reference subject:Reference
-S Media identifier token identifier:Identifier
-S Media patient reference subject:Reference?Patient
-S Media subject reference subject:Reference
-S Medication code token code:CodeableConcept
-S Medication identifier token identifier:Identifier
-S MedicationAdministration code token medicationCodeableConcept:CodeableConcept
-S MedicationAdministration identifier token identifier:Identifier
-S MedicationAdministration patient reference subject:Reference?Patient
-S MedicationAdministration subject reference subject:Reference
-S MedicationDispense code token medicationCodeableConcept:CodeableConcept
-S MedicationDispense identifier token identifier:Identifier
-S MedicationDispense patient reference subject:Reference?Patient
-S MedicationDispense subject reference subject:Reference
-S MedicationKnowledge code token code:CodeableConcept
-S MedicationRequest category token category:CodeableConcept
-S MedicationRequest code token medicationCodeableConcept:CodeableConcept
-S MedicationRequest date date dosageInstruction.timing.event:dateTime
-S MedicationRequest identifier token identifier:Identifier
-S MedicationRequest patient reference subject:Reference?Patient
-S MedicationRequest subject reference subject:Reference
-S MedicationStatement category token category:CodeableConcept
-S MedicationStatement code token medicationCodeableConcept:CodeableConcept
-S MedicationStatement identifier token identifier:Identifier
-S MedicationStatement patient reference subject:Reference?Patient
-S MedicationStatement subject reference subject:Reference
-S MedicinalProduct identifier token identifier:Identifier
-S MedicinalProduct name string name.productName:string
-S MedicinalProductAuthorization identifier token identifier:Identifier
-S MedicinalProductAuthorization subject reference subject:Reference
-S MedicinalProductContraindication subject reference subject:Reference
-S MedicinalProductIndication subject reference subject:Reference
-S MedicinalProductInteraction subject reference subject:Reference
-S MedicinalProductPackaged identifier token identifier:Identifier
-S MedicinalProductPackaged subject reference subject:Reference
-S MedicinalProductPharmaceutical identifier token identifier:Identifier
-S MedicinalProductUndesirableEffect subject reference subject:Reference
-S MessageDefinition category token category:code=http://hl7.org/fhir/message-significance-category
-S MessageDefinition date date date:dateTime
-S MessageDefinition identifier token identifier:Identifier
-S MessageDefinition name string name:string
-S MessageHeader code token response.code:code=http://hl7.org/fhir/response-code
-S MolecularSequence identifier token identifier:Identifier
-S MolecularSequence patient reference patient:Reference
-S NamingSystem date date date:dateTime
-S NamingSystem name string name:string
-S NutritionOrder identifier token identifier:Identifier
-S NutritionOrder patient reference patient:Reference
-S Observation category token category:CodeableConcept
-S Observation code token code:CodeableConcept
-S Observation date date effectiveDateTime:dateTime effectivePeriod:Period effectiveTiming:Timing effectiveInstant:instant
-S Observation identifier token identifier:Identifier
-S Observation patient reference subject:Reference?Patient
-S Observation subject reference subject:Reference
-S OperationDefinition code token code:code
-S OperationDefinition date date date:dateTime
-S OperationDefinition name string name:string
-S Organization active token active:boolean
-S Organization endpoint reference endpoint:Reference
-S Organization identifier token identifier:Identifier
-S Organization name string name:string alias:string
-S Organization partof reference partOf:Reference
-S Organization type token type:CodeableConcept
-S OrganizationAffiliation date date period:Period
-S OrganizationAffiliation identifier token identifier:Identifier
-S Patient birthdate date birthDate:date
-S Patient gender token gender:code=http://hl7.org/fhir/administrative-gender
-S Patient identifier token identifier:Identifier
-S Patient name string name:HumanName
-S PaymentNotice identifier token identifier:Identifier
-S PaymentReconciliation identifier token identifier:Identifier
-S Person birthdate date birthDate:date
-S Person gender token gender:code=http://hl7.org/fhir/administrative-gender
-S Person identifier token identifier:Identifier
-S Person name string name:HumanName
-S Person patient reference link.target:Reference?Patient
-S Person practitioner reference link.target:Reference?Practitioner
-S PlanDefinition date date date:dateTime
-S PlanDefinition identifier token identifier:Identifier
-S PlanDefinition name string name:string
-S Practitioner active token active:boolean
-S Practitioner family string name.family:string
-S Practitioner gender token gender:code=http://hl7.org/fhir/administrative-gender
-S Practitioner given string name.given:string
-S Practitioner identifier token identifier:Identifier
-S Practitioner name string name:HumanName
-S PractitionerRole active token active:boolean
-S PractitionerRole date date period:Period
-S PractitionerRole identifier token identifier:Identifier
-S PractitionerRole location reference location:Reference
-S PractitionerRole organization reference organization:Reference
-S PractitionerRole practitioner reference practitioner:Reference
-S PractitionerRole role token code:CodeableConcept
-S PractitionerRole service reference healthcareService:Reference
-S PractitionerRole specialty token specialty:CodeableConcept
-S Procedure category token category:CodeableConcept
-S Procedure code token code:CodeableConcept
-S Procedure date date performedDateTime:dateTime performedPeriod:Period performedString:string performedAge:Age performedRange:Range
-S Procedure identifier token identifier:Identifier
-S Procedure patient reference subject:Reference?Patient
-S Procedure subject reference subject:Reference
-S Provenance patient reference target:Reference?Patient
-S Questionnaire code token item.code:Coding
-S Questionnaire date date date:dateTime
-S Questionnaire identifier token identifier:Identifier
-S Questionnaire name string name:string
-S QuestionnaireResponse identifier token identifier:Identifier
-S QuestionnaireResponse patient reference subject:Reference?Patient
-S QuestionnaireResponse subject reference subject:Reference
-S RelatedPerson birthdate date birthDate:date
-S RelatedPerson gender token gender:code=http://hl7.org/fhir/administrative-gender
-S RelatedPerson identifier token identifier:Identifier
-S RelatedPerson name string name:HumanName
-S RelatedPerson patient reference patient:Reference
-S RequestGroup code token code:CodeableConcept
-S RequestGroup identifier token identifier:Identifier
-S RequestGroup patient reference subject:Reference?Patient
-S RequestGroup subject reference subject:Reference
-S ResearchDefinition date date date:dateTime
-S ResearchDefinition identifier token identifier:Identifier
-S ResearchDefinition name string name:string
-S ResearchElementDefinition date date date:dateTime
-S ResearchElementDefinition identifier token identifier:Identifier
-S ResearchElementDefinition name string name:string
-S ResearchStudy category token category:CodeableConcept
-S ResearchStudy date date period:Period
-S ResearchStudy identifier token identifier:Identifier
-S ResearchSubject date date period:Period
-S ResearchSubject identifier token identifier:Identifier
-S ResearchSubject patient reference individual:Reference
-S RiskAssessment date date occurrenceDateTime:dateTime
-S RiskAssessment identifier token identifier:Identifier
-S RiskAssessment patient reference subject:Reference?Patient
-S RiskAssessment subject reference subject:Reference
-S RiskEvidenceSynthesis date date date:dateTime
-S RiskEvidenceSynthesis identifier token identifier:Identifier
-S RiskEvidenceSynthesis name string name:string
-S Schedule date date planningHorizon:Period
-S Schedule identifier token identifier:Identifier
-S SearchParameter code token code:code
-S SearchParameter date date date:dateTime
-S SearchParameter name string name:string
-S ServiceRequest category token category:CodeableConcept
-S ServiceRequest code token code:CodeableConcept
-S ServiceRequest identifier token identifier:Identifier
-S ServiceRequest patient reference subject:Reference?Patient
-S ServiceRequest subject reference subject:Reference
-S Slot identifier token identifier:Identifier
-S Specimen identifier token identifier:Identifier
-S Specimen patient reference subject:Reference?Patient
-S Specimen subject reference subject:Reference
-S SpecimenDefinition identifier token identifier:Identifier
-S StructureDefinition date date date:dateTime
-S StructureDefinition identifier token identifier:Identifier
-S StructureDefinition name string name:string
-S StructureMap date date date:dateTime
-S StructureMap identifier token identifier:Identifier
-S StructureMap name string name:string
-S Substance category token category:CodeableConcept
-S Substance code token code:CodeableConcept ingredient.substanceCodeableConcept:CodeableConcept
-S Substance identifier token identifier:Identifier
-S SubstanceSpecification code token code.code:CodeableConcept
-S SupplyDelivery identifier token identifier:Identifier
-S SupplyDelivery patient reference patient:Reference
-S SupplyRequest category token category:CodeableConcept
-S SupplyRequest date date authoredOn:dateTime
-S SupplyRequest identifier token identifier:Identifier
-S SupplyRequest subject reference deliverTo:Reference
-S Task code token code:CodeableConcept
-S Task identifier token identifier:Identifier
-S Task patient reference for:Reference?Patient
-S Task subject reference for:Reference
-S TerminologyCapabilities date date date:dateTime
-S TerminologyCapabilities name string name:string
-S TestReport identifier token identifier:Identifier
-S TestScript date date date:dateTime
-S TestScript identifier token identifier:Identifier
-S TestScript name string name:string
-S ValueSet code token expansion.contains.code:code compose.include.concept.code:code
-S ValueSet date date date:dateTime
-S ValueSet identifier token identifier:Identifier
-S ValueSet name string name:string
-S VisionPrescription identifier token identifier:Identifier
-S VisionPrescription patient reference patient:Reference
+S Account identifier token -o Account-identifier - identifier:Identifier
+S Account name string -os Account-name - name:string
+S Account owner reference -s Account-owner Organization owner:Reference
+S Account patient reference -o Account-patient Patient subject:Reference?Patient
+S Account period date -s Account-period - servicePeriod:Period
+S Account status token -s Account-status - status:code=http://hl7.org/fhir/account-status
+S Account subject reference -o Account-subject Practitioner,Organization,Device,Patient,HealthcareService,PractitionerRole,Location subject:Reference
+S Account type token -s Account-type - type:CodeableConcept
+S ActivityDefinition composed-of reference - ActivityDefinition-composed-of * = relatedArtifact ActivityDefinition.relatedArtifact.where(type='composed-of').resource
+S ActivityDefinition context token - ActivityDefinition-context - useContext.valueCodeableConcept:CodeableConcept
+S ActivityDefinition context-quantity quantity - ActivityDefinition-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S ActivityDefinition context-type token - ActivityDefinition-context-type - useContext.code:Coding
+S ActivityDefinition context-type-quantity composite - ActivityDefinition-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S ActivityDefinition context-type-value composite - ActivityDefinition-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S ActivityDefinition date date -os ActivityDefinition-date - date:dateTime
+S ActivityDefinition depends-on reference - ActivityDefinition-depends-on * = - ActivityDefinition.relatedArtifact.where(type='depends-on').resource | ActivityDefinition.library
+S ActivityDefinition derived-from reference - ActivityDefinition-derived-from * = relatedArtifact ActivityDefinition.relatedArtifact.where(type='derived-from').resource
+S ActivityDefinition description string -s ActivityDefinition-description - description:markdown
+S ActivityDefinition effective date -s ActivityDefinition-effective - effectivePeriod:Period
+S ActivityDefinition identifier token -o ActivityDefinition-identifier - identifier:Identifier
+S ActivityDefinition jurisdiction token - ActivityDefinition-jurisdiction - jurisdiction:CodeableConcept
+S ActivityDefinition name string -os ActivityDefinition-name - name:string
+S ActivityDefinition predecessor reference - ActivityDefinition-predecessor * = relatedArtifact ActivityDefinition.relatedArtifact.where(type='predecessor').resource
+S ActivityDefinition publisher string -s ActivityDefinition-publisher - publisher:string
+S ActivityDefinition status token -s ActivityDefinition-status - status:code=http://hl7.org/fhir/publication-status
+S ActivityDefinition successor reference - ActivityDefinition-successor * = relatedArtifact ActivityDefinition.relatedArtifact.where(type='successor').resource
+S ActivityDefinition title string -s ActivityDefinition-title - title:string
+S ActivityDefinition topic token - ActivityDefinition-topic - topic:CodeableConcept
+S ActivityDefinition url uri -s ActivityDefinition-url - url:uri
+S ActivityDefinition version token -s ActivityDefinition-version - version:string
+S AdverseEvent actuality token -s AdverseEvent-actuality - actuality:code=http://hl7.org/fhir/adverse-event-actuality
+S AdverseEvent category token -o AdverseEvent-category - category:CodeableConcept
+S AdverseEvent date date -os AdverseEvent-date - date:dateTime
+S AdverseEvent event token -s AdverseEvent-event - event:CodeableConcept
+S AdverseEvent location reference -s AdverseEvent-location Location location:Reference
+S AdverseEvent recorder reference -s AdverseEvent-recorder Practitioner,Patient,PractitionerRole,RelatedPerson recorder:Reference
+S AdverseEvent resultingcondition reference - AdverseEvent-resultingcondition Condition resultingCondition:Reference
+S AdverseEvent seriousness token -s AdverseEvent-seriousness - seriousness:CodeableConcept
+S AdverseEvent severity token -s AdverseEvent-severity - severity:CodeableConcept
+S AdverseEvent study reference - AdverseEvent-study ResearchStudy study:Reference
+S AdverseEvent subject reference -os AdverseEvent-subject Practitioner,Group,Patient,RelatedPerson subject:Reference
+S AdverseEvent substance reference - AdverseEvent-substance Immunization,Device,Medication,Procedure,Substance,MedicationAdministration,MedicationStatement suspectEntity.instance:Reference
+S AllergyIntolerance asserter reference -s AllergyIntolerance-asserter Practitioner,Patient,PractitionerRole,RelatedPerson asserter:Reference
+S AllergyIntolerance category token -o AllergyIntolerance-category - category:code=http://hl7.org/fhir/allergy-intolerance-category
+S AllergyIntolerance clinical-status token -s AllergyIntolerance-clinical-status - clinicalStatus:CodeableConcept
+S AllergyIntolerance code token -o clinical-code - code:CodeableConcept reaction.substance:CodeableConcept
+S AllergyIntolerance criticality token -s AllergyIntolerance-criticality - criticality:code=http://hl7.org/fhir/allergy-intolerance-criticality
+S AllergyIntolerance date date -os clinical-date - recordedDate:dateTime
+S AllergyIntolerance identifier token -o clinical-identifier - identifier:Identifier
+S AllergyIntolerance last-date date -s AllergyIntolerance-last-date - lastOccurrence:dateTime
+S AllergyIntolerance manifestation token - AllergyIntolerance-manifestation - reaction.manifestation:CodeableConcept
+S AllergyIntolerance onset date - AllergyIntolerance-onset - reaction.onset:dateTime
+S AllergyIntolerance patient reference -os clinical-patient Patient,Group patient:Reference
+S AllergyIntolerance recorder reference -s AllergyIntolerance-recorder Practitioner,Patient,PractitionerRole,RelatedPerson recorder:Reference
+S AllergyIntolerance route token - AllergyIntolerance-route - reaction.exposureRoute:CodeableConcept
+S AllergyIntolerance severity token - AllergyIntolerance-severity - reaction.severity:code=http://hl7.org/fhir/reaction-event-severity
+S AllergyIntolerance type token -s clinical-type - type:code=http://hl7.org/fhir/allergy-intolerance-type
+S AllergyIntolerance verification-status token -s AllergyIntolerance-verification-status - verificationStatus:CodeableConcept
+S Appointment actor reference - Appointment-actor Practitioner,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson,Location participant.actor:Reference
+S Appointment appointment-type token -s Appointment-appointment-type - appointmentType:CodeableConcept
+S Appointment based-on reference - Appointment-based-on ServiceRequest basedOn:Reference
+S Appointment date date -os Appointment-date - start:instant
+S Appointment identifier token -o Appointment-identifier - identifier:Identifier
+S Appointment location reference - Appointment-location Location participant.actor:Reference?Location
+S Appointment part-status token - Appointment-part-status - participant.status:code=http://hl7.org/fhir/participationstatus
+S Appointment patient reference -o Appointment-patient Patient participant.actor:Reference?Patient
+S Appointment practitioner reference -o Appointment-practitioner Practitioner participant.actor:Reference?Practitioner
+S Appointment reason-code token - Appointment-reason-code - reasonCode:CodeableConcept
+S Appointment reason-reference reference - Appointment-reason-reference Condition,Observation,Procedure,ImmunizationRecommendation reasonReference:Reference
+S Appointment service-category token - Appointment-service-category - serviceCategory:CodeableConcept
+S Appointment service-type token - Appointment-service-type - serviceType:CodeableConcept
+S Appointment slot reference - Appointment-slot Slot slot:Reference
+S Appointment specialty token - Appointment-specialty - specialty:CodeableConcept
+S Appointment status token -s Appointment-status - status:code=http://hl7.org/fhir/appointmentstatus
+S Appointment supporting-info reference - Appointment-supporting-info * supportingInformation:Reference
+S AppointmentResponse actor reference -s AppointmentResponse-actor Practitioner,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson,Location actor:Reference
+S AppointmentResponse appointment reference -s AppointmentResponse-appointment Appointment appointment:Reference
+S AppointmentResponse identifier token -o AppointmentResponse-identifier - identifier:Identifier
+S AppointmentResponse location reference -s AppointmentResponse-location Location actor:Reference?Location
+S AppointmentResponse part-status token -s AppointmentResponse-part-status - participantStatus:code=http://hl7.org/fhir/participationstatus
+S AppointmentResponse patient reference -os AppointmentResponse-patient Patient actor:Reference?Patient
+S AppointmentResponse practitioner reference -os AppointmentResponse-practitioner Practitioner actor:Reference?Practitioner
+S AuditEvent action token -s AuditEvent-action - action:code=http://hl7.org/fhir/audit-event-action
+S AuditEvent address string - AuditEvent-address - agent.network.address:string
+S AuditEvent agent reference - AuditEvent-agent Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson agent.who:Reference
+S AuditEvent agent-name string - AuditEvent-agent-name - agent.name:string
+S AuditEvent agent-role token - AuditEvent-agent-role - agent.role:CodeableConcept
+S AuditEvent altid token - AuditEvent-altid - agent.altId:string
+S AuditEvent date date -os AuditEvent-date - recorded:instant
+S AuditEvent entity reference - AuditEvent-entity * entity.what:Reference
+S AuditEvent entity-name string - AuditEvent-entity-name - entity.name:string
+S AuditEvent entity-role token - AuditEvent-entity-role - entity.role:Coding
+S AuditEvent entity-type token - AuditEvent-entity-type - entity.type:Coding
+S AuditEvent outcome token -s AuditEvent-outcome - outcome:code=http://hl7.org/fhir/audit-event-outcome
+S AuditEvent patient reference -o AuditEvent-patient Patient agent.who:Reference?Patient entity.what:Reference?Patient
+S AuditEvent policy uri - AuditEvent-policy - agent.policy:uri
+S AuditEvent site token -s AuditEvent-site - source.site:string
+S AuditEvent source reference -s AuditEvent-source Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson source.observer:Reference
+S AuditEvent subtype token - AuditEvent-subtype - subtype:Coding
+S AuditEvent type token -s AuditEvent-type - type:Coding
+S Basic author reference -s Basic-author Practitioner,Organization,Patient,PractitionerRole,RelatedPerson author:Reference
+S Basic code token -os Basic-code - code:CodeableConcept
+S Basic created date -s Basic-created - created:date
+S Basic identifier token -o Basic-identifier - identifier:Identifier
+S Basic patient reference -os Basic-patient Patient subject:Reference?Patient
+S Basic subject reference -os Basic-subject * subject:Reference
+S BodyStructure identifier token -o BodyStructure-identifier - identifier:Identifier
+S BodyStructure location token -s BodyStructure-location - location:CodeableConcept
+S BodyStructure morphology token -s BodyStructure-morphology - morphology:CodeableConcept
+S BodyStructure patient reference -os BodyStructure-patient Patient patient:Reference
+S Bundle composition reference - Bundle-composition Composition = entry Bundle.entry[0].resource
+S Bundle identifier token -os Bundle-identifier - identifier:Identifier
+S Bundle message reference - Bundle-message MessageHeader = entry Bundle.entry[0].resource
+S Bundle timestamp date -s Bundle-timestamp - timestamp:instant
+S Bundle type token -s Bundle-type - type:code=http://hl7.org/fhir/bundle-type
+S CapabilityStatement context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S CapabilityStatement context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S CapabilityStatement context-type token - conformance-context-type - useContext.code:Coding
+S CapabilityStatement context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S CapabilityStatement context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S CapabilityStatement date date -os conformance-date - date:dateTime
+S CapabilityStatement description string -s conformance-description - description:markdown
+S CapabilityStatement fhirversion token -s CapabilityStatement-fhirversion - version:string
+S CapabilityStatement format token - CapabilityStatement-format - format:code
+S CapabilityStatement guide reference - CapabilityStatement-guide ImplementationGuide implementationGuide:canonical
+S CapabilityStatement jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S CapabilityStatement mode token - CapabilityStatement-mode - rest.mode:code=http://hl7.org/fhir/restful-capability-mode
+S CapabilityStatement name string -os conformance-name - name:string
+S CapabilityStatement publisher string -s conformance-publisher - publisher:string
+S CapabilityStatement resource token - CapabilityStatement-resource - rest.resource.type:code=http://hl7.org/fhir/resource-types
+S CapabilityStatement resource-profile reference - CapabilityStatement-resource-profile StructureDefinition rest.resource.profile:canonical
+S CapabilityStatement security-service token - CapabilityStatement-security-service - rest.security.service:CodeableConcept
+S CapabilityStatement software string -s CapabilityStatement-software - software.name:string
+S CapabilityStatement status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S CapabilityStatement supported-profile reference - CapabilityStatement-supported-profile StructureDefinition rest.resource.supportedProfile:canonical
+S CapabilityStatement title string -s conformance-title - title:string
+S CapabilityStatement url uri -s conformance-url - url:uri
+S CapabilityStatement version token -s conformance-version - version:string
+S CarePlan activity-code token - CarePlan-activity-code - activity.detail.code:CodeableConcept
+S CarePlan activity-date date - CarePlan-activity-date - activity.detail.scheduledTiming:Timing activity.detail.scheduledPeriod:Period activity.detail.scheduledString:string
+S CarePlan activity-reference reference - CarePlan-activity-reference Appointment,MedicationRequest,Task,NutritionOrder,RequestGroup,VisionPrescription,DeviceRequest,ServiceRequest,CommunicationRequest activity.reference:Reference
+S CarePlan based-on reference - CarePlan-based-on CarePlan basedOn:Reference
+S CarePlan care-team reference - CarePlan-care-team CareTeam careTeam:Reference
+S CarePlan category token -o CarePlan-category - category:CodeableConcept
+S CarePlan condition reference - CarePlan-condition Condition addresses:Reference
+S CarePlan date date -os clinical-date - period:Period
+S CarePlan encounter reference -s CarePlan-encounter Encounter encounter:Reference
+S CarePlan goal reference - CarePlan-goal Goal goal:Reference
+S CarePlan identifier token -o clinical-identifier - identifier:Identifier
+S CarePlan instantiates-canonical reference - CarePlan-instantiates-canonical Questionnaire,Measure,PlanDefinition,OperationDefinition,ActivityDefinition instantiatesCanonical:canonical
+S CarePlan instantiates-uri uri - CarePlan-instantiates-uri - instantiatesUri:uri
+S CarePlan intent token -s CarePlan-intent - intent:code=http://hl7.org/fhir/request-intent
+S CarePlan part-of reference - CarePlan-part-of CarePlan partOf:Reference
+S CarePlan patient reference -os clinical-patient Patient subject:Reference?Patient
+S CarePlan performer reference - CarePlan-performer Practitioner,Organization,CareTeam,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson activity.detail.performer:Reference
+S CarePlan replaces reference - CarePlan-replaces CarePlan replaces:Reference
+S CarePlan status token -s CarePlan-status - status:code=http://hl7.org/fhir/request-status
+S CarePlan subject reference -os CarePlan-subject Group,Patient subject:Reference
+S CareTeam category token -o CareTeam-category - category:CodeableConcept
+S CareTeam date date -os clinical-date - period:Period
+S CareTeam encounter reference -s CareTeam-encounter Encounter encounter:Reference
+S CareTeam identifier token -o clinical-identifier - identifier:Identifier
+S CareTeam participant reference -o CareTeam-participant Practitioner,Organization,CareTeam,Patient,PractitionerRole,RelatedPerson participant.member:Reference
+S CareTeam patient reference -os clinical-patient Patient subject:Reference?Patient
+S CareTeam status token -os CareTeam-status - status:code=http://hl7.org/fhir/care-team-status
+S CareTeam subject reference -os CareTeam-subject Group,Patient subject:Reference
+S ChargeItem account reference - ChargeItem-account Account account:Reference
+S ChargeItem code token -os ChargeItem-code - code:CodeableConcept
+S ChargeItem context reference -s ChargeItem-context EpisodeOfCare,Encounter context:Reference
+S ChargeItem entered-date date -s ChargeItem-entered-date - enteredDate:dateTime
+S ChargeItem enterer reference -s ChargeItem-enterer Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson enterer:Reference
+S ChargeItem factor-override number -s ChargeItem-factor-override - factorOverride:decimal
+S ChargeItem identifier token -o ChargeItem-identifier - identifier:Identifier
+S ChargeItem occurrence date -s ChargeItem-occurrence - occurrenceDateTime:dateTime occurrencePeriod:Period occurrenceTiming:Timing
+S ChargeItem patient reference -os ChargeItem-patient Patient subject:Reference?Patient
+S ChargeItem performer-actor reference - ChargeItem-performer-actor Practitioner,Organization,CareTeam,Device,Patient,PractitionerRole,RelatedPerson performer.actor:Reference
+S ChargeItem performer-function token - ChargeItem-performer-function - performer.function:CodeableConcept
+S ChargeItem performing-organization reference -s ChargeItem-performing-organization Organization performingOrganization:Reference
+S ChargeItem price-override quantity -s ChargeItem-price-override - priceOverride:Money
+S ChargeItem quantity quantity -s ChargeItem-quantity - quantity:Quantity
+S ChargeItem requesting-organization reference -s ChargeItem-requesting-organization Organization requestingOrganization:Reference
+S ChargeItem service reference - ChargeItem-service Immunization,MedicationDispense,SupplyDelivery,Observation,DiagnosticReport,ImagingStudy,MedicationAdministration,Procedure service:Reference
+S ChargeItem subject reference -os ChargeItem-subject Group,Patient subject:Reference
+S ChargeItemDefinition context token - ChargeItemDefinition-context - useContext.valueCodeableConcept:CodeableConcept
+S ChargeItemDefinition context-quantity quantity - ChargeItemDefinition-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S ChargeItemDefinition context-type token - ChargeItemDefinition-context-type - useContext.code:Coding
+S ChargeItemDefinition context-type-quantity composite - ChargeItemDefinition-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S ChargeItemDefinition context-type-value composite - ChargeItemDefinition-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S ChargeItemDefinition date date -os ChargeItemDefinition-date - date:dateTime
+S ChargeItemDefinition description string -s ChargeItemDefinition-description - description:markdown
+S ChargeItemDefinition effective date -s ChargeItemDefinition-effective - effectivePeriod:Period
+S ChargeItemDefinition identifier token -o ChargeItemDefinition-identifier - identifier:Identifier
+S ChargeItemDefinition jurisdiction token - ChargeItemDefinition-jurisdiction - jurisdiction:CodeableConcept
+S ChargeItemDefinition publisher string -s ChargeItemDefinition-publisher - publisher:string
+S ChargeItemDefinition status token -s ChargeItemDefinition-status - status:code=http://hl7.org/fhir/publication-status
+S ChargeItemDefinition title string -s ChargeItemDefinition-title - title:string
+S ChargeItemDefinition url uri -s ChargeItemDefinition-url - url:uri
+S ChargeItemDefinition version token -s ChargeItemDefinition-version - version:string
+S Claim care-team reference - Claim-care-team Practitioner,Organization,PractitionerRole careTeam.provider:Reference
+S Claim created date -s Claim-created - created:dateTime
+S Claim detail-udi reference - Claim-detail-udi Device item.detail.udi:Reference
+S Claim encounter reference - Claim-encounter Encounter item.encounter:Reference
+S Claim enterer reference -s Claim-enterer Practitioner,PractitionerRole enterer:Reference
+S Claim facility reference -s Claim-facility Location facility:Reference
+S Claim identifier token -o Claim-identifier - identifier:Identifier
+S Claim insurer reference -s Claim-insurer Organization insurer:Reference
+S Claim item-udi reference - Claim-item-udi Device item.udi:Reference
+S Claim patient reference -os Claim-patient Patient patient:Reference
+S Claim payee reference -s Claim-payee Practitioner,Organization,Patient,PractitionerRole,RelatedPerson payee.party:Reference
+S Claim priority token -s Claim-priority - priority:CodeableConcept
+S Claim procedure-udi reference - Claim-procedure-udi Device procedure.udi:Reference
+S Claim provider reference -s Claim-provider Practitioner,Organization,PractitionerRole provider:Reference
+S Claim status token -s Claim-status - status:code=http://hl7.org/fhir/fm-status
+S Claim subdetail-udi reference - Claim-subdetail-udi Device item.detail.subDetail.udi:Reference
+S Claim use token -s Claim-use - use:code=http://hl7.org/fhir/claim-use
+S ClaimResponse created date -s ClaimResponse-created - created:dateTime
+S ClaimResponse disposition string -s ClaimResponse-disposition - disposition:string
+S ClaimResponse identifier token -o ClaimResponse-identifier - identifier:Identifier
+S ClaimResponse insurer reference -s ClaimResponse-insurer Organization insurer:Reference
+S ClaimResponse outcome token -s ClaimResponse-outcome - outcome:code=http://hl7.org/fhir/remittance-outcome
+S ClaimResponse patient reference -os ClaimResponse-patient Patient patient:Reference
+S ClaimResponse payment-date date -s ClaimResponse-payment-date - payment.date:date
+S ClaimResponse request reference -s ClaimResponse-request Claim request:Reference
+S ClaimResponse requestor reference -s ClaimResponse-requestor Practitioner,Organization,PractitionerRole requestor:Reference
+S ClaimResponse status token -s ClaimResponse-status - status:code=http://hl7.org/fhir/fm-status
+S ClaimResponse use token -s ClaimResponse-use - use:code=http://hl7.org/fhir/claim-use
+S ClinicalImpression assessor reference -s ClinicalImpression-assessor Practitioner,PractitionerRole assessor:Reference
+S ClinicalImpression date date -os clinical-date - date:dateTime
+S ClinicalImpression encounter reference -s ClinicalImpression-encounter Encounter encounter:Reference
+S ClinicalImpression finding-code token - ClinicalImpression-finding-code - finding.itemCodeableConcept:CodeableConcept
+S ClinicalImpression finding-ref reference - ClinicalImpression-finding-ref Condition,Observation,Media finding.itemReference:Reference
+S ClinicalImpression identifier token -o ClinicalImpression-identifier - identifier:Identifier
+S ClinicalImpression investigation reference - ClinicalImpression-investigation RiskAssessment,FamilyMemberHistory,Observation,Media,DiagnosticReport,ImagingStudy,QuestionnaireResponse investigation.item:Reference
+S ClinicalImpression patient reference -os clinical-patient Patient subject:Reference?Patient
+S ClinicalImpression previous reference -s ClinicalImpression-previous ClinicalImpression previous:Reference
+S ClinicalImpression problem reference - ClinicalImpression-problem Condition,AllergyIntolerance problem:Reference
+S ClinicalImpression status token -s ClinicalImpression-status - status:code=http://hl7.org/fhir/event-status
+S ClinicalImpression subject reference -os ClinicalImpression-subject Group,Patient subject:Reference
+S ClinicalImpression supporting-info reference - ClinicalImpression-supporting-info * supportingInfo:Reference
+S CodeSystem code token -o CodeSystem-code - concept.code:code
+S CodeSystem content-mode token -s CodeSystem-content-mode - content:code=http://hl7.org/fhir/codesystem-content-mode
+S CodeSystem context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S CodeSystem context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S CodeSystem context-type token - conformance-context-type - useContext.code:Coding
+S CodeSystem context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S CodeSystem context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S CodeSystem date date -os conformance-date - date:dateTime
+S CodeSystem description string -s conformance-description - description:markdown
+S CodeSystem identifier token -o conformance-identifier - identifier:Identifier
+S CodeSystem jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S CodeSystem language token - CodeSystem-language - concept.designation.language:code
+S CodeSystem name string -os conformance-name - name:string
+S CodeSystem publisher string -s conformance-publisher - publisher:string
+S CodeSystem status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S CodeSystem supplements reference -s CodeSystem-supplements CodeSystem supplements:canonical
+S CodeSystem system uri -s CodeSystem-system - url:uri
+S CodeSystem title string -s conformance-title - title:string
+S CodeSystem url uri -s conformance-url - url:uri
+S CodeSystem version token -s conformance-version - version:string
+S Communication based-on reference - Communication-based-on * basedOn:Reference
+S Communication category token -o Communication-category - category:CodeableConcept
+S Communication encounter reference -s Communication-encounter Encounter encounter:Reference
+S Communication identifier token -o Communication-identifier - identifier:Identifier
+S Communication instantiates-canonical reference - Communication-instantiates-canonical Questionnaire,Measure,PlanDefinition,OperationDefinition,ActivityDefinition instantiatesCanonical:canonical
+S Communication instantiates-uri uri - Communication-instantiates-uri - instantiatesUri:uri
+S Communication medium token - Communication-medium - medium:CodeableConcept
+S Communication part-of reference - Communication-part-of * partOf:Reference
+S Communication patient reference -os Communication-patient Patient subject:Reference?Patient
+S Communication received date -s Communication-received - received:dateTime
+S Communication recipient reference - Communication-recipient Practitioner,Group,Organization,CareTeam,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson recipient:Reference
+S Communication sender reference -s Communication-sender Practitioner,Organization,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson sender:Reference
+S Communication sent date -s Communication-sent - sent:dateTime
+S Communication status token -s Communication-status - status:code=http://hl7.org/fhir/event-status
+S Communication subject reference -os Communication-subject Group,Patient subject:Reference
+S CommunicationRequest authored date -s CommunicationRequest-authored - authoredOn:dateTime
+S CommunicationRequest based-on reference - CommunicationRequest-based-on * basedOn:Reference
+S CommunicationRequest category token -o CommunicationRequest-category - category:CodeableConcept
+S CommunicationRequest encounter reference -s CommunicationRequest-encounter Encounter encounter:Reference
+S CommunicationRequest group-identifier token -s CommunicationRequest-group-identifier - groupIdentifier:Identifier
+S CommunicationRequest identifier token -o CommunicationRequest-identifier - identifier:Identifier
+S CommunicationRequest medium token - CommunicationRequest-medium - medium:CodeableConcept
+S CommunicationRequest occurrence date -s CommunicationRequest-occurrence - occurrenceDateTime:dateTime
+S CommunicationRequest patient reference -os CommunicationRequest-patient Patient subject:Reference?Patient
+S CommunicationRequest priority token -s CommunicationRequest-priority - priority:code=http://hl7.org/fhir/request-priority
+S CommunicationRequest recipient reference - CommunicationRequest-recipient Practitioner,Group,Organization,CareTeam,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson recipient:Reference
+S CommunicationRequest replaces reference - CommunicationRequest-replaces CommunicationRequest replaces:Reference
+S CommunicationRequest requester reference -s CommunicationRequest-requester Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson requester:Reference
+S CommunicationRequest sender reference -s CommunicationRequest-sender Practitioner,Organization,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson sender:Reference
+S CommunicationRequest status token -s CommunicationRequest-status - status:code=http://hl7.org/fhir/request-status
+S CommunicationRequest subject reference -os CommunicationRequest-subject Group,Patient subject:Reference
+S CompartmentDefinition code token -os CompartmentDefinition-code - code:code=http://hl7.org/fhir/compartment-type
+S CompartmentDefinition context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S CompartmentDefinition context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S CompartmentDefinition context-type token - conformance-context-type - useContext.code:Coding
+S CompartmentDefinition context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S CompartmentDefinition context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S CompartmentDefinition date date -os conformance-date - date:dateTime
+S CompartmentDefinition description string -s conformance-description - description:markdown
+S CompartmentDefinition name string -os conformance-name - name:string
+S CompartmentDefinition publisher string -s conformance-publisher - publisher:string
+S CompartmentDefinition resource token - CompartmentDefinition-resource - resource.code:code=http://hl7.org/fhir/resource-types
+S CompartmentDefinition status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S CompartmentDefinition url uri -s conformance-url - url:uri
+S CompartmentDefinition version token -s conformance-version - version:string
+S Composition attester reference - Composition-attester Practitioner,Organization,Patient,PractitionerRole,RelatedPerson attester.party:Reference
+S Composition author reference - Composition-author Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson author:Reference
+S Composition category token -o Composition-category - category:CodeableConcept
+S Composition confidentiality token -s Composition-confidentiality - confidentiality:code=http://terminology.hl7.org/CodeSystem/v3-Confidentiality
+S Composition context token - Composition-context - event.code:CodeableConcept
+S Composition date date -os clinical-date - date:dateTime
+S Composition encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S Composition entry reference - Composition-entry * section.entry:Reference
+S Composition identifier token -os clinical-identifier - identifier:Identifier
+S Composition patient reference -os clinical-patient Patient subject:Reference?Patient
+S Composition period date - Composition-period - event.period:Period
+S Composition related-id token - Composition-related-id - relatesTo.targetIdentifier:Identifier
+S Composition related-ref reference - Composition-related-ref Composition relatesTo.targetReference:Reference
+S Composition section token - Composition-section - section.code:CodeableConcept
+S Composition status token -s Composition-status - status:code=http://hl7.org/fhir/composition-status
+S Composition subject reference -os Composition-subject * subject:Reference
+S Composition title string -s Composition-title - title:string
+S Composition type token -s clinical-type - type:CodeableConcept
+S ConceptMap context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S ConceptMap context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S ConceptMap context-type token - conformance-context-type - useContext.code:Coding
+S ConceptMap context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S ConceptMap context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S ConceptMap date date -os conformance-date - date:dateTime
+S ConceptMap dependson uri - ConceptMap-dependson - group.element.target.dependsOn.property:uri
+S ConceptMap description string -s conformance-description - description:markdown
+S ConceptMap identifier token -os conformance-identifier - identifier:Identifier
+S ConceptMap jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S ConceptMap name string -os conformance-name - name:string
+S ConceptMap other reference - ConceptMap-other ConceptMap group.unmapped.url:canonical
+S ConceptMap product uri - ConceptMap-product - group.element.target.product.property:uri
+S ConceptMap publisher string -s conformance-publisher - publisher:string
+S ConceptMap source reference -s ConceptMap-source ValueSet sourceCanonical:canonical
+S ConceptMap source-code token - ConceptMap-source-code - group.element.code:code
+S ConceptMap source-system uri - ConceptMap-source-system - group.source:uri
+S ConceptMap source-uri reference -s ConceptMap-source-uri ValueSet sourceUri:uri
+S ConceptMap status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S ConceptMap target reference -s ConceptMap-target ValueSet targetCanonical:canonical
+S ConceptMap target-code token - ConceptMap-target-code - group.element.target.code:code
+S ConceptMap target-system uri - ConceptMap-target-system - group.target:uri
+S ConceptMap target-uri reference -s ConceptMap-target-uri ValueSet targetUri:uri
+S ConceptMap title string -s conformance-title - title:string
+S ConceptMap url uri -s conformance-url - url:uri
+S ConceptMap version token -s conformance-version - version:string
+S Condition abatement-age quantity -s Condition-abatement-age - abatementAge:Age abatementRange:Range
+S Condition abatement-date date -s Condition-abatement-date - abatementDateTime:dateTime abatementPeriod:Period
+S Condition abatement-string string -s Condition-abatement-string - abatementString:string
+S Condition asserter reference -s Condition-asserter Practitioner,Patient,PractitionerRole,RelatedPerson asserter:Reference
+S Condition body-site token - Condition-body-site - bodySite:CodeableConcept
+S Condition category token -o Condition-category - category:CodeableConcept
+S Condition clinical-status token -s Condition-clinical-status - clinicalStatus:CodeableConcept
+S Condition code token -os clinical-code - code:CodeableConcept
+S Condition encounter reference -s Condition-encounter Encounter encounter:Reference
+S Condition evidence token - Condition-evidence - evidence.code:CodeableConcept
+S Condition evidence-detail reference - Condition-evidence-detail * evidence.detail:Reference
+S Condition identifier token -o clinical-identifier - identifier:Identifier
+S Condition onset-age quantity -s Condition-onset-age - onsetAge:Age onsetRange:Range
+S Condition onset-date date -s Condition-onset-date - onsetDateTime:dateTime onsetPeriod:Period
+S Condition onset-info string -s Condition-onset-info - onsetString:string
+S Condition patient reference -os clinical-patient Patient subject:Reference?Patient
+S Condition recorded-date date -s Condition-recorded-date - recordedDate:dateTime
+S Condition severity token -s Condition-severity - severity:CodeableConcept
+S Condition stage token - Condition-stage - stage.summary:CodeableConcept
+S Condition subject reference -os Condition-subject Group,Patient subject:Reference
+S Condition verification-status token -s Condition-verification-status - verificationStatus:CodeableConcept
+S Consent action token - Consent-action - provision.action:CodeableConcept
+S Consent actor reference - Consent-actor Practitioner,Group,Organization,CareTeam,Device,Patient,PractitionerRole,RelatedPerson provision.actor.reference:Reference
+S Consent category token -o Consent-category - category:CodeableConcept
+S Consent consentor reference - Consent-consentor Practitioner,Organization,Patient,PractitionerRole,RelatedPerson performer:Reference
+S Consent data reference - Consent-data * provision.data.reference:Reference
+S Consent date date -os clinical-date - dateTime:dateTime
+S Consent identifier token -o clinical-identifier - identifier:Identifier
+S Consent organization reference - Consent-organization Organization organization:Reference
+S Consent patient reference -os clinical-patient Patient,Group patient:Reference
+S Consent period date -s Consent-period - provision.period:Period
+S Consent purpose token - Consent-purpose - provision.purpose:Coding
+S Consent scope token -s Consent-scope - scope:CodeableConcept
+S Consent security-label token - Consent-security-label - provision.securityLabel:Coding
+S Consent source-reference reference -s Consent-source-reference Consent,Contract,QuestionnaireResponse,DocumentReference sourceAttachment:Attachment sourceReference:Reference
+S Consent status token -s Consent-status - status:code=http://hl7.org/fhir/consent-state-codes
+S Contract authority reference - Contract-authority Organization authority:Reference
+S Contract domain reference - Contract-domain Location domain:Reference
+S Contract identifier token -o Contract-identifier - identifier:Identifier
+S Contract instantiates uri -s Contract-instantiates - instantiatesUri:uri
+S Contract issued date -s Contract-issued - issued:dateTime
+S Contract patient reference -o Contract-patient Patient subject:Reference?Patient
+S Contract signer reference - Contract-signer Practitioner,Organization,Patient,PractitionerRole,RelatedPerson signer.party:Reference
+S Contract status token -s Contract-status - status:code=http://hl7.org/fhir/contract-status
+S Contract subject reference -o Contract-subject * subject:Reference
+S Contract url uri -s Contract-url - url:uri
+S Coverage beneficiary reference -s Coverage-beneficiary Patient beneficiary:Reference
+S Coverage class-type token - Coverage-class-type - class.type:CodeableConcept
+S Coverage class-value string - Coverage-class-value - class.value:string
+S Coverage dependent string -s Coverage-dependent - dependent:string
+S Coverage identifier token -o Coverage-identifier - identifier:Identifier
+S Coverage patient reference -os Coverage-patient Patient beneficiary:Reference
+S Coverage payor reference - Coverage-payor Organization,Patient,RelatedPerson payor:Reference
+S Coverage policy-holder reference -s Coverage-policy-holder Organization,Patient,RelatedPerson policyHolder:Reference
+S Coverage status token -s Coverage-status - status:code=http://hl7.org/fhir/fm-status
+S Coverage subscriber reference -s Coverage-subscriber Patient,RelatedPerson subscriber:Reference
+S Coverage type token -s Coverage-type - type:CodeableConcept
+S CoverageEligibilityRequest created date -s CoverageEligibilityRequest-created - created:dateTime
+S CoverageEligibilityRequest enterer reference -s CoverageEligibilityRequest-enterer Practitioner,PractitionerRole enterer:Reference
+S CoverageEligibilityRequest facility reference -s CoverageEligibilityRequest-facility Location facility:Reference
+S CoverageEligibilityRequest identifier token -o CoverageEligibilityRequest-identifier - identifier:Identifier
+S CoverageEligibilityRequest patient reference -os CoverageEligibilityRequest-patient Patient patient:Reference
+S CoverageEligibilityRequest provider reference -s CoverageEligibilityRequest-provider Practitioner,Organization,PractitionerRole provider:Reference
+S CoverageEligibilityRequest status token -s CoverageEligibilityRequest-status - status:code=http://hl7.org/fhir/fm-status
+S CoverageEligibilityResponse created date -s CoverageEligibilityResponse-created - created:dateTime
+S CoverageEligibilityResponse disposition string -s CoverageEligibilityResponse-disposition - disposition:string
+S CoverageEligibilityResponse identifier token -o CoverageEligibilityResponse-identifier - identifier:Identifier
+S CoverageEligibilityResponse insurer reference -s CoverageEligibilityResponse-insurer Organization insurer:Reference
+S CoverageEligibilityResponse outcome token -s CoverageEligibilityResponse-outcome - outcome:code=http://hl7.org/fhir/remittance-outcome
+S CoverageEligibilityResponse patient reference -os CoverageEligibilityResponse-patient Patient patient:Reference
+S CoverageEligibilityResponse request reference -s CoverageEligibilityResponse-request CoverageEligibilityRequest request:Reference
+S CoverageEligibilityResponse requestor reference -s CoverageEligibilityResponse-requestor Practitioner,Organization,PractitionerRole requestor:Reference
+S CoverageEligibilityResponse status token -s CoverageEligibilityResponse-status - status:code=http://hl7.org/fhir/fm-status
+S DetectedIssue author reference -s DetectedIssue-author Practitioner,Device,PractitionerRole author:Reference
+S DetectedIssue code token -os DetectedIssue-code - code:CodeableConcept
+S DetectedIssue identified date -s DetectedIssue-identified - identifiedDateTime:dateTime identifiedPeriod:Period
+S DetectedIssue identifier token -o clinical-identifier - identifier:Identifier
+S DetectedIssue implicated reference - DetectedIssue-implicated * implicated:Reference
+S DetectedIssue patient reference -os clinical-patient Patient,Group patient:Reference
+S Device device-name string - Device-device-name - deviceName.name:string type.coding.display:string type.text:string
+S Device din token - device-extensions-Device-din - = extension Device.extension('http://hl7.org/fhir/SearchParameter/device-extensions-Device-din')
+S Device identifier token -o Device-identifier - identifier:Identifier
+S Device location reference -s Device-location Location location:Reference
+S Device manufacturer string -s Device-manufacturer - manufacturer:string
+S Device model string -s Device-model - modelNumber:string
+S Device organization reference -s Device-organization Organization owner:Reference
+S Device patient reference -os Device-patient Patient patient:Reference
+S Device status token -s Device-status - status:code=http://hl7.org/fhir/device-status
+S Device type token -s Device-type - type:CodeableConcept
+S Device udi-carrier string - Device-udi-carrier - udiCarrier.carrierHRF:string
+S Device udi-di string - Device-udi-di - udiCarrier.deviceIdentifier:string
+S Device url uri -s Device-url - url:uri
+S DeviceDefinition identifier token -o DeviceDefinition-identifier - identifier:Identifier
+S DeviceDefinition parent reference -s DeviceDefinition-parent DeviceDefinition parentDevice:Reference
+S DeviceDefinition type token -s DeviceDefinition-type - type:CodeableConcept
+S DeviceMetric category token -os DeviceMetric-category - category:code=http://hl7.org/fhir/metric-category
+S DeviceMetric identifier token -o DeviceMetric-identifier - identifier:Identifier
+S DeviceMetric parent reference -s DeviceMetric-parent Device parent:Reference
+S DeviceMetric source reference -s DeviceMetric-source Device source:Reference
+S DeviceMetric type token -s DeviceMetric-type - type:CodeableConcept
+S DeviceRequest authored-on date -s DeviceRequest-authored-on - authoredOn:dateTime
+S DeviceRequest based-on reference - DeviceRequest-based-on * basedOn:Reference
+S DeviceRequest code token -os clinical-code - codeCodeableConcept:CodeableConcept
+S DeviceRequest device reference -s DeviceRequest-device Device codeReference:Reference
+S DeviceRequest encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S DeviceRequest event-date date -s DeviceRequest-event-date - occurrenceDateTime:dateTime occurrencePeriod:Period
+S DeviceRequest group-identifier token -s DeviceRequest-group-identifier - groupIdentifier:Identifier
+S DeviceRequest identifier token -o clinical-identifier - identifier:Identifier
+S DeviceRequest instantiates-canonical reference - DeviceRequest-instantiates-canonical PlanDefinition,ActivityDefinition instantiatesCanonical:canonical
+S DeviceRequest instantiates-uri uri - DeviceRequest-instantiates-uri - instantiatesUri:uri
+S DeviceRequest insurance reference - DeviceRequest-insurance ClaimResponse,Coverage insurance:Reference
+S DeviceRequest intent token -s DeviceRequest-intent - intent:code=http://hl7.org/fhir/request-intent
+S DeviceRequest patient reference -os clinical-patient Patient subject:Reference?Patient
+S DeviceRequest performer reference -s DeviceRequest-performer Practitioner,Organization,CareTeam,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson performer:Reference
+S DeviceRequest prior-request reference - DeviceRequest-prior-request * priorRequest:Reference
+S DeviceRequest requester reference -s DeviceRequest-requester Practitioner,Organization,Device,PractitionerRole requester:Reference
+S DeviceRequest status token -s DeviceRequest-status - status:code=http://hl7.org/fhir/request-status
+S DeviceRequest subject reference -os DeviceRequest-subject Group,Device,Patient,Location subject:Reference
+S DeviceUseStatement device reference -s DeviceUseStatement-device Device device:Reference
+S DeviceUseStatement identifier token -o DeviceUseStatement-identifier - identifier:Identifier
+S DeviceUseStatement patient reference -os clinical-patient Patient,Group subject:Reference
+S DeviceUseStatement subject reference -os DeviceUseStatement-subject Group,Patient subject:Reference
+S DiagnosticReport assessed-condition reference - diagnosticreport-genetic-DiagnosticReport-assessed-condition - = extension DiagnosticReport.extension('http://hl7.org/fhir/StructureDefinition/DiagnosticReport-geneticsAssessedCondition')
+S DiagnosticReport based-on reference - DiagnosticReport-based-on CarePlan,MedicationRequest,NutritionOrder,ServiceRequest,ImmunizationRecommendation basedOn:Reference
+S DiagnosticReport category token -o DiagnosticReport-category - category:CodeableConcept
+S DiagnosticReport code token -os clinical-code - code:CodeableConcept
+S DiagnosticReport conclusion token - DiagnosticReport-conclusion - conclusionCode:CodeableConcept
+S DiagnosticReport date date -os clinical-date - effectiveDateTime:dateTime effectivePeriod:Period
+S DiagnosticReport encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S DiagnosticReport identifier token -o clinical-identifier - identifier:Identifier
+S DiagnosticReport issued date -s DiagnosticReport-issued - issued:instant
+S DiagnosticReport media reference - DiagnosticReport-media Media media.link:Reference
+S DiagnosticReport patient reference -os clinical-patient Patient subject:Reference?Patient
+S DiagnosticReport performer reference - DiagnosticReport-performer Practitioner,Organization,CareTeam,PractitionerRole performer:Reference
+S DiagnosticReport result reference - DiagnosticReport-result Observation result:Reference
+S DiagnosticReport results-interpreter reference - DiagnosticReport-results-interpreter Practitioner,Organization,CareTeam,PractitionerRole resultsInterpreter:Reference
+S DiagnosticReport specimen reference - DiagnosticReport-specimen Specimen specimen:Reference
+S DiagnosticReport status token -s DiagnosticReport-status - status:code=http://hl7.org/fhir/diagnostic-report-status
+S DiagnosticReport subject reference -os DiagnosticReport-subject Group,Device,Patient,Location subject:Reference
+S DocumentManifest author reference - DocumentManifest-author Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson author:Reference
+S DocumentManifest created date -s DocumentManifest-created - created:dateTime
+S DocumentManifest description string -s DocumentManifest-description - description:string
+S DocumentManifest identifier token -o clinical-identifier - masterIdentifier:Identifier identifier:Identifier
+S DocumentManifest item reference - DocumentManifest-item * content:Reference
+S DocumentManifest patient reference -os clinical-patient Patient subject:Reference?Patient
+S DocumentManifest recipient reference - DocumentManifest-recipient Practitioner,Organization,Patient,PractitionerRole,RelatedPerson recipient:Reference
+S DocumentManifest related-id token - DocumentManifest-related-id - related.identifier:Identifier
+S DocumentManifest related-ref reference - DocumentManifest-related-ref * related.ref:Reference
+S DocumentManifest source uri -s DocumentManifest-source - source:uri
+S DocumentManifest status token -s DocumentManifest-status - status:code=http://hl7.org/fhir/document-reference-status
+S DocumentManifest subject reference -os DocumentManifest-subject Practitioner,Group,Device,Patient subject:Reference
+S DocumentManifest type token -s clinical-type - type:CodeableConcept
+S DocumentReference authenticator reference -s DocumentReference-authenticator Practitioner,Organization,PractitionerRole authenticator:Reference
+S DocumentReference author reference - DocumentReference-author Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson author:Reference
+S DocumentReference category token -o DocumentReference-category - category:CodeableConcept
+S DocumentReference contenttype token - DocumentReference-contenttype - content.attachment.contentType:code
+S DocumentReference custodian reference -s DocumentReference-custodian Organization custodian:Reference
+S DocumentReference date date -os DocumentReference-date - date:instant
+S DocumentReference description string -s DocumentReference-description - description:string
+S DocumentReference encounter reference - clinical-encounter Encounter,EpisodeOfCare context.encounter:Reference
+S DocumentReference event token - DocumentReference-event - context.event:CodeableConcept
+S DocumentReference facility token -s DocumentReference-facility - context.facilityType:CodeableConcept
+S DocumentReference format token - DocumentReference-format - content.format:Coding
+S DocumentReference identifier token -o clinical-identifier - masterIdentifier:Identifier identifier:Identifier
+S DocumentReference language token - DocumentReference-language - content.attachment.language:code
+S DocumentReference location uri - DocumentReference-location - content.attachment.url:url
+S DocumentReference patient reference -os clinical-patient Patient subject:Reference?Patient
+S DocumentReference period date -s DocumentReference-period - context.period:Period
+S DocumentReference related reference - DocumentReference-related * context.related:Reference
+S DocumentReference relatesto reference - DocumentReference-relatesto DocumentReference relatesTo.target:Reference
+S DocumentReference relation token - DocumentReference-relation - relatesTo.code:code=http://hl7.org/fhir/document-relationship-type
+S DocumentReference relationship composite - DocumentReference-relationship - relatesTo:Element
+P token relation code:code=http://hl7.org/fhir/document-relationship-type
+P reference relatesto target:Reference
+S DocumentReference security-label token - DocumentReference-security-label - securityLabel:CodeableConcept
+S DocumentReference setting token -s DocumentReference-setting - context.practiceSetting:CodeableConcept
+S DocumentReference status token -s DocumentReference-status - status:code=http://hl7.org/fhir/document-reference-status
+S DocumentReference subject reference -os DocumentReference-subject Practitioner,Group,Device,Patient subject:Reference
+S DocumentReference type token -s clinical-type - type:CodeableConcept
+S EffectEvidenceSynthesis context token - EffectEvidenceSynthesis-context - useContext.valueCodeableConcept:CodeableConcept
+S EffectEvidenceSynthesis context-quantity quantity - EffectEvidenceSynthesis-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S EffectEvidenceSynthesis context-type token - EffectEvidenceSynthesis-context-type - useContext.code:Coding
+S EffectEvidenceSynthesis context-type-quantity composite - EffectEvidenceSynthesis-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S EffectEvidenceSynthesis context-type-value composite - EffectEvidenceSynthesis-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S EffectEvidenceSynthesis date date -os EffectEvidenceSynthesis-date - date:dateTime
+S EffectEvidenceSynthesis description string -s EffectEvidenceSynthesis-description - description:markdown
+S EffectEvidenceSynthesis effective date -s EffectEvidenceSynthesis-effective - effectivePeriod:Period
+S EffectEvidenceSynthesis identifier token -o EffectEvidenceSynthesis-identifier - identifier:Identifier
+S EffectEvidenceSynthesis jurisdiction token - EffectEvidenceSynthesis-jurisdiction - jurisdiction:CodeableConcept
+S EffectEvidenceSynthesis name string -os EffectEvidenceSynthesis-name - name:string
+S EffectEvidenceSynthesis publisher string -s EffectEvidenceSynthesis-publisher - publisher:string
+S EffectEvidenceSynthesis status token -s EffectEvidenceSynthesis-status - status:code=http://hl7.org/fhir/publication-status
+S EffectEvidenceSynthesis title string -s EffectEvidenceSynthesis-title - title:string
+S EffectEvidenceSynthesis url uri -s EffectEvidenceSynthesis-url - url:uri
+S EffectEvidenceSynthesis version token -s EffectEvidenceSynthesis-version - version:string
+S Encounter account reference - Encounter-account Account account:Reference
+S Encounter appointment reference - Encounter-appointment Appointment appointment:Reference
+S Encounter based-on reference - Encounter-based-on ServiceRequest basedOn:Reference
+S Encounter class token -s Encounter-class - class:Coding
+S Encounter date date -os clinical-date - period:Period
+S Encounter diagnosis reference - Encounter-diagnosis Condition,Procedure diagnosis.condition:Reference
+S Encounter episode-of-care reference - Encounter-episode-of-care EpisodeOfCare episodeOfCare:Reference
+S Encounter identifier token -o clinical-identifier - identifier:Identifier
+S Encounter length quantity -s Encounter-length - length:Duration
+S Encounter location reference - Encounter-location Location location.location:Reference
+S Encounter location-period date - Encounter-location-period - location.period:Period
+S Encounter part-of reference -s Encounter-part-of Encounter partOf:Reference
+S Encounter participant reference - Encounter-participant Practitioner,PractitionerRole,RelatedPerson participant.individual:Reference
+S Encounter participant-type token - Encounter-participant-type - participant.type:CodeableConcept
+S Encounter patient reference -os clinical-patient Patient subject:Reference?Patient
+S Encounter practitioner reference -o Encounter-practitioner Practitioner participant.individual:Reference?Practitioner
+S Encounter reason-code token - Encounter-reason-code - reasonCode:CodeableConcept
+S Encounter reason-reference reference - Encounter-reason-reference Condition,Observation,Procedure,ImmunizationRecommendation reasonReference:Reference
+S Encounter service-provider reference -s Encounter-service-provider Organization serviceProvider:Reference
+S Encounter special-arrangement token - Encounter-special-arrangement - hospitalization.specialArrangement:CodeableConcept
+S Encounter status token -s Encounter-status - status:code=http://hl7.org/fhir/encounter-status
+S Encounter subject reference -os Encounter-subject Group,Patient subject:Reference
+S Encounter type token - clinical-type - type:CodeableConcept
+S Endpoint connection-type token -os Endpoint-connection-type - connectionType:Coding
+S Endpoint identifier token -o Endpoint-identifier - identifier:Identifier
+S Endpoint name string -os Endpoint-name - name:string
+S Endpoint organization reference -os Endpoint-organization Organization managingOrganization:Reference
+S Endpoint payload-type token -o Endpoint-payload-type - payloadType:CodeableConcept
+S Endpoint status token -os Endpoint-status - status:code=http://hl7.org/fhir/endpoint-status
+S EnrollmentRequest identifier token -o EnrollmentRequest-identifier - identifier:Identifier
+S EnrollmentRequest patient reference -os EnrollmentRequest-patient Patient candidate:Reference
+S EnrollmentRequest status token -s EnrollmentRequest-status - status:code=http://hl7.org/fhir/fm-status
+S EnrollmentRequest subject reference -os EnrollmentRequest-subject Patient candidate:Reference
+S EnrollmentResponse identifier token -o EnrollmentResponse-identifier - identifier:Identifier
+S EnrollmentResponse request reference -s EnrollmentResponse-request EnrollmentRequest request:Reference
+S EnrollmentResponse status token -s EnrollmentResponse-status - status:code=http://hl7.org/fhir/fm-status
+S EpisodeOfCare care-manager reference -s EpisodeOfCare-care-manager Practitioner careManager:Reference?Practitioner
+S EpisodeOfCare condition reference - EpisodeOfCare-condition Condition diagnosis.condition:Reference
+S EpisodeOfCare date date -os clinical-date - period:Period
+S EpisodeOfCare identifier token -o clinical-identifier - identifier:Identifier
+S EpisodeOfCare incoming-referral reference - EpisodeOfCare-incoming-referral ServiceRequest referralRequest:Reference
+S EpisodeOfCare organization reference -s EpisodeOfCare-organization Organization managingOrganization:Reference
+S EpisodeOfCare patient reference -os clinical-patient Patient,Group patient:Reference
+S EpisodeOfCare status token -s EpisodeOfCare-status - status:code=http://hl7.org/fhir/episode-of-care-status
+S EpisodeOfCare type token - clinical-type - type:CodeableConcept
+S EventDefinition composed-of reference - EventDefinition-composed-of * = relatedArtifact EventDefinition.relatedArtifact.where(type='composed-of').resource
+S EventDefinition context token - EventDefinition-context - useContext.valueCodeableConcept:CodeableConcept
+S EventDefinition context-quantity quantity - EventDefinition-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S EventDefinition context-type token - EventDefinition-context-type - useContext.code:Coding
+S EventDefinition context-type-quantity composite - EventDefinition-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S EventDefinition context-type-value composite - EventDefinition-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S EventDefinition date date -os EventDefinition-date - date:dateTime
+S EventDefinition depends-on reference - EventDefinition-depends-on * = relatedArtifact EventDefinition.relatedArtifact.where(type='depends-on').resource
+S EventDefinition derived-from reference - EventDefinition-derived-from * = relatedArtifact EventDefinition.relatedArtifact.where(type='derived-from').resource
+S EventDefinition description string -s EventDefinition-description - description:markdown
+S EventDefinition effective date -s EventDefinition-effective - effectivePeriod:Period
+S EventDefinition identifier token -o EventDefinition-identifier - identifier:Identifier
+S EventDefinition jurisdiction token - EventDefinition-jurisdiction - jurisdiction:CodeableConcept
+S EventDefinition name string -os EventDefinition-name - name:string
+S EventDefinition predecessor reference - EventDefinition-predecessor * = relatedArtifact EventDefinition.relatedArtifact.where(type='predecessor').resource
+S EventDefinition publisher string -s EventDefinition-publisher - publisher:string
+S EventDefinition status token -s EventDefinition-status - status:code=http://hl7.org/fhir/publication-status
+S EventDefinition successor reference - EventDefinition-successor * = relatedArtifact EventDefinition.relatedArtifact.where(type='successor').resource
+S EventDefinition title string -s EventDefinition-title - title:string
+S EventDefinition topic token - EventDefinition-topic - topic:CodeableConcept
+S EventDefinition url uri -s EventDefinition-url - url:uri
+S EventDefinition version token -s EventDefinition-version - version:string
+S Evidence composed-of reference - Evidence-composed-of * = relatedArtifact Evidence.relatedArtifact.where(type='composed-of').resource
+S Evidence context token - Evidence-context - useContext.valueCodeableConcept:CodeableConcept
+S Evidence context-quantity quantity - Evidence-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S Evidence context-type token - Evidence-context-type - useContext.code:Coding
+S Evidence context-type-quantity composite - Evidence-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S Evidence context-type-value composite - Evidence-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S Evidence date date -os Evidence-date - date:dateTime
+S Evidence depends-on reference - Evidence-depends-on * = relatedArtifact Evidence.relatedArtifact.where(type='depends-on').resource
+S Evidence derived-from reference - Evidence-derived-from * = relatedArtifact Evidence.relatedArtifact.where(type='derived-from').resource
+S Evidence description string -s Evidence-description - description:markdown
+S Evidence effective date -s Evidence-effective - effectivePeriod:Period
+S Evidence identifier token -o Evidence-identifier - identifier:Identifier
+S Evidence jurisdiction token - Evidence-jurisdiction - jurisdiction:CodeableConcept
+S Evidence name string -os Evidence-name - name:string
+S Evidence predecessor reference - Evidence-predecessor * = relatedArtifact Evidence.relatedArtifact.where(type='predecessor').resource
+S Evidence publisher string -s Evidence-publisher - publisher:string
+S Evidence status token -s Evidence-status - status:code=http://hl7.org/fhir/publication-status
+S Evidence successor reference - Evidence-successor * = relatedArtifact Evidence.relatedArtifact.where(type='successor').resource
+S Evidence title string -s Evidence-title - title:string
+S Evidence topic token - Evidence-topic - topic:CodeableConcept
+S Evidence url uri -s Evidence-url - url:uri
+S Evidence version token -s Evidence-version - version:string
+S EvidenceVariable composed-of reference - EvidenceVariable-composed-of * = relatedArtifact EvidenceVariable.relatedArtifact.where(type='composed-of').resource
+S EvidenceVariable context token - EvidenceVariable-context - useContext.valueCodeableConcept:CodeableConcept
+S EvidenceVariable context-quantity quantity - EvidenceVariable-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S EvidenceVariable context-type token - EvidenceVariable-context-type - useContext.code:Coding
+S EvidenceVariable context-type-quantity composite - EvidenceVariable-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S EvidenceVariable context-type-value composite - EvidenceVariable-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S EvidenceVariable date date -os EvidenceVariable-date - date:dateTime
+S EvidenceVariable depends-on reference - EvidenceVariable-depends-on * = relatedArtifact EvidenceVariable.relatedArtifact.where(type='depends-on').resource
+S EvidenceVariable derived-from reference - EvidenceVariable-derived-from * = relatedArtifact EvidenceVariable.relatedArtifact.where(type='derived-from').resource
+S EvidenceVariable description string -s EvidenceVariable-description - description:markdown
+S EvidenceVariable effective date -s EvidenceVariable-effective - effectivePeriod:Period
+S EvidenceVariable identifier token -o EvidenceVariable-identifier - identifier:Identifier
+S EvidenceVariable jurisdiction token - EvidenceVariable-jurisdiction - jurisdiction:CodeableConcept
+S EvidenceVariable name string -os EvidenceVariable-name - name:string
+S EvidenceVariable predecessor reference - EvidenceVariable-predecessor * = relatedArtifact EvidenceVariable.relatedArtifact.where(type='predecessor').resource
+S EvidenceVariable publisher string -s EvidenceVariable-publisher - publisher:string
+S EvidenceVariable status token -s EvidenceVariable-status - status:code=http://hl7.org/fhir/publication-status
+S EvidenceVariable successor reference - EvidenceVariable-successor * = relatedArtifact EvidenceVariable.relatedArtifact.where(type='successor').resource
+S EvidenceVariable title string -s EvidenceVariable-title - title:string
+S EvidenceVariable topic token - EvidenceVariable-topic - topic:CodeableConcept
+S EvidenceVariable url uri -s EvidenceVariable-url - url:uri
+S EvidenceVariable version token -s EvidenceVariable-version - version:string
+S ExampleScenario context token - ExampleScenario-context - useContext.valueCodeableConcept:CodeableConcept
+S ExampleScenario context-quantity quantity - ExampleScenario-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S ExampleScenario context-type token - ExampleScenario-context-type - useContext.code:Coding
+S ExampleScenario context-type-quantity composite - ExampleScenario-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S ExampleScenario context-type-value composite - ExampleScenario-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S ExampleScenario date date -os ExampleScenario-date - date:dateTime
+S ExampleScenario identifier token -o ExampleScenario-identifier - identifier:Identifier
+S ExampleScenario jurisdiction token - ExampleScenario-jurisdiction - jurisdiction:CodeableConcept
+S ExampleScenario name string -os ExampleScenario-name - name:string
+S ExampleScenario publisher string -s ExampleScenario-publisher - publisher:string
+S ExampleScenario status token -s ExampleScenario-status - status:code=http://hl7.org/fhir/publication-status
+S ExampleScenario url uri -s ExampleScenario-url - url:uri
+S ExampleScenario version token -s ExampleScenario-version - version:string
+S ExplanationOfBenefit care-team reference - ExplanationOfBenefit-care-team Practitioner,Organization,PractitionerRole careTeam.provider:Reference
+S ExplanationOfBenefit claim reference -s ExplanationOfBenefit-claim Claim claim:Reference
+S ExplanationOfBenefit coverage reference - ExplanationOfBenefit-coverage Coverage insurance.coverage:Reference
+S ExplanationOfBenefit created date -s ExplanationOfBenefit-created - created:dateTime
+S ExplanationOfBenefit detail-udi reference - ExplanationOfBenefit-detail-udi Device item.detail.udi:Reference
+S ExplanationOfBenefit disposition string -s ExplanationOfBenefit-disposition - disposition:string
+S ExplanationOfBenefit encounter reference - ExplanationOfBenefit-encounter Encounter item.encounter:Reference
+S ExplanationOfBenefit enterer reference -s ExplanationOfBenefit-enterer Practitioner,PractitionerRole enterer:Reference
+S ExplanationOfBenefit facility reference -s ExplanationOfBenefit-facility Location facility:Reference
+S ExplanationOfBenefit identifier token -o ExplanationOfBenefit-identifier - identifier:Identifier
+S ExplanationOfBenefit item-udi reference - ExplanationOfBenefit-item-udi Device item.udi:Reference
+S ExplanationOfBenefit patient reference -os ExplanationOfBenefit-patient Patient patient:Reference
+S ExplanationOfBenefit payee reference -s ExplanationOfBenefit-payee Practitioner,Organization,Patient,PractitionerRole,RelatedPerson payee.party:Reference
+S ExplanationOfBenefit procedure-udi reference - ExplanationOfBenefit-procedure-udi Device procedure.udi:Reference
+S ExplanationOfBenefit provider reference -s ExplanationOfBenefit-provider Practitioner,Organization,PractitionerRole provider:Reference
+S ExplanationOfBenefit status token -s ExplanationOfBenefit-status - status:code=http://hl7.org/fhir/explanationofbenefit-status
+S ExplanationOfBenefit subdetail-udi reference - ExplanationOfBenefit-subdetail-udi Device item.detail.subDetail.udi:Reference
+S FamilyMemberHistory code token -o clinical-code - condition.code:CodeableConcept
+S FamilyMemberHistory date date -os clinical-date - date:dateTime
+S FamilyMemberHistory identifier token -o clinical-identifier - identifier:Identifier
+S FamilyMemberHistory instantiates-canonical reference - FamilyMemberHistory-instantiates-canonical Questionnaire,Measure,PlanDefinition,OperationDefinition,ActivityDefinition instantiatesCanonical:canonical
+S FamilyMemberHistory instantiates-uri uri - FamilyMemberHistory-instantiates-uri - instantiatesUri:uri
+S FamilyMemberHistory patient reference -os clinical-patient Patient,Group patient:Reference
+S FamilyMemberHistory relationship token -s FamilyMemberHistory-relationship - relationship:CodeableConcept
+S FamilyMemberHistory sex token -s FamilyMemberHistory-sex - sex:CodeableConcept
+S FamilyMemberHistory status token -s FamilyMemberHistory-status - status:code=http://hl7.org/fhir/history-status
+S Flag author reference -s Flag-author Practitioner,Organization,Device,Patient,PractitionerRole author:Reference
+S Flag date date -os clinical-date - period:Period
+S Flag encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S Flag identifier token -o Flag-identifier - identifier:Identifier
+S Flag patient reference -os clinical-patient Patient subject:Reference?Patient
+S Flag subject reference -os Flag-subject Practitioner,Group,Organization,Medication,Patient,PlanDefinition,Procedure,Location subject:Reference
+S Goal achievement-status token -s Goal-achievement-status - achievementStatus:CodeableConcept
+S Goal category token -o Goal-category - category:CodeableConcept
+S Goal identifier token -o clinical-identifier - identifier:Identifier
+S Goal lifecycle-status token -s Goal-lifecycle-status - lifecycleStatus:code=http://hl7.org/fhir/goal-status
+S Goal patient reference -os clinical-patient Patient subject:Reference?Patient
+S Goal start-date date -s Goal-start-date - startDate:date
+S Goal subject reference -os Goal-subject Group,Organization,Patient subject:Reference
+S Goal target-date date - Goal-target-date - target.dueDate:date
+S GraphDefinition context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S GraphDefinition context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S GraphDefinition context-type token - conformance-context-type - useContext.code:Coding
+S GraphDefinition context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S GraphDefinition context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S GraphDefinition date date -os conformance-date - date:dateTime
+S GraphDefinition description string -s conformance-description - description:markdown
+S GraphDefinition jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S GraphDefinition name string -os conformance-name - name:string
+S GraphDefinition publisher string -s conformance-publisher - publisher:string
+S GraphDefinition start token -s GraphDefinition-start - start:code=http://hl7.org/fhir/resource-types
+S GraphDefinition status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S GraphDefinition url uri -s conformance-url - url:uri
+S GraphDefinition version token -s conformance-version - version:string
+S Group actual token -s Group-actual - actual:boolean
+S Group characteristic token - Group-characteristic - characteristic.code:CodeableConcept
+S Group characteristic-value composite - Group-characteristic-value - characteristic:Element
+P token characteristic code:CodeableConcept
+P token value valueCodeableConcept:CodeableConcept valueBoolean:boolean valueQuantity:Quantity valueRange:Range valueReference:Reference
+S Group code token -os Group-code - code:CodeableConcept
+S Group exclude token - Group-exclude - characteristic.exclude:boolean
+S Group identifier token -o Group-identifier - identifier:Identifier
+S Group managing-entity reference -s Group-managing-entity Practitioner,Organization,PractitionerRole,RelatedPerson managingEntity:Reference
+S Group member reference - Group-member Practitioner,Group,Device,Medication,Patient,Substance,PractitionerRole member.entity:Reference
+S Group type token -s Group-type - type:code=http://hl7.org/fhir/group-type
+S Group value token - Group-value - characteristic.valueCodeableConcept:CodeableConcept characteristic.valueBoolean:boolean
+S GuidanceResponse identifier token -o GuidanceResponse-identifier - identifier:Identifier
+S GuidanceResponse patient reference -os GuidanceResponse-patient Patient subject:Reference?Patient
+S GuidanceResponse request token -s GuidanceResponse-request - requestIdentifier:Identifier
+S GuidanceResponse subject reference -os GuidanceResponse-subject Group,Patient subject:Reference
+S HealthcareService active token -s HealthcareService-active - active:boolean
+S HealthcareService characteristic token - HealthcareService-characteristic - characteristic:CodeableConcept
+S HealthcareService coverage-area reference - HealthcareService-coverage-area Location coverageArea:Reference
+S HealthcareService endpoint reference - HealthcareService-endpoint Endpoint endpoint:Reference
+S HealthcareService identifier token -o HealthcareService-identifier - identifier:Identifier
+S HealthcareService location reference - HealthcareService-location Location location:Reference
+S HealthcareService name string -os HealthcareService-name - name:string
+S HealthcareService organization reference -s HealthcareService-organization Organization providedBy:Reference
+S HealthcareService program token - HealthcareService-program - program:CodeableConcept
+S HealthcareService service-category token - HealthcareService-service-category - category:CodeableConcept
+S HealthcareService service-type token - HealthcareService-service-type - type:CodeableConcept
+S HealthcareService specialty token - HealthcareService-specialty - specialty:CodeableConcept
+S ImagingStudy basedon reference - ImagingStudy-basedon Appointment,AppointmentResponse,CarePlan,Task,ServiceRequest basedOn:Reference
+S ImagingStudy bodysite token - ImagingStudy-bodysite - series.bodySite:Coding
+S ImagingStudy dicom-class token - ImagingStudy-dicom-class - series.instance.sopClass:Coding
+S ImagingStudy encounter reference -s ImagingStudy-encounter Encounter encounter:Reference
+S ImagingStudy endpoint reference - ImagingStudy-endpoint Endpoint endpoint:Reference series.endpoint:Reference
+S ImagingStudy identifier token -o clinical-identifier - identifier:Identifier
+S ImagingStudy instance token - ImagingStudy-instance - series.instance.uid:id
+S ImagingStudy interpreter reference - ImagingStudy-interpreter Practitioner,PractitionerRole interpreter:Reference
+S ImagingStudy modality token - ImagingStudy-modality - series.modality:Coding
+S ImagingStudy patient reference -os clinical-patient Patient subject:Reference?Patient
+S ImagingStudy performer reference - ImagingStudy-performer Practitioner,Organization,CareTeam,Device,Patient,PractitionerRole,RelatedPerson series.performer.actor:Reference
+S ImagingStudy reason token - ImagingStudy-reason - reasonCode:CodeableConcept
+S ImagingStudy referrer reference -s ImagingStudy-referrer Practitioner,PractitionerRole referrer:Reference
+S ImagingStudy series token - ImagingStudy-series - series.uid:id
+S ImagingStudy started date -s ImagingStudy-started - started:dateTime
+S ImagingStudy status token -s ImagingStudy-status - status:code=http://hl7.org/fhir/imagingstudy-status
+S ImagingStudy subject reference -os ImagingStudy-subject Group,Device,Patient subject:Reference
+S Immunization date date -os clinical-date - occurrenceDateTime:dateTime occurrenceString:string
+S Immunization identifier token -o clinical-identifier - identifier:Identifier
+S Immunization location reference -s Immunization-location Location location:Reference
+S Immunization lot-number string -s Immunization-lot-number - lotNumber:string
+S Immunization manufacturer reference -s Immunization-manufacturer Organization manufacturer:Reference
+S Immunization patient reference -os clinical-patient Patient,Group patient:Reference
+S Immunization performer reference - Immunization-performer Practitioner,Organization,PractitionerRole performer.actor:Reference
+S Immunization reaction reference - Immunization-reaction Observation reaction.detail:Reference
+S Immunization reaction-date date - Immunization-reaction-date - reaction.date:dateTime
+S Immunization reason-code token - Immunization-reason-code - reasonCode:CodeableConcept
+S Immunization reason-reference reference - Immunization-reason-reference Condition,Observation,DiagnosticReport reasonReference:Reference
+S Immunization series string - Immunization-series - protocolApplied.series:string
+S Immunization status token -s Immunization-status - status:code=http://hl7.org/fhir/event-status
+S Immunization status-reason token -s Immunization-status-reason - statusReason:CodeableConcept
+S Immunization target-disease token - Immunization-target-disease - protocolApplied.targetDisease:CodeableConcept
+S Immunization vaccine-code token -s Immunization-vaccine-code - vaccineCode:CodeableConcept
+S ImmunizationEvaluation date date -os ImmunizationEvaluation-date - date:dateTime
+S ImmunizationEvaluation dose-status token -s ImmunizationEvaluation-dose-status - doseStatus:CodeableConcept
+S ImmunizationEvaluation identifier token -o ImmunizationEvaluation-identifier - identifier:Identifier
+S ImmunizationEvaluation immunization-event reference -s ImmunizationEvaluation-immunization-event Immunization immunizationEvent:Reference
+S ImmunizationEvaluation patient reference -os ImmunizationEvaluation-patient Patient patient:Reference
+S ImmunizationEvaluation status token -s ImmunizationEvaluation-status - status:code=http://terminology.hl7.org/CodeSystem/medication-admin-status
+S ImmunizationEvaluation target-disease token -s ImmunizationEvaluation-target-disease - targetDisease:CodeableConcept
+S ImmunizationRecommendation date date -os ImmunizationRecommendation-date - date:dateTime
+S ImmunizationRecommendation identifier token -o ImmunizationRecommendation-identifier - identifier:Identifier
+S ImmunizationRecommendation information reference - ImmunizationRecommendation-information * recommendation.supportingPatientInformation:Reference
+S ImmunizationRecommendation patient reference -os ImmunizationRecommendation-patient Patient patient:Reference
+S ImmunizationRecommendation status token - ImmunizationRecommendation-status - recommendation.forecastStatus:CodeableConcept
+S ImmunizationRecommendation support reference - ImmunizationRecommendation-support Immunization,ImmunizationEvaluation recommendation.supportingImmunization:Reference
+S ImmunizationRecommendation target-disease token - ImmunizationRecommendation-target-disease - recommendation.targetDisease:CodeableConcept
+S ImmunizationRecommendation vaccine-type token - ImmunizationRecommendation-vaccine-type - recommendation.vaccineCode:CodeableConcept
+S ImplementationGuide context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S ImplementationGuide context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S ImplementationGuide context-type token - conformance-context-type - useContext.code:Coding
+S ImplementationGuide context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S ImplementationGuide context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S ImplementationGuide date date -os conformance-date - date:dateTime
+S ImplementationGuide depends-on reference - ImplementationGuide-depends-on ImplementationGuide dependsOn.uri:canonical
+S ImplementationGuide description string -s conformance-description - description:markdown
+S ImplementationGuide experimental token -s ImplementationGuide-experimental - experimental:boolean
+S ImplementationGuide global reference - ImplementationGuide-global StructureDefinition global.profile:canonical
+S ImplementationGuide jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S ImplementationGuide name string -os conformance-name - name:string
+S ImplementationGuide publisher string -s conformance-publisher - publisher:string
+S ImplementationGuide resource reference - ImplementationGuide-resource * definition.resource.reference:Reference
+S ImplementationGuide status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S ImplementationGuide title string -s conformance-title - title:string
+S ImplementationGuide url uri -s conformance-url - url:uri
+S ImplementationGuide version token -s conformance-version - version:string
+S InsurancePlan address string - InsurancePlan-address - contact.address:Address
+S InsurancePlan address-city string - InsurancePlan-address-city - contact.address.city:string
+S InsurancePlan address-country string - InsurancePlan-address-country - contact.address.country:string
+S InsurancePlan address-postalcode string - InsurancePlan-address-postalcode - contact.address.postalCode:string
+S InsurancePlan address-state string - InsurancePlan-address-state - contact.address.state:string
+S InsurancePlan address-use token - InsurancePlan-address-use - contact.address.use:code=http://hl7.org/fhir/address-use
+S InsurancePlan administered-by reference -s InsurancePlan-administered-by Organization administeredBy:Reference
+S InsurancePlan endpoint reference - InsurancePlan-endpoint Endpoint endpoint:Reference
+S InsurancePlan identifier token -o InsurancePlan-identifier - identifier:Identifier
+S InsurancePlan name string -o InsurancePlan-name - name:string alias:string
+S InsurancePlan owned-by reference -s InsurancePlan-owned-by Organization ownedBy:Reference
+S InsurancePlan phonetic string -s InsurancePlan-phonetic - name:string
+S InsurancePlan status token -s InsurancePlan-status - status:code=http://hl7.org/fhir/publication-status
+S InsurancePlan type token - InsurancePlan-type - type:CodeableConcept
+S Invoice account reference -s Invoice-account Account account:Reference
+S Invoice date date -os Invoice-date - date:dateTime
+S Invoice identifier token -o Invoice-identifier - identifier:Identifier
+S Invoice issuer reference -s Invoice-issuer Organization issuer:Reference
+S Invoice participant reference - Invoice-participant Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson participant.actor:Reference
+S Invoice participant-role token - Invoice-participant-role - participant.role:CodeableConcept
+S Invoice patient reference -os Invoice-patient Patient subject:Reference?Patient
+S Invoice recipient reference -s Invoice-recipient Organization,Patient,RelatedPerson recipient:Reference
+S Invoice status token -s Invoice-status - status:code=http://hl7.org/fhir/invoice-status
+S Invoice subject reference -os Invoice-subject Group,Patient subject:Reference
+S Invoice totalgross quantity -s Invoice-totalgross - totalGross:Money
+S Invoice totalnet quantity -s Invoice-totalnet - totalNet:Money
+S Invoice type token -s Invoice-type - type:CodeableConcept
+S Library composed-of reference - Library-composed-of * = relatedArtifact Library.relatedArtifact.where(type='composed-of').resource
+S Library content-type token - Library-content-type - content.contentType:code
+S Library context token - Library-context - useContext.valueCodeableConcept:CodeableConcept
+S Library context-quantity quantity - Library-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S Library context-type token - Library-context-type - useContext.code:Coding
+S Library context-type-quantity composite - Library-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S Library context-type-value composite - Library-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S Library date date -os Library-date - date:dateTime
+S Library depends-on reference - Library-depends-on * = relatedArtifact Library.relatedArtifact.where(type='depends-on').resource
+S Library derived-from reference - Library-derived-from * = relatedArtifact Library.relatedArtifact.where(type='derived-from').resource
+S Library description string -s Library-description - description:markdown
+S Library effective date -s Library-effective - effectivePeriod:Period
+S Library identifier token -o Library-identifier - identifier:Identifier
+S Library jurisdiction token - Library-jurisdiction - jurisdiction:CodeableConcept
+S Library name string -os Library-name - name:string
+S Library predecessor reference - Library-predecessor * = relatedArtifact Library.relatedArtifact.where(type='predecessor').resource
+S Library publisher string -s Library-publisher - publisher:string
+S Library status token -s Library-status - status:code=http://hl7.org/fhir/publication-status
+S Library successor reference - Library-successor * = relatedArtifact Library.relatedArtifact.where(type='successor').resource
+S Library title string -s Library-title - title:string
+S Library topic token - Library-topic - topic:CodeableConcept
+S Library type token -s Library-type - type:CodeableConcept
+S Library url uri -s Library-url - url:uri
+S Library version token -s Library-version - version:string
+S Linkage author reference -s Linkage-author Practitioner,Organization,PractitionerRole author:Reference
+S Linkage item reference - Linkage-item * item.resource:Reference
+S Linkage source reference - Linkage-source * item.resource:Reference
+S List code token -os clinical-code - code:CodeableConcept
+S List date date -os clinical-date - date:dateTime
+S List empty-reason token -s List-empty-reason - emptyReason:CodeableConcept
+S List encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S List identifier token -o clinical-identifier - identifier:Identifier
+S List item reference - List-item * entry.item:Reference
+S List notes string - List-notes - note.text:markdown
+S List patient reference -os clinical-patient Patient subject:Reference?Patient
+S List source reference -s List-source Practitioner,Device,Patient,PractitionerRole source:Reference
+S List status token -s List-status - status:code=http://hl7.org/fhir/list-status
+S List subject reference -os List-subject Group,Device,Patient,Location subject:Reference
+S List title string -s List-title - title:string
+S Location address string -s Location-address - address:Address
+S Location address-city string -s Location-address-city - address.city:string
+S Location address-country string -s Location-address-country - address.country:string
+S Location address-postalcode string -s Location-address-postalcode - address.postalCode:string
+S Location address-state string -s Location-address-state - address.state:string
+S Location address-use token -s Location-address-use - address.use:code=http://hl7.org/fhir/address-use
+S Location endpoint reference - Location-endpoint Endpoint endpoint:Reference
+S Location identifier token -o Location-identifier - identifier:Identifier
+S Location name string -o Location-name - name:string alias:string
+S Location near special -s Location-near - position:@Location.position
+S Location operational-status token -s Location-operational-status - operationalStatus:Coding
+S Location organization reference -s Location-organization Organization managingOrganization:Reference
+S Location partof reference -s Location-partof Location partOf:Reference
+S Location status token -s Location-status - status:code=http://hl7.org/fhir/location-status
+S Location type token - Location-type - type:CodeableConcept
+S Measure composed-of reference - Measure-composed-of * = relatedArtifact Measure.relatedArtifact.where(type='composed-of').resource
+S Measure context token - Measure-context - useContext.valueCodeableConcept:CodeableConcept
+S Measure context-quantity quantity - Measure-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S Measure context-type token - Measure-context-type - useContext.code:Coding
+S Measure context-type-quantity composite - Measure-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S Measure context-type-value composite - Measure-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S Measure date date -os Measure-date - date:dateTime
+S Measure depends-on reference - Measure-depends-on * = - Measure.relatedArtifact.where(type='depends-on').resource | Measure.library
+S Measure derived-from reference - Measure-derived-from * = relatedArtifact Measure.relatedArtifact.where(type='derived-from').resource
+S Measure description string -s Measure-description - description:markdown
+S Measure effective date -s Measure-effective - effectivePeriod:Period
+S Measure identifier token -o Measure-identifier - identifier:Identifier
+S Measure jurisdiction token - Measure-jurisdiction - jurisdiction:CodeableConcept
+S Measure name string -os Measure-name - name:string
+S Measure predecessor reference - Measure-predecessor * = relatedArtifact Measure.relatedArtifact.where(type='predecessor').resource
+S Measure publisher string -s Measure-publisher - publisher:string
+S Measure status token -s Measure-status - status:code=http://hl7.org/fhir/publication-status
+S Measure successor reference - Measure-successor * = relatedArtifact Measure.relatedArtifact.where(type='successor').resource
+S Measure title string -s Measure-title - title:string
+S Measure topic token - Measure-topic - topic:CodeableConcept
+S Measure url uri -s Measure-url - url:uri
+S Measure version token -s Measure-version - version:string
+S MeasureReport date date -os MeasureReport-date - date:dateTime
+S MeasureReport evaluated-resource reference - MeasureReport-evaluated-resource * evaluatedResource:Reference
+S MeasureReport identifier token -o MeasureReport-identifier - identifier:Identifier
+S MeasureReport measure reference -s MeasureReport-measure Measure measure:canonical
+S MeasureReport patient reference -os MeasureReport-patient Patient subject:Reference?Patient
+S MeasureReport period date -s MeasureReport-period - period:Period
+S MeasureReport reporter reference -s MeasureReport-reporter Practitioner,Organization,PractitionerRole,Location reporter:Reference
+S MeasureReport status token -s MeasureReport-status - status:code=http://hl7.org/fhir/measure-report-status
+S MeasureReport subject reference -os MeasureReport-subject Practitioner,Group,Device,Patient,PractitionerRole,RelatedPerson,Location subject:Reference
+S Media based-on reference - Media-based-on CarePlan,ServiceRequest basedOn:Reference
+S Media created date -s Media-created - createdDateTime:dateTime createdPeriod:Period
+S Media device reference -s Media-device Device,DeviceMetric device:Reference
+S Media encounter reference -s Media-encounter Encounter encounter:Reference
+S Media identifier token -o Media-identifier - identifier:Identifier
+S Media modality token -s Media-modality - modality:CodeableConcept
+S Media operator reference -s Media-operator Practitioner,Organization,CareTeam,Device,Patient,PractitionerRole,RelatedPerson operator:Reference
+S Media patient reference -os Media-patient Patient subject:Reference?Patient
+S Media site token -s Media-site - bodySite:CodeableConcept
+S Media status token -s Media-status - status:code=http://hl7.org/fhir/event-status
+S Media subject reference -os Media-subject Practitioner,Group,Specimen,Device,Patient,PractitionerRole,Location subject:Reference
+S Media type token -s Media-type - type:CodeableConcept
+S Media view token -s Media-view - view:CodeableConcept
+S Medication code token -os clinical-code - code:CodeableConcept
+S Medication expiration-date date -s Medication-expiration-date - batch.expirationDate:dateTime
+S Medication form token -s Medication-form - form:CodeableConcept
+S Medication identifier token -o Medication-identifier - identifier:Identifier
+S Medication ingredient reference - Medication-ingredient Medication,Substance ingredient.itemReference:Reference
+S Medication ingredient-code token - Medication-ingredient-code - ingredient.itemCodeableConcept:CodeableConcept
+S Medication lot-number token -s Medication-lot-number - batch.lotNumber:string
+S Medication manufacturer reference -s Medication-manufacturer Organization manufacturer:Reference
+S Medication status token -s Medication-status - status:code=http://hl7.org/fhir/CodeSystem/medication-status
+S MedicationAdministration code token -os clinical-code - medicationCodeableConcept:CodeableConcept
+S MedicationAdministration context reference -s MedicationAdministration-context EpisodeOfCare,Encounter context:Reference
+S MedicationAdministration device reference - MedicationAdministration-device Device device:Reference
+S MedicationAdministration effective-time date -s MedicationAdministration-effective-time - effectiveDateTime:dateTime effectivePeriod:Period
+S MedicationAdministration identifier token -o clinical-identifier - identifier:Identifier
+S MedicationAdministration medication reference -s medications-medication Medication medicationReference:Reference
+S MedicationAdministration patient reference -os clinical-patient Patient subject:Reference?Patient
+S MedicationAdministration performer reference - MedicationAdministration-performer Practitioner,Device,Patient,PractitionerRole,RelatedPerson performer.actor:Reference
+S MedicationAdministration reason-given token - MedicationAdministration-reason-given - reasonCode:CodeableConcept
+S MedicationAdministration reason-not-given token - MedicationAdministration-reason-not-given - statusReason:CodeableConcept
+S MedicationAdministration request reference -s MedicationAdministration-request MedicationRequest request:Reference
+S MedicationAdministration status token -s medications-status - status:code=http://terminology.hl7.org/CodeSystem/medication-admin-status
+S MedicationAdministration subject reference -os MedicationAdministration-subject Group,Patient subject:Reference
+S MedicationDispense code token -os clinical-code - medicationCodeableConcept:CodeableConcept
+S MedicationDispense context reference -s MedicationDispense-context EpisodeOfCare,Encounter context:Reference
+S MedicationDispense destination reference -s MedicationDispense-destination Location destination:Reference
+S MedicationDispense identifier token -o clinical-identifier - identifier:Identifier
+S MedicationDispense medication reference -s medications-medication Medication medicationReference:Reference
+S MedicationDispense patient reference -os clinical-patient Patient subject:Reference?Patient
+S MedicationDispense performer reference - MedicationDispense-performer Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson performer.actor:Reference
+S MedicationDispense prescription reference - medications-prescription MedicationRequest authorizingPrescription:Reference
+S MedicationDispense receiver reference - MedicationDispense-receiver Practitioner,Patient receiver:Reference
+S MedicationDispense responsibleparty reference - MedicationDispense-responsibleparty Practitioner,PractitionerRole substitution.responsibleParty:Reference
+S MedicationDispense status token -s medications-status - status:code=http://terminology.hl7.org/CodeSystem/medicationdispense-status
+S MedicationDispense subject reference -os MedicationDispense-subject Group,Patient subject:Reference
+S MedicationDispense type token -s MedicationDispense-type - type:CodeableConcept
+S MedicationDispense whenhandedover date -s MedicationDispense-whenhandedover - whenHandedOver:dateTime
+S MedicationDispense whenprepared date -s MedicationDispense-whenprepared - whenPrepared:dateTime
+S MedicationKnowledge classification token - MedicationKnowledge-classification - medicineClassification.classification:CodeableConcept
+S MedicationKnowledge classification-type token - MedicationKnowledge-classification-type - medicineClassification.type:CodeableConcept
+S MedicationKnowledge code token -os MedicationKnowledge-code - code:CodeableConcept
+S MedicationKnowledge doseform token -s MedicationKnowledge-doseform - doseForm:CodeableConcept
+S MedicationKnowledge ingredient reference - MedicationKnowledge-ingredient Substance ingredient.itemReference:Reference
+S MedicationKnowledge ingredient-code token - MedicationKnowledge-ingredient-code - ingredient.itemCodeableConcept:CodeableConcept
+S MedicationKnowledge manufacturer reference -s MedicationKnowledge-manufacturer Organization manufacturer:Reference
+S MedicationKnowledge monitoring-program-name token - MedicationKnowledge-monitoring-program-name - monitoringProgram.name:string
+S MedicationKnowledge monitoring-program-type token - MedicationKnowledge-monitoring-program-type - monitoringProgram.type:CodeableConcept
+S MedicationKnowledge monograph reference - MedicationKnowledge-monograph Media,DocumentReference monograph.source:Reference
+S MedicationKnowledge monograph-type token - MedicationKnowledge-monograph-type - monograph.type:CodeableConcept
+S MedicationKnowledge source-cost token - MedicationKnowledge-source-cost - cost.source:string
+S MedicationKnowledge status token -s MedicationKnowledge-status - status:code=http://terminology.hl7.org/CodeSystem/medicationknowledge-status
+S MedicationRequest authoredon date -s MedicationRequest-authoredon - authoredOn:dateTime
+S MedicationRequest category token -o MedicationRequest-category - category:CodeableConcept
+S MedicationRequest code token -os clinical-code - medicationCodeableConcept:CodeableConcept
+S MedicationRequest date date -o medications-date - dosageInstruction.timing.event:dateTime
+S MedicationRequest encounter reference -s medications-encounter Encounter encounter:Reference
+S MedicationRequest identifier token -o clinical-identifier - identifier:Identifier
+S MedicationRequest intended-dispenser reference -s MedicationRequest-intended-dispenser Organization dispenseRequest.performer:Reference
+S MedicationRequest intended-performer reference -s MedicationRequest-intended-performer Practitioner,Organization,CareTeam,Device,Patient,PractitionerRole,RelatedPerson performer:Reference
+S MedicationRequest intended-performertype token -s MedicationRequest-intended-performertype - performerType:CodeableConcept
+S MedicationRequest intent token -s MedicationRequest-intent - intent:code=http://hl7.org/fhir/CodeSystem/medicationrequest-intent
+S MedicationRequest medication reference -s medications-medication Medication medicationReference:Reference
+S MedicationRequest patient reference -os clinical-patient Patient subject:Reference?Patient
+S MedicationRequest priority token -s MedicationRequest-priority - priority:code=http://hl7.org/fhir/request-priority
+S MedicationRequest requester reference -s MedicationRequest-requester Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson requester:Reference
+S MedicationRequest status token -s medications-status - status:code=http://hl7.org/fhir/CodeSystem/medicationrequest-status
+S MedicationRequest subject reference -os MedicationRequest-subject Group,Patient subject:Reference
+S MedicationStatement category token -os MedicationStatement-category - category:CodeableConcept
+S MedicationStatement code token -os clinical-code - medicationCodeableConcept:CodeableConcept
+S MedicationStatement context reference -s MedicationStatement-context EpisodeOfCare,Encounter context:Reference
+S MedicationStatement effective date -s MedicationStatement-effective - effectiveDateTime:dateTime effectivePeriod:Period
+S MedicationStatement identifier token -o clinical-identifier - identifier:Identifier
+S MedicationStatement medication reference -s medications-medication Medication medicationReference:Reference
+S MedicationStatement part-of reference - MedicationStatement-part-of MedicationDispense,Observation,MedicationAdministration,Procedure,MedicationStatement partOf:Reference
+S MedicationStatement patient reference -os clinical-patient Patient subject:Reference?Patient
+S MedicationStatement source reference -s MedicationStatement-source Practitioner,Organization,Patient,PractitionerRole,RelatedPerson informationSource:Reference
+S MedicationStatement status token -s medications-status - status:code=http://hl7.org/fhir/CodeSystem/medication-statement-status
+S MedicationStatement subject reference -os MedicationStatement-subject Group,Patient subject:Reference
+S MedicinalProduct identifier token -o MedicinalProduct-identifier - identifier:Identifier
+S MedicinalProduct name string -o MedicinalProduct-name - name.productName:string
+S MedicinalProduct name-language token - MedicinalProduct-name-language - name.countryLanguage.language:CodeableConcept
+S MedicinalProductAuthorization country token - MedicinalProductAuthorization-country - country:CodeableConcept
+S MedicinalProductAuthorization holder reference -s MedicinalProductAuthorization-holder Organization holder:Reference
+S MedicinalProductAuthorization identifier token -o MedicinalProductAuthorization-identifier - identifier:Identifier
+S MedicinalProductAuthorization status token -s MedicinalProductAuthorization-status - status:CodeableConcept
+S MedicinalProductAuthorization subject reference -os MedicinalProductAuthorization-subject MedicinalProductPackaged,MedicinalProduct subject:Reference
+S MedicinalProductContraindication subject reference -o MedicinalProductContraindication-subject Medication,MedicinalProduct subject:Reference
+S MedicinalProductIndication subject reference -o MedicinalProductIndication-subject Medication,MedicinalProduct subject:Reference
+S MedicinalProductInteraction subject reference -o MedicinalProductInteraction-subject Medication,Substance,MedicinalProduct subject:Reference
+S MedicinalProductPackaged identifier token -o MedicinalProductPackaged-identifier - identifier:Identifier
+S MedicinalProductPackaged subject reference -o MedicinalProductPackaged-subject MedicinalProduct subject:Reference
+S MedicinalProductPharmaceutical identifier token -o MedicinalProductPharmaceutical-identifier - identifier:Identifier
+S MedicinalProductPharmaceutical route token - MedicinalProductPharmaceutical-route - routeOfAdministration.code:CodeableConcept
+S MedicinalProductPharmaceutical target-species token - MedicinalProductPharmaceutical-target-species - routeOfAdministration.targetSpecies.code:CodeableConcept
+S MedicinalProductUndesirableEffect subject reference -o MedicinalProductUndesirableEffect-subject Medication,MedicinalProduct subject:Reference
+S MessageDefinition category token -os MessageDefinition-category - category:code=http://hl7.org/fhir/message-significance-category
+S MessageDefinition context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S MessageDefinition context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S MessageDefinition context-type token - conformance-context-type - useContext.code:Coding
+S MessageDefinition context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S MessageDefinition context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S MessageDefinition date date -os conformance-date - date:dateTime
+S MessageDefinition description string -s conformance-description - description:markdown
+S MessageDefinition event token -s MessageDefinition-event - eventCoding:Coding eventUri:uri
+S MessageDefinition focus token - MessageDefinition-focus - focus.code:code=http://hl7.org/fhir/resource-types
+S MessageDefinition identifier token -o conformance-identifier - identifier:Identifier
+S MessageDefinition jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S MessageDefinition name string -os conformance-name - name:string
+S MessageDefinition parent reference - MessageDefinition-parent PlanDefinition,ActivityDefinition parent:canonical
+S MessageDefinition publisher string -s conformance-publisher - publisher:string
+S MessageDefinition status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S MessageDefinition title string -s conformance-title - title:string
+S MessageDefinition url uri -s conformance-url - url:uri
+S MessageDefinition version token -s conformance-version - version:string
+S MessageHeader author reference -s MessageHeader-author Practitioner,PractitionerRole author:Reference
+S MessageHeader code token -os MessageHeader-code - response.code:code=http://hl7.org/fhir/response-code
+S MessageHeader destination string - MessageHeader-destination - destination.name:string
+S MessageHeader destination-uri uri - MessageHeader-destination-uri - destination.endpoint:url
+S MessageHeader enterer reference -s MessageHeader-enterer Practitioner,PractitionerRole enterer:Reference
+S MessageHeader event token -s MessageHeader-event - eventCoding:Coding eventUri:uri
+S MessageHeader focus reference - MessageHeader-focus * focus:Reference
+S MessageHeader receiver reference - MessageHeader-receiver Practitioner,Organization,PractitionerRole destination.receiver:Reference
+S MessageHeader response-id token -s MessageHeader-response-id - response.identifier:id
+S MessageHeader responsible reference -s MessageHeader-responsible Practitioner,Organization,PractitionerRole responsible:Reference
+S MessageHeader sender reference -s MessageHeader-sender Practitioner,Organization,PractitionerRole sender:Reference
+S MessageHeader source string -s MessageHeader-source - source.name:string
+S MessageHeader source-uri uri -s MessageHeader-source-uri - source.endpoint:url
+S MessageHeader target reference - MessageHeader-target Device destination.target:Reference
+S MolecularSequence chromosome token -s MolecularSequence-chromosome - referenceSeq.chromosome:CodeableConcept
+S MolecularSequence chromosome-variant-coordinate composite - MolecularSequence-chromosome-variant-coordinate - variant:Element
+P token chromosome %referenceSeq.chromosome:CodeableConcept
+P number variant-start start:integer
+P number variant-end end:integer
+S MolecularSequence chromosome-window-coordinate composite - MolecularSequence-chromosome-window-coordinate - referenceSeq:Element
+P token chromosome chromosome:CodeableConcept
+P number window-start windowStart:integer
+P number window-end windowEnd:integer
+S MolecularSequence identifier token -o MolecularSequence-identifier - identifier:Identifier
+S MolecularSequence patient reference -os MolecularSequence-patient Patient patient:Reference
+S MolecularSequence referenceseqid token -s MolecularSequence-referenceseqid - referenceSeq.referenceSeqId:CodeableConcept
+S MolecularSequence referenceseqid-variant-coordinate composite - MolecularSequence-referenceseqid-variant-coordinate - variant:Element
+P token referenceseqid %referenceSeq.referenceSeqId:CodeableConcept
+P number variant-start start:integer
+P number variant-end end:integer
+S MolecularSequence referenceseqid-window-coordinate composite - MolecularSequence-referenceseqid-window-coordinate - referenceSeq:Element
+P token referenceseqid referenceSeqId:CodeableConcept
+P number window-start windowStart:integer
+P number window-end windowEnd:integer
+S MolecularSequence type token -s MolecularSequence-type - type:code=http://hl7.org/fhir/sequence-type
+S MolecularSequence variant-end number - MolecularSequence-variant-end - variant.end:integer
+S MolecularSequence variant-start number - MolecularSequence-variant-start - variant.start:integer
+S MolecularSequence window-end number -s MolecularSequence-window-end - referenceSeq.windowEnd:integer
+S MolecularSequence window-start number -s MolecularSequence-window-start - referenceSeq.windowStart:integer
+S NamingSystem contact string - NamingSystem-contact - contact.name:string
+S NamingSystem context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S NamingSystem context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S NamingSystem context-type token - conformance-context-type - useContext.code:Coding
+S NamingSystem context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S NamingSystem context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S NamingSystem date date -os conformance-date - date:dateTime
+S NamingSystem description string -s conformance-description - description:markdown
+S NamingSystem id-type token - NamingSystem-id-type - uniqueId.type:code=http://hl7.org/fhir/namingsystem-identifier-type
+S NamingSystem jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S NamingSystem kind token -s NamingSystem-kind - kind:code=http://hl7.org/fhir/namingsystem-type
+S NamingSystem name string -os conformance-name - name:string
+S NamingSystem period date - NamingSystem-period - uniqueId.period:Period
+S NamingSystem publisher string -s conformance-publisher - publisher:string
+S NamingSystem responsible string -s NamingSystem-responsible - responsible:string
+S NamingSystem status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S NamingSystem telecom token - NamingSystem-telecom - contact.telecom:ContactPoint
+S NamingSystem type token -s NamingSystem-type - type:CodeableConcept
+S NamingSystem value string - NamingSystem-value - uniqueId.value:string
+S NutritionOrder additive token -s NutritionOrder-additive - enteralFormula.additiveType:CodeableConcept
+S NutritionOrder datetime date -s NutritionOrder-datetime - dateTime:dateTime
+S NutritionOrder encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S NutritionOrder formula token -s NutritionOrder-formula - enteralFormula.baseFormulaType:CodeableConcept
+S NutritionOrder identifier token -o clinical-identifier - identifier:Identifier
+S NutritionOrder instantiates-canonical reference - NutritionOrder-instantiates-canonical PlanDefinition,ActivityDefinition instantiatesCanonical:canonical
+S NutritionOrder instantiates-uri uri - NutritionOrder-instantiates-uri - instantiatesUri:uri
+S NutritionOrder oraldiet token - NutritionOrder-oraldiet - oralDiet.type:CodeableConcept
+S NutritionOrder patient reference -os clinical-patient Patient,Group patient:Reference
+S NutritionOrder provider reference -s NutritionOrder-provider Practitioner,PractitionerRole orderer:Reference
+S NutritionOrder status token -s NutritionOrder-status - status:code=http://hl7.org/fhir/request-status
+S NutritionOrder supplement token - NutritionOrder-supplement - supplement.type:CodeableConcept
+S Observation amino-acid-change string - observation-genetic-Observation-amino-acid-change - = extension Observation.extension('http://hl7.org/fhir/StructureDefinition/observation-geneticsAminoAcidChangeName')
+S Observation based-on reference - Observation-based-on CarePlan,MedicationRequest,NutritionOrder,DeviceRequest,ServiceRequest,ImmunizationRecommendation basedOn:Reference
+S Observation category token -o Observation-category - category:CodeableConcept
+S Observation code token -os clinical-code - code:CodeableConcept
+S Observation code-value-concept composite - Observation-code-value-concept - -:Element
+P token code code:CodeableConcept
+P token value-concept valueCodeableConcept:CodeableConcept
+S Observation code-value-date composite - Observation-code-value-date - -:Element
+P token code code:CodeableConcept
+P date value-date valueDateTime:dateTime valuePeriod:Period
+S Observation code-value-quantity composite - Observation-code-value-quantity - -:Element
+P token code code:CodeableConcept
+P quantity value-quantity valueQuantity:Quantity
+S Observation code-value-string composite - Observation-code-value-string - -:Element
+P token code code:CodeableConcept
+P string value-string valueString:string
+S Observation combo-code token - Observation-combo-code - +code +component-code
+S Observation combo-code-value-concept composite - Observation-combo-code-value-concept - +code-value-concept +component-code-value-concept
+S Observation combo-code-value-quantity composite - Observation-combo-code-value-quantity - +code-value-quantity +component-code-value-quantity
+S Observation combo-data-absent-reason token - Observation-combo-data-absent-reason - +data-absent-reason +component-data-absent-reason
+S Observation combo-value-concept token - Observation-combo-value-concept - +value-concept +component-value-concept
+S Observation combo-value-quantity quantity - Observation-combo-value-quantity - +value-quantity +component-value-quantity
+S Observation component-code token - Observation-component-code - component.code:CodeableConcept
+S Observation component-code-value-concept composite - Observation-component-code-value-concept - component:Element
+P token component-code code:CodeableConcept
+P token component-value-concept valueCodeableConcept:CodeableConcept
+S Observation component-code-value-quantity composite - Observation-component-code-value-quantity - component:Element
+P token component-code code:CodeableConcept
+P quantity component-value-quantity valueQuantity:Quantity
+S Observation component-data-absent-reason token - Observation-component-data-absent-reason - component.dataAbsentReason:CodeableConcept
+S Observation component-value-concept token - Observation-component-value-concept - component.valueCodeableConcept:CodeableConcept
+S Observation component-value-quantity quantity - Observation-component-value-quantity - component.valueQuantity:Quantity component.valueSampledData:SampledData
+S Observation data-absent-reason token -s Observation-data-absent-reason - dataAbsentReason:CodeableConcept
+S Observation date date -os clinical-date - effectiveDateTime:dateTime effectivePeriod:Period effectiveTiming:Timing effectiveInstant:instant
+S Observation derived-from reference - Observation-derived-from Media,Observation,ImagingStudy,MolecularSequence,QuestionnaireResponse,DocumentReference derivedFrom:Reference
+S Observation device reference -s Observation-device Device,DeviceMetric device:Reference
+S Observation dna-variant string - observation-genetic-Observation-dna-variant - = extension Observation.extension('http://hl7.org/fhir/StructureDefinition/observation-geneticsDnaVariant')
+S Observation encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S Observation focus reference - Observation-focus * focus:Reference
+S Observation gene-amino-acid-change string - observation-genetic-Observation-gene-amino-acid-change - = extension Observation.extension('http://hl7.org/fhir/StructureDefinition/observation-geneticsAminoAcidChangeName')
+S Observation gene-dnavariant string - observation-genetic-Observation-gene-dnavariant - = extension Observation.extension('http://hl7.org/fhir/StructureDefinition/observation-geneticsDnaVariant')
+S Observation gene-identifier token - observation-genetic-Observation-gene-identifier - = extension Observation.extension('http://hl7.org/fhir/StructureDefinition/observation-geneticsGene')
+S Observation has-member reference - Observation-has-member Observation,MolecularSequence,QuestionnaireResponse hasMember:Reference
+S Observation identifier token -o clinical-identifier - identifier:Identifier
+S Observation method token -s Observation-method - method:CodeableConcept
+S Observation part-of reference - Observation-part-of Immunization,MedicationDispense,MedicationAdministration,Procedure,ImagingStudy,MedicationStatement partOf:Reference
+S Observation patient reference -os clinical-patient Patient subject:Reference?Patient
+S Observation performer reference - Observation-performer Practitioner,Organization,CareTeam,Patient,PractitionerRole,RelatedPerson performer:Reference
+S Observation specimen reference -s Observation-specimen Specimen specimen:Reference
+S Observation status token -s Observation-status - status:code=http://hl7.org/fhir/observation-status
+S Observation subject reference -os Observation-subject Group,Device,Patient,Location subject:Reference
+S Observation value-concept token -s Observation-value-concept - valueCodeableConcept:CodeableConcept
+S Observation value-date date -s Observation-value-date - valueDateTime:dateTime valuePeriod:Period
+S Observation value-quantity quantity -s Observation-value-quantity - valueQuantity:Quantity valueSampledData:SampledData
+S Observation value-string string - Observation-value-string - = - (Observation.value as string) | (Observation.value as CodeableConcept).text
+S OperationDefinition base reference -s OperationDefinition-base OperationDefinition base:canonical
+S OperationDefinition code token -os OperationDefinition-code - code:code
+S OperationDefinition context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S OperationDefinition context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S OperationDefinition context-type token - conformance-context-type - useContext.code:Coding
+S OperationDefinition context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S OperationDefinition context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S OperationDefinition date date -os conformance-date - date:dateTime
+S OperationDefinition description string -s conformance-description - description:markdown
+S OperationDefinition input-profile reference -s OperationDefinition-input-profile StructureDefinition inputProfile:canonical
+S OperationDefinition instance token -s OperationDefinition-instance - instance:boolean
+S OperationDefinition jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S OperationDefinition kind token -s OperationDefinition-kind - kind:code=http://hl7.org/fhir/operation-kind
+S OperationDefinition name string -os conformance-name - name:string
+S OperationDefinition output-profile reference -s OperationDefinition-output-profile StructureDefinition outputProfile:canonical
+S OperationDefinition publisher string -s conformance-publisher - publisher:string
+S OperationDefinition status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S OperationDefinition system token -s OperationDefinition-system - system:boolean
+S OperationDefinition title string -s conformance-title - title:string
+S OperationDefinition type token -s OperationDefinition-type - type:boolean
+S OperationDefinition url uri -s conformance-url - url:uri
+S OperationDefinition version token -s conformance-version - version:string
+S Organization active token -os Organization-active - active:boolean
+S Organization address string - Organization-address - address:Address
+S Organization address-city string - Organization-address-city - address.city:string
+S Organization address-country string - Organization-address-country - address.country:string
+S Organization address-postalcode string - Organization-address-postalcode - address.postalCode:string
+S Organization address-state string - Organization-address-state - address.state:string
+S Organization address-use token - Organization-address-use - address.use:code=http://hl7.org/fhir/address-use
+S Organization endpoint reference -o Organization-endpoint Endpoint endpoint:Reference
+S Organization identifier token -o Organization-identifier - identifier:Identifier
+S Organization name string -o Organization-name - name:string alias:string
+S Organization partof reference -os Organization-partof Organization partOf:Reference
+S Organization phonetic string -s Organization-phonetic - name:string
+S Organization type token -o Organization-type - type:CodeableConcept
+S OrganizationAffiliation active token -s OrganizationAffiliation-active - active:boolean
+S OrganizationAffiliation date date -os OrganizationAffiliation-date - period:Period
+S OrganizationAffiliation email token - OrganizationAffiliation-email - = telecom OrganizationAffiliation.telecom.where(system='email')
+S OrganizationAffiliation endpoint reference - OrganizationAffiliation-endpoint Endpoint endpoint:Reference
+S OrganizationAffiliation identifier token -o OrganizationAffiliation-identifier - identifier:Identifier
+S OrganizationAffiliation location reference - OrganizationAffiliation-location Location location:Reference
+S OrganizationAffiliation network reference - OrganizationAffiliation-network Organization network:Reference
+S OrganizationAffiliation participating-organization reference -s OrganizationAffiliation-participating-organization Organization participatingOrganization:Reference
+S OrganizationAffiliation phone token - OrganizationAffiliation-phone - = telecom OrganizationAffiliation.telecom.where(system='phone')
+S OrganizationAffiliation primary-organization reference -s OrganizationAffiliation-primary-organization Organization organization:Reference
+S OrganizationAffiliation role token - OrganizationAffiliation-role - code:CodeableConcept
+S OrganizationAffiliation service reference - OrganizationAffiliation-service HealthcareService healthcareService:Reference
+S OrganizationAffiliation specialty token - OrganizationAffiliation-specialty - specialty:CodeableConcept
+S OrganizationAffiliation telecom token - OrganizationAffiliation-telecom - telecom:ContactPoint
+S Patient active token -s Patient-active - active:boolean
+S Patient address string - individual-address - address:Address
+S Patient address-city string - individual-address-city - address.city:string
+S Patient address-country string - individual-address-country - address.country:string
+S Patient address-postalcode string - individual-address-postalcode - address.postalCode:string
+S Patient address-state string - individual-address-state - address.state:string
+S Patient address-use token - individual-address-use - address.use:code=http://hl7.org/fhir/address-use
+S Patient birthdate date -os individual-birthdate - birthDate:date
+S Patient death-date date -s Patient-death-date - deceasedDateTime:dateTime
+S Patient deceased token - Patient-deceased - = - Patient.deceased.exists() and Patient.deceased != false
+S Patient email token - individual-email - = telecom Patient.telecom.where(system='email')
+S Patient family string - individual-family - name.family:string
+S Patient gender token -os individual-gender - gender:code=http://hl7.org/fhir/administrative-gender
+S Patient general-practitioner reference - Patient-general-practitioner Practitioner,Organization,PractitionerRole generalPractitioner:Reference
+S Patient given string - individual-given - name.given:string
+S Patient identifier token -o Patient-identifier - identifier:Identifier
+S Patient language token - Patient-language - communication.language:CodeableConcept
+S Patient link reference - Patient-link Patient,RelatedPerson link.other:Reference
+S Patient mothersMaidenName string - patient-extensions-Patient-mothersMaidenName - = extension Patient.extension('http://hl7.org/fhir/StructureDefinition/patient-extensions-Patient-mothersMaidenName')
+S Patient name string -o Patient-name - name:HumanName
+S Patient organization reference -s Patient-organization Organization managingOrganization:Reference
+S Patient phone token - individual-phone - = telecom Patient.telecom.where(system='phone')
+S Patient phonetic string - individual-phonetic - name:HumanName
+S Patient telecom token - individual-telecom - telecom:ContactPoint
+S PaymentNotice created date -s PaymentNotice-created - created:dateTime
+S PaymentNotice identifier token -o PaymentNotice-identifier - identifier:Identifier
+S PaymentNotice payment-status token -s PaymentNotice-payment-status - paymentStatus:CodeableConcept
+S PaymentNotice provider reference -s PaymentNotice-provider Practitioner,Organization,PractitionerRole provider:Reference
+S PaymentNotice request reference -s PaymentNotice-request * request:Reference
+S PaymentNotice response reference -s PaymentNotice-response * response:Reference
+S PaymentNotice status token -s PaymentNotice-status - status:code=http://hl7.org/fhir/fm-status
+S PaymentReconciliation created date -s PaymentReconciliation-created - created:dateTime
+S PaymentReconciliation disposition string -s PaymentReconciliation-disposition - disposition:string
+S PaymentReconciliation identifier token -o PaymentReconciliation-identifier - identifier:Identifier
+S PaymentReconciliation outcome token -s PaymentReconciliation-outcome - outcome:code=http://hl7.org/fhir/remittance-outcome
+S PaymentReconciliation payment-issuer reference -s PaymentReconciliation-payment-issuer Organization paymentIssuer:Reference
+S PaymentReconciliation request reference -s PaymentReconciliation-request Task request:Reference
+S PaymentReconciliation requestor reference -s PaymentReconciliation-requestor Practitioner,Organization,PractitionerRole requestor:Reference
+S PaymentReconciliation status token -s PaymentReconciliation-status - status:code=http://hl7.org/fhir/fm-status
+S Person address string - individual-address - address:Address
+S Person address-city string - individual-address-city - address.city:string
+S Person address-country string - individual-address-country - address.country:string
+S Person address-postalcode string - individual-address-postalcode - address.postalCode:string
+S Person address-state string - individual-address-state - address.state:string
+S Person address-use token - individual-address-use - address.use:code=http://hl7.org/fhir/address-use
+S Person birthdate date -os individual-birthdate - birthDate:date
+S Person email token - individual-email - = telecom Person.telecom.where(system='email')
+S Person gender token -os individual-gender - gender:code=http://hl7.org/fhir/administrative-gender
+S Person identifier token -o Person-identifier - identifier:Identifier
+S Person link reference - Person-link Practitioner,Patient,Person,RelatedPerson link.target:Reference
+S Person name string -o Person-name - name:HumanName
+S Person organization reference -s Person-organization Organization managingOrganization:Reference
+S Person patient reference -o Person-patient Patient link.target:Reference?Patient
+S Person phone token - individual-phone - = telecom Person.telecom.where(system='phone')
+S Person phonetic string - individual-phonetic - name:HumanName
+S Person practitioner reference -o Person-practitioner Practitioner link.target:Reference?Practitioner
+S Person relatedperson reference - Person-relatedperson RelatedPerson link.target:Reference?RelatedPerson
+S Person telecom token - individual-telecom - telecom:ContactPoint
+S PlanDefinition composed-of reference - PlanDefinition-composed-of * = relatedArtifact PlanDefinition.relatedArtifact.where(type='composed-of').resource
+S PlanDefinition context token - PlanDefinition-context - useContext.valueCodeableConcept:CodeableConcept
+S PlanDefinition context-quantity quantity - PlanDefinition-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S PlanDefinition context-type token - PlanDefinition-context-type - useContext.code:Coding
+S PlanDefinition context-type-quantity composite - PlanDefinition-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S PlanDefinition context-type-value composite - PlanDefinition-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S PlanDefinition date date -os PlanDefinition-date - date:dateTime
+S PlanDefinition definition reference - PlanDefinition-definition Questionnaire,PlanDefinition,ActivityDefinition action.definitionCanonical:canonical action.definitionUri:uri
+S PlanDefinition depends-on reference - PlanDefinition-depends-on * = - PlanDefinition.relatedArtifact.where(type='depends-on').resource | PlanDefinition.library
+S PlanDefinition derived-from reference - PlanDefinition-derived-from * = relatedArtifact PlanDefinition.relatedArtifact.where(type='derived-from').resource
+S PlanDefinition description string -s PlanDefinition-description - description:markdown
+S PlanDefinition effective date -s PlanDefinition-effective - effectivePeriod:Period
+S PlanDefinition identifier token -o PlanDefinition-identifier - identifier:Identifier
+S PlanDefinition jurisdiction token - PlanDefinition-jurisdiction - jurisdiction:CodeableConcept
+S PlanDefinition name string -os PlanDefinition-name - name:string
+S PlanDefinition predecessor reference - PlanDefinition-predecessor * = relatedArtifact PlanDefinition.relatedArtifact.where(type='predecessor').resource
+S PlanDefinition publisher string -s PlanDefinition-publisher - publisher:string
+S PlanDefinition status token -s PlanDefinition-status - status:code=http://hl7.org/fhir/publication-status
+S PlanDefinition successor reference - PlanDefinition-successor * = relatedArtifact PlanDefinition.relatedArtifact.where(type='successor').resource
+S PlanDefinition title string -s PlanDefinition-title - title:string
+S PlanDefinition topic token - PlanDefinition-topic - topic:CodeableConcept
+S PlanDefinition type token -s PlanDefinition-type - type:CodeableConcept
+S PlanDefinition url uri -s PlanDefinition-url - url:uri
+S PlanDefinition version token -s PlanDefinition-version - version:string
+S Practitioner active token -os Practitioner-active - active:boolean
+S Practitioner address string - individual-address - address:Address
+S Practitioner address-city string - individual-address-city - address.city:string
+S Practitioner address-country string - individual-address-country - address.country:string
+S Practitioner address-postalcode string - individual-address-postalcode - address.postalCode:string
+S Practitioner address-state string - individual-address-state - address.state:string
+S Practitioner address-use token - individual-address-use - address.use:code=http://hl7.org/fhir/address-use
+S Practitioner communication token - Practitioner-communication - communication:CodeableConcept
+S Practitioner email token - individual-email - = telecom Practitioner.telecom.where(system='email')
+S Practitioner family string -o individual-family - name.family:string
+S Practitioner gender token -os individual-gender - gender:code=http://hl7.org/fhir/administrative-gender
+S Practitioner given string -o individual-given - name.given:string
+S Practitioner identifier token -o Practitioner-identifier - identifier:Identifier
+S Practitioner name string -o Practitioner-name - name:HumanName
+S Practitioner phone token - individual-phone - = telecom Practitioner.telecom.where(system='phone')
+S Practitioner phonetic string - individual-phonetic - name:HumanName
+S Practitioner telecom token - individual-telecom - telecom:ContactPoint
+S PractitionerRole active token -os PractitionerRole-active - active:boolean
+S PractitionerRole date date -os PractitionerRole-date - period:Period
+S PractitionerRole email token - individual-email - = telecom PractitionerRole.telecom.where(system='email')
+S PractitionerRole endpoint reference - PractitionerRole-endpoint Endpoint endpoint:Reference
+S PractitionerRole identifier token -o PractitionerRole-identifier - identifier:Identifier
+S PractitionerRole location reference -o PractitionerRole-location Location location:Reference
+S PractitionerRole organization reference -os PractitionerRole-organization Organization organization:Reference
+S PractitionerRole phone token - individual-phone - = telecom PractitionerRole.telecom.where(system='phone')
+S PractitionerRole practitioner reference -os PractitionerRole-practitioner Practitioner practitioner:Reference
+S PractitionerRole role token -o PractitionerRole-role - code:CodeableConcept
+S PractitionerRole service reference -o PractitionerRole-service HealthcareService healthcareService:Reference
+S PractitionerRole specialty token -o PractitionerRole-specialty - specialty:CodeableConcept
+S PractitionerRole telecom token - individual-telecom - telecom:ContactPoint
+S Procedure based-on reference - Procedure-based-on CarePlan,ServiceRequest basedOn:Reference
+S Procedure category token -os Procedure-category - category:CodeableConcept
+S Procedure code token -os clinical-code - code:CodeableConcept
+S Procedure date date -os clinical-date - performedDateTime:dateTime performedPeriod:Period performedString:string performedAge:Age performedRange:Range
+S Procedure encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S Procedure identifier token -o clinical-identifier - identifier:Identifier
+S Procedure instantiates-canonical reference - Procedure-instantiates-canonical Questionnaire,Measure,PlanDefinition,OperationDefinition,ActivityDefinition instantiatesCanonical:canonical
+S Procedure instantiates-uri uri - Procedure-instantiates-uri - instantiatesUri:uri
+S Procedure location reference -s Procedure-location Location location:Reference
+S Procedure part-of reference - Procedure-part-of Observation,Procedure,MedicationAdministration partOf:Reference
+S Procedure patient reference -os clinical-patient Patient subject:Reference?Patient
+S Procedure performer reference - Procedure-performer Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson performer.actor:Reference
+S Procedure reason-code token - Procedure-reason-code - reasonCode:CodeableConcept
+S Procedure reason-reference reference - Procedure-reason-reference Condition,Observation,Procedure,DiagnosticReport,DocumentReference reasonReference:Reference
+S Procedure status token -s Procedure-status - status:code=http://hl7.org/fhir/event-status
+S Procedure subject reference -os Procedure-subject Group,Patient subject:Reference
+S Provenance agent reference - Provenance-agent Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson agent.who:Reference
+S Provenance agent-role token - Provenance-agent-role - agent.role:CodeableConcept
+S Provenance agent-type token - Provenance-agent-type - agent.type:CodeableConcept
+S Provenance entity reference - Provenance-entity * entity.what:Reference
+S Provenance location reference -s Provenance-location Location location:Reference
+S Provenance patient reference -o Provenance-patient Patient target:Reference?Patient
+S Provenance recorded date -s Provenance-recorded - recorded:instant
+S Provenance signature-type token - Provenance-signature-type - signature.type:Coding
+S Provenance target reference - Provenance-target * target:Reference
+S Provenance when date -s Provenance-when - occurredDateTime:dateTime
+S Questionnaire code token -o Questionnaire-code - item.code:Coding
+S Questionnaire context token - Questionnaire-context - useContext.valueCodeableConcept:CodeableConcept
+S Questionnaire context-quantity quantity - Questionnaire-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S Questionnaire context-type token - Questionnaire-context-type - useContext.code:Coding
+S Questionnaire context-type-quantity composite - Questionnaire-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S Questionnaire context-type-value composite - Questionnaire-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S Questionnaire date date -os Questionnaire-date - date:dateTime
+S Questionnaire definition uri - Questionnaire-definition - item.definition:uri
+S Questionnaire description string -s Questionnaire-description - description:markdown
+S Questionnaire effective date -s Questionnaire-effective - effectivePeriod:Period
+S Questionnaire identifier token -o Questionnaire-identifier - identifier:Identifier
+S Questionnaire jurisdiction token - Questionnaire-jurisdiction - jurisdiction:CodeableConcept
+S Questionnaire name string -os Questionnaire-name - name:string
+S Questionnaire publisher string -s Questionnaire-publisher - publisher:string
+S Questionnaire status token -s Questionnaire-status - status:code=http://hl7.org/fhir/publication-status
+S Questionnaire subject-type token - Questionnaire-subject-type - subjectType:code=http://hl7.org/fhir/resource-types
+S Questionnaire title string -s Questionnaire-title - title:string
+S Questionnaire url uri -s Questionnaire-url - url:uri
+S Questionnaire version token -s Questionnaire-version - version:string
+S QuestionnaireResponse author reference -s QuestionnaireResponse-author Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson author:Reference
+S QuestionnaireResponse authored date -s QuestionnaireResponse-authored - authored:dateTime
+S QuestionnaireResponse based-on reference - QuestionnaireResponse-based-on CarePlan,ServiceRequest basedOn:Reference
+S QuestionnaireResponse encounter reference -s QuestionnaireResponse-encounter Encounter encounter:Reference
+S QuestionnaireResponse identifier token -os QuestionnaireResponse-identifier - identifier:Identifier
+S QuestionnaireResponse item-subject reference - questionnaireresponse-extensions-QuestionnaireResponse-item-subject - = item QuestionnaireResponse.item.where(extension('http://hl7.org/fhir/StructureDefinition/questionnaireresponse-isSubject').exists()).answer.value.ofType(Reference)
+S QuestionnaireResponse part-of reference - QuestionnaireResponse-part-of Observation,Procedure partOf:Reference
+S QuestionnaireResponse patient reference -os QuestionnaireResponse-patient Patient subject:Reference?Patient
+S QuestionnaireResponse questionnaire reference -s QuestionnaireResponse-questionnaire Questionnaire questionnaire:canonical
+S QuestionnaireResponse source reference -s QuestionnaireResponse-source Practitioner,Patient,PractitionerRole,RelatedPerson source:Reference
+S QuestionnaireResponse status token -s QuestionnaireResponse-status - status:code=http://hl7.org/fhir/questionnaire-answers-status
+S QuestionnaireResponse subject reference -os QuestionnaireResponse-subject * subject:Reference
+S RelatedPerson active token -s RelatedPerson-active - active:boolean
+S RelatedPerson address string - individual-address - address:Address
+S RelatedPerson address-city string - individual-address-city - address.city:string
+S RelatedPerson address-country string - individual-address-country - address.country:string
+S RelatedPerson address-postalcode string - individual-address-postalcode - address.postalCode:string
+S RelatedPerson address-state string - individual-address-state - address.state:string
+S RelatedPerson address-use token - individual-address-use - address.use:code=http://hl7.org/fhir/address-use
+S RelatedPerson birthdate date -os individual-birthdate - birthDate:date
+S RelatedPerson email token - individual-email - = telecom RelatedPerson.telecom.where(system='email')
+S RelatedPerson gender token -os individual-gender - gender:code=http://hl7.org/fhir/administrative-gender
+S RelatedPerson identifier token -o RelatedPerson-identifier - identifier:Identifier
+S RelatedPerson name string -o RelatedPerson-name - name:HumanName
+S RelatedPerson patient reference -os RelatedPerson-patient Patient patient:Reference
+S RelatedPerson phone token - individual-phone - = telecom RelatedPerson.telecom.where(system='phone')
+S RelatedPerson phonetic string - individual-phonetic - name:HumanName
+S RelatedPerson relationship token - RelatedPerson-relationship - relationship:CodeableConcept
+S RelatedPerson telecom token - individual-telecom - telecom:ContactPoint
+S RequestGroup author reference -s RequestGroup-author Practitioner,Device,PractitionerRole author:Reference
+S RequestGroup authored date -s RequestGroup-authored - authoredOn:dateTime
+S RequestGroup code token -os RequestGroup-code - code:CodeableConcept
+S RequestGroup encounter reference -s RequestGroup-encounter Encounter encounter:Reference
+S RequestGroup group-identifier token -s RequestGroup-group-identifier - groupIdentifier:Identifier
+S RequestGroup identifier token -o RequestGroup-identifier - identifier:Identifier
+S RequestGroup instantiates-canonical reference - RequestGroup-instantiates-canonical - instantiatesCanonical:canonical
+S RequestGroup instantiates-uri uri - RequestGroup-instantiates-uri - instantiatesUri:uri
+S RequestGroup intent token -s RequestGroup-intent - intent:code=http://hl7.org/fhir/request-intent
+S RequestGroup participant reference - RequestGroup-participant Practitioner,Device,Patient,PractitionerRole,RelatedPerson action.participant:Reference
+S RequestGroup patient reference -os RequestGroup-patient Patient subject:Reference?Patient
+S RequestGroup priority token -s RequestGroup-priority - priority:code=http://hl7.org/fhir/request-priority
+S RequestGroup status token -s RequestGroup-status - status:code=http://hl7.org/fhir/request-status
+S RequestGroup subject reference -os RequestGroup-subject Group,Patient subject:Reference
+S ResearchDefinition composed-of reference - ResearchDefinition-composed-of * = relatedArtifact ResearchDefinition.relatedArtifact.where(type='composed-of').resource
+S ResearchDefinition context token - ResearchDefinition-context - useContext.valueCodeableConcept:CodeableConcept
+S ResearchDefinition context-quantity quantity - ResearchDefinition-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S ResearchDefinition context-type token - ResearchDefinition-context-type - useContext.code:Coding
+S ResearchDefinition context-type-quantity composite - ResearchDefinition-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S ResearchDefinition context-type-value composite - ResearchDefinition-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S ResearchDefinition date date -os ResearchDefinition-date - date:dateTime
+S ResearchDefinition depends-on reference - ResearchDefinition-depends-on * = - ResearchDefinition.relatedArtifact.where(type='depends-on').resource | ResearchDefinition.library
+S ResearchDefinition derived-from reference - ResearchDefinition-derived-from * = relatedArtifact ResearchDefinition.relatedArtifact.where(type='derived-from').resource
+S ResearchDefinition description string -s ResearchDefinition-description - description:markdown
+S ResearchDefinition effective date -s ResearchDefinition-effective - effectivePeriod:Period
+S ResearchDefinition identifier token -o ResearchDefinition-identifier - identifier:Identifier
+S ResearchDefinition jurisdiction token - ResearchDefinition-jurisdiction - jurisdiction:CodeableConcept
+S ResearchDefinition name string -os ResearchDefinition-name - name:string
+S ResearchDefinition predecessor reference - ResearchDefinition-predecessor * = relatedArtifact ResearchDefinition.relatedArtifact.where(type='predecessor').resource
+S ResearchDefinition publisher string -s ResearchDefinition-publisher - publisher:string
+S ResearchDefinition status token -s ResearchDefinition-status - status:code=http://hl7.org/fhir/publication-status
+S ResearchDefinition successor reference - ResearchDefinition-successor * = relatedArtifact ResearchDefinition.relatedArtifact.where(type='successor').resource
+S ResearchDefinition title string -s ResearchDefinition-title - title:string
+S ResearchDefinition topic token - ResearchDefinition-topic - topic:CodeableConcept
+S ResearchDefinition url uri -s ResearchDefinition-url - url:uri
+S ResearchDefinition version token -s ResearchDefinition-version - version:string
+S ResearchElementDefinition composed-of reference - ResearchElementDefinition-composed-of * = relatedArtifact ResearchElementDefinition.relatedArtifact.where(type='composed-of').resource
+S ResearchElementDefinition context token - ResearchElementDefinition-context - useContext.valueCodeableConcept:CodeableConcept
+S ResearchElementDefinition context-quantity quantity - ResearchElementDefinition-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S ResearchElementDefinition context-type token - ResearchElementDefinition-context-type - useContext.code:Coding
+S ResearchElementDefinition context-type-quantity composite - ResearchElementDefinition-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S ResearchElementDefinition context-type-value composite - ResearchElementDefinition-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S ResearchElementDefinition date date -os ResearchElementDefinition-date - date:dateTime
+S ResearchElementDefinition depends-on reference - ResearchElementDefinition-depends-on * = - ResearchElementDefinition.relatedArtifact.where(type='depends-on').resource | ResearchElementDefinition.library
+S ResearchElementDefinition derived-from reference - ResearchElementDefinition-derived-from * = relatedArtifact ResearchElementDefinition.relatedArtifact.where(type='derived-from').resource
+S ResearchElementDefinition description string -s ResearchElementDefinition-description - description:markdown
+S ResearchElementDefinition effective date -s ResearchElementDefinition-effective - effectivePeriod:Period
+S ResearchElementDefinition identifier token -o ResearchElementDefinition-identifier - identifier:Identifier
+S ResearchElementDefinition jurisdiction token - ResearchElementDefinition-jurisdiction - jurisdiction:CodeableConcept
+S ResearchElementDefinition name string -os ResearchElementDefinition-name - name:string
+S ResearchElementDefinition predecessor reference - ResearchElementDefinition-predecessor * = relatedArtifact ResearchElementDefinition.relatedArtifact.where(type='predecessor').resource
+S ResearchElementDefinition publisher string -s ResearchElementDefinition-publisher - publisher:string
+S ResearchElementDefinition status token -s ResearchElementDefinition-status - status:code=http://hl7.org/fhir/publication-status
+S ResearchElementDefinition successor reference - ResearchElementDefinition-successor * = relatedArtifact ResearchElementDefinition.relatedArtifact.where(type='successor').resource
+S ResearchElementDefinition title string -s ResearchElementDefinition-title - title:string
+S ResearchElementDefinition topic token - ResearchElementDefinition-topic - topic:CodeableConcept
+S ResearchElementDefinition url uri -s ResearchElementDefinition-url - url:uri
+S ResearchElementDefinition version token -s ResearchElementDefinition-version - version:string
+S ResearchStudy category token -o ResearchStudy-category - category:CodeableConcept
+S ResearchStudy date date -os ResearchStudy-date - period:Period
+S ResearchStudy focus token - ResearchStudy-focus - focus:CodeableConcept
+S ResearchStudy identifier token -o ResearchStudy-identifier - identifier:Identifier
+S ResearchStudy keyword token - ResearchStudy-keyword - keyword:CodeableConcept
+S ResearchStudy location token - ResearchStudy-location - location:CodeableConcept
+S ResearchStudy partof reference - ResearchStudy-partof ResearchStudy partOf:Reference
+S ResearchStudy principalinvestigator reference -s ResearchStudy-principalinvestigator Practitioner,PractitionerRole principalInvestigator:Reference
+S ResearchStudy protocol reference - ResearchStudy-protocol PlanDefinition protocol:Reference
+S ResearchStudy site reference - ResearchStudy-site Location site:Reference
+S ResearchStudy sponsor reference -s ResearchStudy-sponsor Organization sponsor:Reference
+S ResearchStudy status token -s ResearchStudy-status - status:code=http://hl7.org/fhir/research-study-status
+S ResearchStudy title string -s ResearchStudy-title - title:string
+S ResearchSubject date date -os ResearchSubject-date - period:Period
+S ResearchSubject identifier token -o ResearchSubject-identifier - identifier:Identifier
+S ResearchSubject individual reference -s ResearchSubject-individual Patient individual:Reference
+S ResearchSubject patient reference -os ResearchSubject-patient Patient individual:Reference
+S ResearchSubject status token -s ResearchSubject-status - status:code=http://hl7.org/fhir/research-subject-status
+S ResearchSubject study reference -s ResearchSubject-study ResearchStudy study:Reference
+S Resource _id token -s Resource-id - id:id
+S Resource _lastUpdated date -s Resource-lastUpdated - meta.lastUpdated:instant
+S Resource _profile uri - Resource-profile - meta.profile:canonical
+S Resource _security token - Resource-security - meta.security:Coding
+S Resource _source uri -s Resource-source - meta.source:uri
+S Resource _tag token - Resource-tag - meta.tag:Coding
+S RiskAssessment condition reference -s RiskAssessment-condition Condition condition:Reference
+S RiskAssessment date date -os clinical-date - occurrenceDateTime:dateTime
+S RiskAssessment encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S RiskAssessment identifier token -o clinical-identifier - identifier:Identifier
+S RiskAssessment method token -s RiskAssessment-method - method:CodeableConcept
+S RiskAssessment patient reference -os clinical-patient Patient subject:Reference?Patient
+S RiskAssessment performer reference -s RiskAssessment-performer Practitioner,Device,PractitionerRole performer:Reference
+S RiskAssessment probability number - RiskAssessment-probability - prediction.probabilityDecimal:decimal prediction.probabilityRange:Range
+S RiskAssessment risk token - RiskAssessment-risk - prediction.qualitativeRisk:CodeableConcept
+S RiskAssessment subject reference -os RiskAssessment-subject Group,Patient subject:Reference
+S RiskEvidenceSynthesis context token - RiskEvidenceSynthesis-context - useContext.valueCodeableConcept:CodeableConcept
+S RiskEvidenceSynthesis context-quantity quantity - RiskEvidenceSynthesis-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S RiskEvidenceSynthesis context-type token - RiskEvidenceSynthesis-context-type - useContext.code:Coding
+S RiskEvidenceSynthesis context-type-quantity composite - RiskEvidenceSynthesis-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S RiskEvidenceSynthesis context-type-value composite - RiskEvidenceSynthesis-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S RiskEvidenceSynthesis date date -os RiskEvidenceSynthesis-date - date:dateTime
+S RiskEvidenceSynthesis description string -s RiskEvidenceSynthesis-description - description:markdown
+S RiskEvidenceSynthesis effective date -s RiskEvidenceSynthesis-effective - effectivePeriod:Period
+S RiskEvidenceSynthesis identifier token -o RiskEvidenceSynthesis-identifier - identifier:Identifier
+S RiskEvidenceSynthesis jurisdiction token - RiskEvidenceSynthesis-jurisdiction - jurisdiction:CodeableConcept
+S RiskEvidenceSynthesis name string -os RiskEvidenceSynthesis-name - name:string
+S RiskEvidenceSynthesis publisher string -s RiskEvidenceSynthesis-publisher - publisher:string
+S RiskEvidenceSynthesis status token -s RiskEvidenceSynthesis-status - status:code=http://hl7.org/fhir/publication-status
+S RiskEvidenceSynthesis title string -s RiskEvidenceSynthesis-title - title:string
+S RiskEvidenceSynthesis url uri -s RiskEvidenceSynthesis-url - url:uri
+S RiskEvidenceSynthesis version token -s RiskEvidenceSynthesis-version - version:string
+S Schedule active token -s Schedule-active - active:boolean
+S Schedule actor reference - Schedule-actor Practitioner,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson,Location actor:Reference
+S Schedule date date -os Schedule-date - planningHorizon:Period
+S Schedule identifier token -o Schedule-identifier - identifier:Identifier
+S Schedule service-category token - Schedule-service-category - serviceCategory:CodeableConcept
+S Schedule service-type token - Schedule-service-type - serviceType:CodeableConcept
+S Schedule specialty token - Schedule-specialty - specialty:CodeableConcept
+S SearchParameter base token - SearchParameter-base - base:code=http://hl7.org/fhir/resource-types
+S SearchParameter code token -os SearchParameter-code - code:code
+S SearchParameter component reference - SearchParameter-component SearchParameter component.definition:canonical
+S SearchParameter context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S SearchParameter context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S SearchParameter context-type token - conformance-context-type - useContext.code:Coding
+S SearchParameter context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S SearchParameter context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S SearchParameter date date -os conformance-date - date:dateTime
+S SearchParameter derived-from reference -s SearchParameter-derived-from SearchParameter derivedFrom:canonical
+S SearchParameter description string -s conformance-description - description:markdown
+S SearchParameter jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S SearchParameter name string -os conformance-name - name:string
+S SearchParameter publisher string -s conformance-publisher - publisher:string
+S SearchParameter status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S SearchParameter target token - SearchParameter-target - target:code=http://hl7.org/fhir/resource-types
+S SearchParameter type token -s SearchParameter-type - type:code=http://hl7.org/fhir/search-param-type
+S SearchParameter url uri -s conformance-url - url:uri
+S SearchParameter version token -s conformance-version - version:string
+S ServiceRequest authored date -s ServiceRequest-authored - authoredOn:dateTime
+S ServiceRequest based-on reference - ServiceRequest-based-on CarePlan,MedicationRequest,ServiceRequest basedOn:Reference
+S ServiceRequest body-site token - ServiceRequest-body-site - bodySite:CodeableConcept
+S ServiceRequest category token -o ServiceRequest-category - category:CodeableConcept
+S ServiceRequest code token -os clinical-code - code:CodeableConcept
+S ServiceRequest encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S ServiceRequest identifier token -o clinical-identifier - identifier:Identifier
+S ServiceRequest instantiates-canonical reference - ServiceRequest-instantiates-canonical PlanDefinition,ActivityDefinition instantiatesCanonical:canonical
+S ServiceRequest instantiates-uri uri - ServiceRequest-instantiates-uri - instantiatesUri:uri
+S ServiceRequest intent token -s ServiceRequest-intent - intent:code=http://hl7.org/fhir/request-intent
+S ServiceRequest occurrence date -s ServiceRequest-occurrence - occurrenceDateTime:dateTime occurrencePeriod:Period occurrenceTiming:Timing
+S ServiceRequest patient reference -os clinical-patient Patient subject:Reference?Patient
+S ServiceRequest performer reference - ServiceRequest-performer Practitioner,Organization,CareTeam,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson performer:Reference
+S ServiceRequest performer-type token -s ServiceRequest-performer-type - performerType:CodeableConcept
+S ServiceRequest priority token -s ServiceRequest-priority - priority:code=http://hl7.org/fhir/request-priority
+S ServiceRequest replaces reference - ServiceRequest-replaces ServiceRequest replaces:Reference
+S ServiceRequest requester reference -s ServiceRequest-requester Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson requester:Reference
+S ServiceRequest requisition token -s ServiceRequest-requisition - requisition:Identifier
+S ServiceRequest specimen reference - ServiceRequest-specimen Specimen specimen:Reference
+S ServiceRequest status token -s ServiceRequest-status - status:code=http://hl7.org/fhir/request-status
+S ServiceRequest subject reference -os ServiceRequest-subject Group,Device,Patient,Location subject:Reference
+S Slot appointment-type token -s Slot-appointment-type - appointmentType:CodeableConcept
+S Slot identifier token -o Slot-identifier - identifier:Identifier
+S Slot schedule reference -s Slot-schedule Schedule schedule:Reference
+S Slot service-category token - Slot-service-category - serviceCategory:CodeableConcept
+S Slot service-type token - Slot-service-type - serviceType:CodeableConcept
+S Slot specialty token - Slot-specialty - specialty:CodeableConcept
+S Slot start date -s Slot-start - start:instant
+S Slot status token -s Slot-status - status:code=http://hl7.org/fhir/slotstatus
+S Specimen accession token -s Specimen-accession - accessionIdentifier:Identifier
+S Specimen bodysite token -s Specimen-bodysite - collection.bodySite:CodeableConcept
+S Specimen collected date -s Specimen-collected - collection.collectedDateTime:dateTime collection.collectedPeriod:Period
+S Specimen collector reference -s Specimen-collector Practitioner,PractitionerRole collection.collector:Reference
+S Specimen container token - Specimen-container - container.type:CodeableConcept
+S Specimen container-id token - Specimen-container-id - container.identifier:Identifier
+S Specimen identifier token -o Specimen-identifier - identifier:Identifier
+S Specimen parent reference - Specimen-parent Specimen parent:Reference
+S Specimen patient reference -os Specimen-patient Patient subject:Reference?Patient
+S Specimen status token -s Specimen-status - status:code=http://hl7.org/fhir/specimen-status
+S Specimen subject reference -os Specimen-subject Group,Device,Patient,Substance,Location subject:Reference
+S Specimen type token -s Specimen-type - type:CodeableConcept
+S SpecimenDefinition container token - SpecimenDefinition-container - typeTested.container.type:CodeableConcept
+S SpecimenDefinition identifier token -os SpecimenDefinition-identifier - identifier:Identifier
+S SpecimenDefinition type token -s SpecimenDefinition-type - typeCollected:CodeableConcept
+S StructureDefinition abstract token -s StructureDefinition-abstract - abstract:boolean
+S StructureDefinition base reference -s StructureDefinition-base StructureDefinition baseDefinition:canonical
+S StructureDefinition base-path token - StructureDefinition-base-path - snapshot.element.base.path:string differential.element.base.path:string
+S StructureDefinition context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S StructureDefinition context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S StructureDefinition context-type token - conformance-context-type - useContext.code:Coding
+S StructureDefinition context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S StructureDefinition context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S StructureDefinition date date -os conformance-date - date:dateTime
+S StructureDefinition derivation token -s StructureDefinition-derivation - derivation:code=http://hl7.org/fhir/type-derivation-rule
+S StructureDefinition description string -s conformance-description - description:markdown
+S StructureDefinition experimental token -s StructureDefinition-experimental - experimental:boolean
+S StructureDefinition ext-context token - StructureDefinition-ext-context - context.type:code=http://hl7.org/fhir/extension-context-type
+S StructureDefinition identifier token -o conformance-identifier - identifier:Identifier
+S StructureDefinition jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S StructureDefinition keyword token - StructureDefinition-keyword - keyword:Coding
+S StructureDefinition kind token -s StructureDefinition-kind - kind:code=http://hl7.org/fhir/structure-definition-kind
+S StructureDefinition name string -os conformance-name - name:string
+S StructureDefinition path token - StructureDefinition-path - snapshot.element.path:string differential.element.path:string
+S StructureDefinition publisher string -s conformance-publisher - publisher:string
+S StructureDefinition status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S StructureDefinition title string -s conformance-title - title:string
+S StructureDefinition type uri -s StructureDefinition-type - type:uri
+S StructureDefinition url uri -s conformance-url - url:uri
+S StructureDefinition valueset reference - StructureDefinition-valueset ValueSet snapshot.element.binding.valueSet:canonical
+S StructureDefinition version token -s conformance-version - version:string
+S StructureMap context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S StructureMap context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S StructureMap context-type token - conformance-context-type - useContext.code:Coding
+S StructureMap context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S StructureMap context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S StructureMap date date -os conformance-date - date:dateTime
+S StructureMap description string -s conformance-description - description:markdown
+S StructureMap identifier token -o conformance-identifier - identifier:Identifier
+S StructureMap jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S StructureMap name string -os conformance-name - name:string
+S StructureMap publisher string -s conformance-publisher - publisher:string
+S StructureMap status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S StructureMap title string -s conformance-title - title:string
+S StructureMap url uri -s conformance-url - url:uri
+S StructureMap version token -s conformance-version - version:string
+S Subscription contact token - Subscription-contact - contact:ContactPoint
+S Subscription criteria string -s Subscription-criteria - criteria:string
+S Subscription payload token -s Subscription-payload - channel.payload:code
+S Subscription status token -s Subscription-status - status:code=http://hl7.org/fhir/subscription-status
+S Subscription type token -s Subscription-type - channel.type:code=http://hl7.org/fhir/subscription-channel-type
+S Subscription url uri -s Subscription-url - channel.endpoint:url
+S Substance category token -o Substance-category - category:CodeableConcept
+S Substance code token -o Substance-code - code:CodeableConcept ingredient.substanceCodeableConcept:CodeableConcept
+S Substance container-identifier token - Substance-container-identifier - instance.identifier:Identifier
+S Substance expiry date - Substance-expiry - instance.expiry:dateTime
+S Substance identifier token -o Substance-identifier - identifier:Identifier
+S Substance quantity quantity - Substance-quantity - instance.quantity:Quantity
+S Substance status token -s Substance-status - status:code=http://hl7.org/fhir/substance-status
+S Substance substance-reference reference - Substance-substance-reference Substance ingredient.substanceReference:Reference
+S SubstanceSpecification code token -o SubstanceSpecification-code - code.code:CodeableConcept
+S SupplyDelivery identifier token -o clinical-identifier - identifier:Identifier
+S SupplyDelivery patient reference -os clinical-patient Patient,Group patient:Reference
+S SupplyDelivery receiver reference - SupplyDelivery-receiver Practitioner,PractitionerRole receiver:Reference
+S SupplyDelivery status token -s SupplyDelivery-status - status:code=http://hl7.org/fhir/supplydelivery-status
+S SupplyDelivery supplier reference -s SupplyDelivery-supplier Practitioner,Organization,PractitionerRole supplier:Reference
+S SupplyRequest category token -os SupplyRequest-category - category:CodeableConcept
+S SupplyRequest date date -os clinical-date - authoredOn:dateTime
+S SupplyRequest identifier token -o clinical-identifier - identifier:Identifier
+S SupplyRequest requester reference -s SupplyRequest-requester Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson requester:Reference
+S SupplyRequest status token -s SupplyRequest-status - status:code=http://hl7.org/fhir/supplyrequest-status
+S SupplyRequest subject reference -os SupplyRequest-subject Organization,Patient,Location deliverTo:Reference
+S SupplyRequest supplier reference - SupplyRequest-supplier Organization,HealthcareService supplier:Reference
+S Task authored-on date -s Task-authored-on - authoredOn:dateTime
+S Task based-on reference - Task-based-on * basedOn:Reference
+S Task business-status token -s Task-business-status - businessStatus:CodeableConcept
+S Task code token -os Task-code - code:CodeableConcept
+S Task encounter reference -s Task-encounter Encounter encounter:Reference
+S Task focus reference -s Task-focus * focus:Reference
+S Task group-identifier token -s Task-group-identifier - groupIdentifier:Identifier
+S Task identifier token -o Task-identifier - identifier:Identifier
+S Task intent token -s Task-intent - intent:code
+S Task modified date -s Task-modified - lastModified:dateTime
+S Task owner reference -s Task-owner Practitioner,Organization,CareTeam,Device,Patient,HealthcareService,PractitionerRole,RelatedPerson owner:Reference
+S Task part-of reference - Task-part-of Task partOf:Reference
+S Task patient reference -os Task-patient Patient for:Reference?Patient
+S Task performer token - Task-performer - performerType:CodeableConcept
+S Task period date -s Task-period - executionPeriod:Period
+S Task priority token -s Task-priority - priority:code=http://hl7.org/fhir/request-priority
+S Task requester reference -s Task-requester Practitioner,Organization,Device,Patient,PractitionerRole,RelatedPerson requester:Reference
+S Task status token -s Task-status - status:code=http://hl7.org/fhir/task-status
+S Task subject reference -os Task-subject * for:Reference
+S TerminologyCapabilities context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S TerminologyCapabilities context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S TerminologyCapabilities context-type token - conformance-context-type - useContext.code:Coding
+S TerminologyCapabilities context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S TerminologyCapabilities context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S TerminologyCapabilities date date -os conformance-date - date:dateTime
+S TerminologyCapabilities description string -s conformance-description - description:markdown
+S TerminologyCapabilities jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S TerminologyCapabilities name string -os conformance-name - name:string
+S TerminologyCapabilities publisher string -s conformance-publisher - publisher:string
+S TerminologyCapabilities status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S TerminologyCapabilities title string -s conformance-title - title:string
+S TerminologyCapabilities url uri -s conformance-url - url:uri
+S TerminologyCapabilities version token -s conformance-version - version:string
+S TestReport identifier token -os TestReport-identifier - identifier:Identifier
+S TestReport issued date -s TestReport-issued - issued:dateTime
+S TestReport participant uri - TestReport-participant - participant.uri:uri
+S TestReport result token -s TestReport-result - result:code=http://hl7.org/fhir/report-result-codes
+S TestReport tester string -s TestReport-tester - tester:string
+S TestReport testscript reference -s TestReport-testscript TestScript testScript:Reference
+S TestScript context token - TestScript-context - useContext.valueCodeableConcept:CodeableConcept
+S TestScript context-quantity quantity - TestScript-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S TestScript context-type token - TestScript-context-type - useContext.code:Coding
+S TestScript context-type-quantity composite - TestScript-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S TestScript context-type-value composite - TestScript-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S TestScript date date -os TestScript-date - date:dateTime
+S TestScript description string -s TestScript-description - description:markdown
+S TestScript identifier token -os TestScript-identifier - identifier:Identifier
+S TestScript jurisdiction token - TestScript-jurisdiction - jurisdiction:CodeableConcept
+S TestScript name string -os TestScript-name - name:string
+S TestScript publisher string -s TestScript-publisher - publisher:string
+S TestScript status token -s TestScript-status - status:code=http://hl7.org/fhir/publication-status
+S TestScript testscript-capability string - TestScript-testscript-capability - metadata.capability.description:string
+S TestScript title string -s TestScript-title - title:string
+S TestScript url uri -s TestScript-url - url:uri
+S TestScript version token -s TestScript-version - version:string
+S ValueSet code token -o ValueSet-code - expansion.contains.code:code compose.include.concept.code:code
+S ValueSet context token - conformance-context - useContext.valueCodeableConcept:CodeableConcept
+S ValueSet context-quantity quantity - conformance-context-quantity - useContext.valueQuantity:Quantity useContext.valueRange:Range
+S ValueSet context-type token - conformance-context-type - useContext.code:Coding
+S ValueSet context-type-quantity composite - conformance-context-type-quantity - useContext:Element
+P token context-type code:Coding
+P quantity context-quantity valueQuantity:Quantity valueRange:Range
+S ValueSet context-type-value composite - conformance-context-type-value - useContext:Element
+P token context-type code:Coding
+P token context valueCodeableConcept:CodeableConcept
+S ValueSet date date -os conformance-date - date:dateTime
+S ValueSet description string -s conformance-description - description:markdown
+S ValueSet expansion uri -s ValueSet-expansion - expansion.identifier:uri
+S ValueSet identifier token -o conformance-identifier - identifier:Identifier
+S ValueSet jurisdiction token - conformance-jurisdiction - jurisdiction:CodeableConcept
+S ValueSet name string -os conformance-name - name:string
+S ValueSet publisher string -s conformance-publisher - publisher:string
+S ValueSet reference uri - ValueSet-reference - compose.include.system:uri
+S ValueSet status token -s conformance-status - status:code=http://hl7.org/fhir/publication-status
+S ValueSet title string -s conformance-title - title:string
+S ValueSet url uri -s conformance-url - url:uri
+S ValueSet version token -s conformance-version - version:string
+S VerificationResult target reference - VerificationResult-target * target:Reference
+S VisionPrescription datewritten date -s VisionPrescription-datewritten - dateWritten:dateTime
+S VisionPrescription encounter reference -s clinical-encounter Encounter,EpisodeOfCare encounter:Reference
+S VisionPrescription identifier token -o clinical-identifier - identifier:Identifier
+S VisionPrescription patient reference -os clinical-patient Patient,Group patient:Reference
+S VisionPrescription prescriber reference -s VisionPrescription-prescriber Practitioner,PractitionerRole prescriber:Reference
+S VisionPrescription status token -s VisionPrescription-status - status:code=http://hl7.org/fhir/fm-status
 C Account subject:Reference
 C AdverseEvent subject:Reference
 C AllergyIntolerance patient:Reference recorder:Reference asserter:Reference
@@ -479,5 +1930,219 @@ C SupplyDelivery patient:Reference
 C SupplyRequest deliverTo:Reference
 C Task for:Reference
 C VisionPrescription patient:Reference
+M Device Account subject
+M Device Appointment actor
+M Device AppointmentResponse actor
+M Device AuditEvent agent
+M Device ChargeItem enterer performer-actor
+M Device Claim procedure-udi item-udi detail-udi subdetail-udi
+M Device Communication sender recipient
+M Device CommunicationRequest sender recipient
+M Device Composition author
+M Device DetectedIssue author
+M Device DeviceRequest device subject requester performer
+M Device DeviceUseStatement device
+M Device DiagnosticReport subject
+M Device DocumentManifest subject author
+M Device DocumentReference subject author
+M Device ExplanationOfBenefit procedure-udi item-udi detail-udi subdetail-udi
+M Device Flag author
+M Device Group member
+M Device Invoice participant
+M Device List subject source
+M Device Media subject
+M Device MedicationAdministration device
+M Device MessageHeader target
+M Device Observation subject device
+M Device Provenance agent
+M Device QuestionnaireResponse author
+M Device RequestGroup author
+M Device RiskAssessment performer
+M Device Schedule actor
+M Device ServiceRequest performer requester
+M Device Specimen subject
+M Device SupplyRequest requester
+M Encounter CarePlan encounter
+M Encounter CareTeam encounter
+M Encounter ChargeItem context
+M Encounter Claim encounter
+M Encounter ClinicalImpression encounter
+M Encounter Communication encounter
+M Encounter CommunicationRequest encounter
+M Encounter Composition encounter
+M Encounter Condition encounter
+M Encounter DeviceRequest encounter
+M Encounter DiagnosticReport encounter
+M Encounter DocumentManifest related-ref
+M Encounter DocumentReference encounter
+M Encounter Encounter {def}
+M Encounter ExplanationOfBenefit encounter
+M Encounter Media encounter
+M Encounter MedicationAdministration context
+M Encounter MedicationRequest encounter
+M Encounter NutritionOrder encounter
+M Encounter Observation encounter
+M Encounter Procedure encounter
+M Encounter QuestionnaireResponse encounter
+M Encounter RequestGroup encounter
+M Encounter ServiceRequest encounter
+M Encounter VisionPrescription encounter
+M Patient Account subject
+M Patient AdverseEvent subject
+M Patient AllergyIntolerance patient recorder asserter
+M Patient Appointment actor
+M Patient AppointmentResponse actor
+M Patient AuditEvent patient
+M Patient Basic patient author
+M Patient BodyStructure patient
+M Patient CarePlan patient performer
+M Patient CareTeam patient participant
+M Patient ChargeItem subject
+M Patient Claim patient payee
+M Patient ClaimResponse patient
+M Patient ClinicalImpression subject
+M Patient Communication subject sender recipient
+M Patient CommunicationRequest subject sender recipient requester
+M Patient Composition subject author attester
+M Patient Condition patient asserter
+M Patient Consent patient
+M Patient Coverage policy-holder subscriber beneficiary payor
+M Patient CoverageEligibilityRequest patient
+M Patient CoverageEligibilityResponse patient
+M Patient DetectedIssue patient
+M Patient DeviceRequest subject performer
+M Patient DeviceUseStatement subject
+M Patient DiagnosticReport subject
+M Patient DocumentManifest subject author recipient
+M Patient DocumentReference subject author
+M Patient Encounter patient
+M Patient EnrollmentRequest subject
+M Patient EpisodeOfCare patient
+M Patient ExplanationOfBenefit patient payee
+M Patient FamilyMemberHistory patient
+M Patient Flag patient
+M Patient Goal patient
+M Patient Group member
+M Patient ImagingStudy patient
+M Patient Immunization patient
+M Patient ImmunizationEvaluation patient
+M Patient ImmunizationRecommendation patient
+M Patient Invoice subject patient recipient
+M Patient List subject source
+M Patient MeasureReport patient
+M Patient Media subject
+M Patient MedicationAdministration patient performer subject
+M Patient MedicationDispense subject patient receiver
+M Patient MedicationRequest subject
+M Patient MedicationStatement subject
+M Patient MolecularSequence patient
+M Patient NutritionOrder patient
+M Patient Observation subject performer
+M Patient Patient link
+M Patient Person patient
+M Patient Procedure patient performer
+M Patient Provenance patient
+M Patient QuestionnaireResponse subject author
+M Patient RelatedPerson patient
+M Patient RequestGroup subject participant
+M Patient ResearchSubject individual
+M Patient RiskAssessment subject
+M Patient Schedule actor
+M Patient ServiceRequest subject performer
+M Patient Specimen subject
+M Patient SupplyDelivery patient
+M Patient SupplyRequest subject
+M Patient VisionPrescription patient
+M Practitioner Account subject
+M Practitioner AdverseEvent recorder
+M Practitioner AllergyIntolerance recorder asserter
+M Practitioner Appointment actor
+M Practitioner AppointmentResponse actor
+M Practitioner AuditEvent agent
+M Practitioner Basic author
+M Practitioner CarePlan performer
+M Practitioner CareTeam participant
+M Practitioner ChargeItem enterer performer-actor
+M Practitioner Claim enterer provider payee care-team
+M Practitioner ClaimResponse requestor
+M Practitioner ClinicalImpression assessor
+M Practitioner Communication sender recipient
+M Practitioner CommunicationRequest sender recipient requester
+M Practitioner Composition subject author attester
+M Practitioner Condition asserter
+M Practitioner CoverageEligibilityRequest enterer provider
+M Practitioner CoverageEligibilityResponse requestor
+M Practitioner DetectedIssue author
+M Practitioner DeviceRequest requester performer
+M Practitioner DiagnosticReport performer
+M Practitioner DocumentManifest subject author recipient
+M Practitioner DocumentReference subject author authenticator
+M Practitioner Encounter practitioner participant
+M Practitioner EpisodeOfCare care-manager
+M Practitioner ExplanationOfBenefit enterer provider payee care-team
+M Practitioner Flag author
+M Practitioner Group member
+M Practitioner Immunization performer
+M Practitioner Invoice participant
+M Practitioner Linkage author
+M Practitioner List source
+M Practitioner Media subject operator
+M Practitioner MedicationAdministration performer
+M Practitioner MedicationDispense performer receiver
+M Practitioner MedicationRequest requester
+M Practitioner MedicationStatement source
+M Practitioner MessageHeader receiver author responsible enterer
+M Practitioner NutritionOrder provider
+M Practitioner Observation performer
+M Practitioner Patient general-practitioner
+M Practitioner PaymentNotice provider
+M Practitioner PaymentReconciliation requestor
+M Practitioner Person practitioner
+M Practitioner Practitioner {def}
+M Practitioner PractitionerRole practitioner
+M Practitioner Procedure performer
+M Practitioner Provenance agent
+M Practitioner QuestionnaireResponse author source
+M Practitioner RequestGroup participant author
+M Practitioner ResearchStudy principalinvestigator
+M Practitioner RiskAssessment performer
+M Practitioner Schedule actor
+M Practitioner ServiceRequest performer requester
+M Practitioner Specimen collector
+M Practitioner SupplyDelivery supplier receiver
+M Practitioner SupplyRequest requester
+M Practitioner VisionPrescription prescriber
+M RelatedPerson AdverseEvent recorder
+M RelatedPerson AllergyIntolerance asserter
+M RelatedPerson Appointment actor
+M RelatedPerson AppointmentResponse actor
+M RelatedPerson Basic author
+M RelatedPerson CarePlan performer
+M RelatedPerson CareTeam participant
+M RelatedPerson ChargeItem enterer performer-actor
+M RelatedPerson Claim payee
+M RelatedPerson Communication sender recipient
+M RelatedPerson CommunicationRequest sender recipient requester
+M RelatedPerson Composition author
+M RelatedPerson Condition asserter
+M RelatedPerson Coverage policy-holder subscriber payor
+M RelatedPerson DocumentManifest author recipient
+M RelatedPerson DocumentReference author
+M RelatedPerson Encounter participant
+M RelatedPerson ExplanationOfBenefit payee
+M RelatedPerson Invoice recipient
+M RelatedPerson MedicationAdministration performer
+M RelatedPerson MedicationStatement source
+M RelatedPerson Observation performer
+M RelatedPerson Patient link
+M RelatedPerson Person link
+M RelatedPerson Procedure performer
+M RelatedPerson Provenance agent
+M RelatedPerson QuestionnaireResponse author source
+M RelatedPerson RelatedPerson {def}
+M RelatedPerson RequestGroup participant
+M RelatedPerson Schedule actor
+M RelatedPerson ServiceRequest performer
+M RelatedPerson SupplyRequest requester
 """#
 }

@@ -17,7 +17,7 @@ package enum CapabilityStatement {
 
     /// The same for a directory at `baseURL`, in which these types are read and searched.
     package static func json(
-        directory types: [String], links: [LinkedQuery.Link], baseURL: String,
+        directory types: [String], includes: [String], baseURL: String,
         softwareVersion: String, dateMs: Int64
     ) -> [UInt8] {
         document(baseURL, softwareVersion, dateMs, ["json"], patches: false) { writer in
@@ -29,7 +29,7 @@ package enum CapabilityStatement {
                 writer.beginObject()
                 writer.member("type", type)
                 write(interactions: ["read", "search-type"], to: &writer)
-                let included = links.filter { $0.type == type }.map(\.name)
+                let included = includes.filter { $0.hasPrefix(type + ":") }
                 if !included.isEmpty { strings("searchInclude", included, in: &writer) }
                 writeParameters(of: type, to: &writer)
                 writer.endObject()
@@ -140,7 +140,7 @@ package enum CapabilityStatement {
     private static let searching =
         "Searches, by GET or by POST to _search, take the parameters listed for each type, with "
         + "the modifiers :missing, :exact and :contains (string), :not (token) and :[type] "
-        + "(reference); _count up to \(SearchQuery.countMax), _total, _sort by _lastUpdated, "
+        + "(reference); _count up to 1000, _total, _sort by _lastUpdated, "
         + "_summary=count, and next links for paging. A larger _count is capped, a parameter "
         + "without a value is ignored, and any other parameter is refused. A day "
         + "without a time zone is a day in UTC; for a local one, say when it begins and ends, with "

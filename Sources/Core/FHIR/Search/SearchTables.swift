@@ -1,29 +1,62 @@
-/// The kinds of search parameter that the server answers.
+/// The types of search parameter.
 package enum SearchKind: String, Sendable {
-    case token, string, date, reference
+    case token, string, date, reference, number, quantity, uri, composite, special
 }
 
-/// A search parameter of one resource type.
+/// A search parameter that R4 defines for one resource type.
 package struct SearchParameterDefinition: Sendable {
+    /// Where its values are.
+    package enum Source: Sendable {
+        case paths([SearchPath])
+        /// FHIRPath, and a member without which a resource has no result.
+        case expression(String, member: String?)
+        /// The values of these other parameters.
+        case union([String])
+    }
+
+    /// A part of a composite.
+    package struct Component: Sendable {
+        package let kind: SearchKind
+        /// The simple parameter that has the same values.
+        package let code: String
+        /// From each value of the composite.
+        package let paths: [SearchPath]
+    }
+
     /// Its name in a query, such as `birthdate`.
     package let code: String
     /// What it compares.
     package let kind: SearchKind
-    let paths: [SearchPath]
+    /// The canonical URL of its SearchParameter resource.
+    package var url: String { "http://hl7.org/fhir/SearchParameter/" + id }
+    /// The types that a reference may name; empty for any.
+    package let targets: [String]
+    package let source: Source
+    package fileprivate(set) var components: [Component] = []
+    /// Whether a resource has at most one value.
+    package let isSingleValued: Bool
+    /// Whether releases up to 0.4.0 indexed it.
+    package let isInOldIndexes: Bool
+    fileprivate let id: String
 }
 
 /// A way from a resource to values: property names, then what stands there.
-struct SearchPath: Sendable {
+package struct SearchPath: Sendable {
     let steps: [[UInt8]]
     /// The datatype at the end, such as `CodeableConcept`.
-    let datatype: String
+    package let datatype: String
     /// Only references to this type count (`where(resolve() is Patient)`).
-    let target: String?
+    package let target: String?
     /// The code system of a `code` element, known from its required binding.
-    let system: String?
+    package let system: String?
+    /// Of a component: whether it starts at the resource, not at the composite's value.
+    package let isAbsolute: Bool
+
+    /// Whether it ends at a part of a HumanName.
+    package var isInName: Bool { steps.count > 1 && steps[0].elementsEqual("name".utf8) }
 
     /// Call `body` with every value that the path reaches; arrays are walked through.
-    func forEachValue(in view: JSONView, _ body: (JSONView) -> Void) {
+    package func forEachValue(in view: JSONView, _ body: (JSONView) -> Void) {
         walk(view, from: 0, body)
     }
 
@@ -35,36 +68,41 @@ struct SearchPath: Sendable {
     }
 }
 
-/// The search parameters and the Patient compartment of R4, compiled by the generator.
-///
-/// Covered are `identifier patient subject practitioner code category date name birthdate gender`
-/// wherever R4 defines them, and those by which people, organisations and care teams are looked up:
-/// plain paths, choice elements, casts (`as`), unions and `where(resolve() is Type)`, which is
-/// decided by the literal reference alone. Not covered: all other parameters, composites, and
-/// expressions with other FHIRPath functions.
+/// The search parameters and compartments of R4. The generator compiles expressions to paths where
+/// it can, because those are several times as fast as FHIRPath.
 package struct SearchTables: Sendable {
     /// The one set of tables, made at first use.
     package static let shared = SearchTables()
 
     private var parameters: [String: [SearchParameterDefinition]] = [:]
     private var compartment: [String: [SearchPath]] = [:]
+    /// For each kind of compartment, such as `Patient`: the types in it, and the parameters by which
+    /// they are. `{def}` stands for the resource that the compartment belongs to.
+    package private(set) var compartments: [String: [String: [String]]] = [:]
 
     private init() {
         var reader = LineReader(SearchTable.text)
-        while let words = reader.nextLine() {
-            let type = reader.text(words[1])
-            if reader.bytes[words[0].lowerBound] == UInt8(ascii: "C") {
-                compartment[type] = words.dropFirst(2).map { Self.path($0, reader) }
-            } else if let kind = SearchKind(rawValue: reader.text(words[3])) {
-                let paths = words.dropFirst(4).map { Self.path($0, reader) }
-                let code = reader.text(words[2])
-                parameters[type, default: []].append(
-                    SearchParameterDefinition(code: code, kind: kind, paths: paths))
+        var type = ""
+        while let words = reader.nextLine()?.map(reader.text) {
+            switch words[0] {
+            case "C": compartment[words[1]] = words.dropFirst(2).map(Self.path)
+            case "M": compartments[words[1], default: [:]][words[2]] = Array(words.dropFirst(3))
+            case "P":
+                guard let kind = SearchKind(rawValue: words[1]),
+                    let last = parameters[type]?.indices.last
+                else { continue }
+                parameters[type]?[last].components.append(
+                    .init(kind: kind, code: words[2], paths: words.dropFirst(3).map(Self.path)))
+            default:
+                type = words[1]
+                if let parameter = Self.parameter(words) {
+                    parameters[type, default: []].append(parameter)
+                }
             }
         }
     }
 
-    /// The parameters of a type, by name; empty for an unknown type.
+    /// The parameters of a type, by name; those of all types are under `Resource`.
     package func parameters(of type: String) -> [SearchParameterDefinition] {
         parameters[type] ?? []
     }
@@ -77,16 +115,37 @@ package struct SearchTables: Sendable {
     /// Where resources of a type name their patient, the likeliest first.
     func compartmentPaths(of type: String) -> [SearchPath] { compartment[type] ?? [] }
 
-    /// `participant.actor:Reference?Patient` or `gender:code=http://…`.
-    private static func path(_ word: Range<Int>, _ reader: LineReader) -> SearchPath {
-        let parts = reader.text(word).split(separator: ":", maxSplits: 1)
-        let steps = parts[0].split(separator: ".").map { Array($0.utf8) }
+    /// `S type code kind flags id targets source…`
+    private static func parameter(_ words: [String]) -> SearchParameterDefinition? {
+        guard let kind = SearchKind(rawValue: words[3]) else { return nil }
+        let rest = words.dropFirst(7)
+        let source: SearchParameterDefinition.Source =
+            switch words[7].first {
+            case "=":
+                .expression(
+                    rest.dropFirst(2).joined(separator: " "),
+                    member: words[8] == "-" ? nil : words[8])
+            case "+": .union(rest.map { String($0.dropFirst()) })
+            default: .paths(rest.map(path))
+            }
+        let targets = ["-", "*"].contains(words[6]) ? [] : words[6].split(separator: ",")
+        return SearchParameterDefinition(
+            code: words[2], kind: kind, targets: targets.map(String.init), source: source,
+            isSingleValued: words[4].contains("s"), isInOldIndexes: words[4].contains("o"),
+            id: words[5])
+    }
+
+    /// `participant.actor:Reference?Patient` or `gender:code=http://…`; `-` for no step.
+    private static func path(_ word: String) -> SearchPath {
+        let isAbsolute = word.hasPrefix("%")
+        let parts = word.dropFirst(isAbsolute ? 1 : 0).split(separator: ":", maxSplits: 1)
+        let steps = parts[0] == "-" ? [] : parts[0].split(separator: ".").map { Array($0.utf8) }
         let end = parts.count > 1 ? parts[1] : ""
         let system = end.split(separator: "=", maxSplits: 1)
         let target = (system.first ?? "").split(separator: "?", maxSplits: 1)
         return SearchPath(
             steps: steps, datatype: target.first.map(String.init) ?? "",
             target: target.count > 1 ? String(target[1]) : nil,
-            system: system.count > 1 ? String(system[1]) : nil)
+            system: system.count > 1 ? String(system[1]) : nil, isAbsolute: isAbsolute)
     }
 }

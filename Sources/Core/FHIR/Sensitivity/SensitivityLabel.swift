@@ -69,7 +69,7 @@ package struct SensitivityLabel: Sendable {
     ].map { names in
         SearchPath(
             steps: names.map { Array($0.utf8) }, datatype: "CodeableConcept", target: nil,
-            system: nil)
+            system: nil, isAbsolute: false)
     }
 
     private static func sources(of resource: JSONView) -> [(type: String, id: String)] {

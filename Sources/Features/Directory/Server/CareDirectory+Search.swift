@@ -1,8 +1,10 @@
-package import FHIR
+import FHIR
+package import FHIRSearch
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import SearchIndex
 import Synchronization
 
 extension CareDirectory {
@@ -28,9 +30,9 @@ extension CareDirectory {
             changed = Instant.format(timeMs)
             self.entry = entry.finish(changed: changed)
             let id = SearchEntry(
-                parameter: "_id", value: .token(system: nil, code: self.entry.id))
+                "_id", .token(system: nil, code: self.entry.id))
             let time = SearchEntry(
-                parameter: "_lastUpdated", value: .date(lowMs: timeMs, highMs: timeMs))
+                "_lastUpdated", .date(lowMs: timeMs, highMs: timeMs))
             values =
                 SearchIndexer.entries(of: try JSONDocument(parsing: self.entry.json).root)
                 + [id, time]
@@ -41,7 +43,7 @@ extension CareDirectory {
             Set(
                 values.compactMap { found in
                     guard found.parameter == link.parameter,
-                        case .reference(link.target, let id) = found.value
+                        case .reference(link.target?, let id) = found.value
                     else { return nil }
                     return id
                 })
@@ -111,7 +113,7 @@ extension CareDirectory {
         let query = asked.query
         // The answer's time is that of the first look: what changes meanwhile comes after it.
         let (all, timeMs) = try await indexed(query.type, address)
-        var found = all.filter { one in query.criteria.allSatisfy { $0.matches(one.values) } }
+        var found = all.filter { one in query.matches(one.values) }
         // Each kind once, however many conditions there are.
         var targets: [String: [Indexed]] = [:]
         for type in Set(asked.chained.map(\.link.target)) {
@@ -119,12 +121,12 @@ extension CareDirectory {
         }
         for (link, criterion) in asked.chained {
             let ids = Set(
-                (targets[link.target] ?? []).filter { criterion.matches($0.values) }
+                (targets[link.target] ?? []).filter { criterion.clause.holds(for: $0.values) }
                     .map(\.entry.id))
             found.removeAll { $0.ids(by: link).isDisjoint(with: ids) }
         }
         let rest = CareDirectory.sorted(found, asked.order, after: query.cursor)
-        let shown = rest.prefix(query.summaryCount ? 0 : query.count)
+        let shown = rest.prefix(query.isCountOnly ? 0 : query.count)
         var included = [Entry]()
         for link in asked.included {
             let ids = Set(shown.flatMap { $0.one.ids(by: link) })

@@ -1,6 +1,7 @@
 import AccessPolicy
 import FHIR
 import FHIRAPI
+import FHIRSearch
 import HTTPKit
 import LedgerCore
 import NodeSupport

@@ -23,11 +23,11 @@ struct ArrivedCopy: Sendable {
     /// Whether it lies in the vault already.
     var isSealed = false
 
-    func indexed(with contributors: [any IndexContributor.Type]) throws -> IndexedCopy {
+    func indexed(for index: RecordIndex) throws -> IndexedCopy {
         IndexedCopy(
             version: try IndexedVersion(
                 sidecar: sidecar, content: content, locator: held.locator,
-                contributors: contributors),
+                contributors: index.contributors, parameters: index.parameters),
             transaction: held.transaction, height: height)
     }
 }

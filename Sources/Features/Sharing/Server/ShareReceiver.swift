@@ -257,7 +257,7 @@ package final class ShareReceiver: Sendable {
         } catch {
             throw VaultProblem.error(error)
         }
-        try index.add(copies.map { try $0.indexed(with: index.contributors) })
+        try index.add(copies.map { try $0.indexed(for: index) })
     }
 
     /// Copies lie by share, so that all of one can go at once.
@@ -302,7 +302,7 @@ package final class ShareReceiver: Sendable {
             sidecar.form == .fhirJSON ? try await vault.open(copy.locator).content : []
         return try IndexedVersion(
             sidecar: sidecar, content: content, locator: copy.locator,
-            contributors: index.contributors)
+            contributors: index.contributors, parameters: index.parameters)
     }
 }
 

@@ -1,5 +1,6 @@
 import FHIR
 import FHIRAPI
+import FHIRSearch
 import NodeSupport
 import RecordStore
 

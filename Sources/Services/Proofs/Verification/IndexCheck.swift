@@ -130,20 +130,23 @@ struct IndexCheck {
                 found.fhirId == record.row.fhirId, found.isDeleted == wanted.row.deleted
             else { return "the index row of version \(wanted.row.version) differs from the chain" }
         }
-        let entries = digest(record.entries)
-        guard digest(record.packedEntries) == entries, entries == newest.entries || !isCurrent
+        guard Set(record.packedEntries.compactMap(\.row)) == Set(record.entries),
+            digest(record.packedEntries) == newest.entries || !isCurrent
         else { return "the search rows differ from the record's content" }
         return nil
     }
 
     /// Digest of search entries, whatever their order.
-    static func digest(_ entries: [SearchIndex.SearchEntry]) -> Digest {
+    static func digest(_ entries: [SearchEntry]) -> Digest {
         let lines = entries.map { entry -> String in
             let value =
                 switch entry.value {
                 case .token(let system, let code): "t\(system ?? "\u{0}")\u{1}\(code)"
                 case .string(let text): "s\(text)"
-                case .date(let low, let high): "d\(low)\u{1}\(high)"
+                case .date(let low, let high, let offsets):
+                    "d\(low)\u{1}\(high)\u{1}\(offsets.low)\u{1}\(offsets.high)"
+                case .text(let text): "x\(text)"
+                case .group(let group): "g\(digest(group))"
                 case .reference(let type, let id): "r\(type ?? "\u{0}")\u{1}\(id)"
                 }
             return "\(entry.parameter)\u{1}\(value)"

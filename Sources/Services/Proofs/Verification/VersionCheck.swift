@@ -75,6 +75,6 @@ struct CheckedVersion {
         row = indexed.row
         patient = indexed.patient
         access = indexed.access.bytes
-        entries = IndexCheck.digest(indexed.entries.map(SearchPlan.entry))
+        entries = IndexCheck.digest(indexed.entries)
     }
 }

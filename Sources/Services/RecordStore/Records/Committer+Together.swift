@@ -93,7 +93,7 @@ extension Committer {
                             idempotency: item.idempotency),
                         caller: caller),
                     versions: try item.writes.map {
-                        try IndexedVersion(written: $0, contributors: indexer.index.contributors)
+                        try IndexedVersion(written: $0, for: indexer.index)
                     })
             }
         }

@@ -117,7 +117,7 @@ package struct Committer: Sendable {
         let written = writes.filter { $0.satisfiedBy == nil }
         indexer.expect(
             try written.map {
-                try IndexedVersion(written: $0, contributors: indexer.index.contributors)
+                try IndexedVersion(written: $0, for: indexer.index)
             })
         let committed: CommittedTransaction
         do {

@@ -1,4 +1,5 @@
 import FHIR
+import FHIRSearch
 import NodeSupport
 
 /// What is asked of the history of a resource, a type or the system.

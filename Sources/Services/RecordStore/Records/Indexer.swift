@@ -123,16 +123,17 @@ package final class Indexer: Sendable {
         let content = sidecar.form == .fhirJSON ? try await vault.open(locator).content : []
         sidecar.patient = try patient(of: sidecar, content)
         return try IndexedVersion(
-            sidecar: sidecar, content: content, locator: locator, contributors: index.contributors)
+            sidecar: sidecar, content: content, locator: locator, contributors: index.contributors,
+            parameters: index.parameters)
     }
 }
 
 extension IndexedVersion {
     /// What the index will hold of a planned write.
-    init(written write: PlannedWrite, contributors: [any IndexContributor.Type]) throws {
+    init(written write: PlannedWrite, for index: RecordIndex) throws {
         try self.init(
             sidecar: write.sidecar, content: write.content, locator: write.locator,
-            contributors: contributors)
+            contributors: index.contributors, parameters: index.parameters)
     }
 }
 

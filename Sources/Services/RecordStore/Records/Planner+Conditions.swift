@@ -1,6 +1,8 @@
 import FHIR
+import FHIRSearch
 import Identity
 import NodeSupport
+import SearchIndex
 
 /// How a write names the resource that it changes.
 package enum ResourceSelector: Sendable {
@@ -108,22 +110,16 @@ extension Planner {
         guard let text = ConditionalQuery.query(text, type: type, base: request.base) else {
             throw NodeError(.badRequest, ConditionalQuery.refusal(type: type))
         }
-        do {
-            var parameters = try QueryString.pairs(text)
-            if let resource { reread(&parameters, as: text, type: type, resource) }
-            if let id { parameters.append(("_id", id)) }
-            let query = try SearchQuery(type: type, parameters: parameters, base: request.base)
-            guard !query.criteria.isEmpty else {
-                throw NodeError(
-                    .badRequest, "the condition has no search criteria",
-                    hint: "name the resource, as in \(type)?identifier=system|value")
-            }
-            return query
-        } catch let error as SearchError {
-            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
-        } catch let error as QueryString.Failure {
-            throw NodeError(.badRequest, error.description)
+        var parameters = try index.parsing { _ in try QueryString.pairs(text) }
+        if let resource { reread(&parameters, as: text, type: type, resource) }
+        if let id { parameters.append(("_id", id)) }
+        let query = try index.condition(type: type, parameters, base: request.base)
+        guard !query.criteria.isEmpty else {
+            throw NodeError(
+                .badRequest, "the condition has no search criteria",
+                hint: "name the resource, as in \(type)?identifier=system|value")
         }
+        return query
     }
 
     /// Gives each parameter the first reading of its value that the resource meets, if any.
@@ -131,18 +127,17 @@ extension Planner {
         _ parameters: inout [(name: String, value: String)], as text: String, type: String,
         _ resource: JSONView
     ) {
-        var known: [FHIR.SearchEntry]?
+        var known: [SearchEntry]?
         for (place, part) in text.utf8.split(separator: UInt8(ascii: "&")).enumerated() {
             let written = Substring(part.drop { $0 != UInt8(ascii: "=") }.dropFirst())
             let readings = ConditionalQuery.readings(of: written)
             guard readings.count > 1 else { continue }
-            let entries = known ?? SearchIndexer.entries(of: resource)
+            let entries = known ?? SearchIndexer.entries(of: resource, parameters: index.parameters)
             known = entries
             let name = parameters[place].name
             let met = readings.first { value in
-                let query = try? SearchQuery(
-                    type: type, parameters: [(name, value)], base: request.base)
-                return query?.criteria.first?.matches(entries) ?? false
+                let query = try? index.condition(type: type, [(name, value)], base: request.base)
+                return query?.matches(entries) ?? false
             }
             if let met { parameters[place].value = met }
         }

@@ -1,5 +1,6 @@
 import Crypto
 package import FHIR
+import FHIRSearch
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -338,21 +339,18 @@ package struct Planner {
         _ resource: JSONView, type: String, id: String, timeMs: Int64, criteria: String
     ) -> Bool {
         // Claims are kept under canonical criteria, which parse as the query they came from did.
-        guard let pairs = try? QueryString.pairs(criteria),
-            let query = try? SearchQuery(type: type, parameters: pairs)
+        guard let query = try? index.condition(type: type, QueryString.pairs(criteria), base: nil)
         else { return false }
-        let entries = SearchIndexer.entries(of: resource, id: id, timeMs: timeMs)
-        return query.criteria.allSatisfy { $0.matches(entries) }
+        return query.matches(
+            SearchIndexer.entries(
+                of: resource, id: id, timeMs: timeMs, parameters: index.parameters))
     }
 }
 
 extension SearchCriterion {
     /// Whether it names something by whole identifiers. A system alone says what sort of thing it
     /// is, and several at once what else it is called.
-    fileprivate var isIdentifier: Bool {
-        code == "identifier" && modifier == .none
-            && terms.allSatisfy { if case .system = $0 { false } else { true } }
-    }
+    fileprivate var isIdentifier: Bool { code == "identifier" && codes != nil }
 }
 
 extension Substring {

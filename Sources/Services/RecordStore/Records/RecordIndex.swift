@@ -1,13 +1,14 @@
 import ChainStore
 package import Crypto
-package import FHIR
+package import FHIRSearch
 import Identity
 package import LedgerCore
 package import NodeSupport
 package import SearchIndex
+import Synchronization
 package import struct LedgerCore.Digest
 
-/// The query index as the node uses it: rows of versions, and FHIR searches as index queries.
+/// The query index as the node uses it: rows of versions.
 package final class RecordIndex: Sendable {
     private let index: SearchIndex.Index
     let member: Identifier
@@ -16,6 +17,13 @@ package final class RecordIndex: Sendable {
     /// What the ledger has and no index can.
     package let lost: LostVersions
     package let contributors: [any IndexContributor.Type]
+    private let knownParameters = Mutex(SearchParameters.standard)
+
+    /// What versions are indexed by, and searches may name.
+    package var parameters: SearchParameters {
+        get { knownParameters.withLock { $0 } }
+        set { knownParameters.withLock { $0 = newValue } }
+    }
 
     /// Opens it, made if absent.
     package init(
@@ -154,67 +162,6 @@ package final class RecordIndex: Sendable {
         return rows
     }
 
-    /// The first few matches of a query among this member's own records, whatever its page size. Of
-    /// somebody who was registered twice it is the Patient that goes on, where that one alone is.
-    ///
-    /// - Parameter prefersInUse: `false` gives the replaced Patients, too.
-    func matches(
-        _ query: SearchQuery, atMost limit: Int, in scope: IndexScope, prefersInUse: Bool = true
-    ) throws -> [VersionRow] {
-        var plan = try SearchPlan.query(query)
-        plan.clauses.append(CopyMark.absent)
-        plan.limit = limit
-        plan.wantsTotal = false
-        plan.countOnly = false
-        // A page that ended early would say that nothing matches, or only one.
-        let found = try rows(plan, in: scope).map(\.row)
-        guard found.count > 1, prefersInUse else { return found }
-        plan.clauses.append(ReplacedMark.absent)
-        let inUse = try rows(plan, in: scope).map(\.row)
-        return inUse.count == 1 ? inUse : found
-    }
-
-    /// One page of a query, as if what the scope does not admit were not there.
-    ///
-    /// - Parameters:
-    ///   - more: what must hold beside the query's own conditions.
-    ///   - limit: the most records, where that is fewer than the query asks for.
-    package func search(
-        _ query: SearchQuery, in scope: IndexScope, and more: [IndexClause] = [],
-        atMost limit: Int = .max
-    ) throws -> Page {
-        let result: IndexPage
-        let sealed: Int
-        do {
-            var plan = try SearchPlan.query(query)
-            plan.clauses += more
-            plan.limit = min(plan.limit, limit)
-            result = try ask { try $0.find(plan, in: scope) }
-            sealed = try sealedDocuments(plan, in: scope)
-        } catch IndexError.cursorUnusable {
-            throw NodeError(
-                .badRequest, "the _cursor is not valid for this search",
-                hint: "follow the page's next link unchanged")
-        } catch IndexError.queryTooLarge {
-            throw NodeError(
-                .badRequest, "the search has too many values, or too many matches to count",
-                hint: "split the search, or restrict it to one patient")
-        }
-        return Page(
-            found: try result.rows.map(found), total: result.total.map(Int.init),
-            nextCursor: result.next, sealedDocuments: sealed)
-    }
-
-    /// What one page has, and how to go on.
-    package struct Page: Sendable {
-        package let found: [FoundRecord]
-        package let total: Int?
-        package let nextCursor: String?
-        /// Documents of the patients that were named whose content nobody here can read: it may
-        /// match, too. On the first page alone.
-        package let sealedDocuments: Int
-    }
-
     /// Hands over all that patients are found by, and all that is said of them.
     func forEachPatientEntry(
         _ visit: (_ patient: Identifier, _ entry: PatientEntry) throws -> Void
@@ -243,7 +190,7 @@ package final class RecordIndex: Sendable {
             method: row.deleted ? .delete : row.version == 1 ? .create : .update,
             lastUpdatedMs: row.lastUpdatedMs, locator: row.locator, subject: version.patient,
             height: height, transaction: published.transaction,
-            entries: version.entries.map(SearchPlan.entry))
+            entries: version.entries)
         indexed.access = version.access.bytes
         return indexed
     }

@@ -1,5 +1,6 @@
 import Contracts
 import FHIR
+import FHIRSearch
 import NodeSupport
 
 /// What bundles ask for and do not write, and how entries come about side by side.
@@ -144,16 +145,13 @@ extension Records {
     private func search(
         _ type: String, _ query: String?, _ request: WriteRequest
     ) async throws -> SearchPage {
-        do {
-            let parameters = SearchQuery.withoutEmpty(try QueryString.pairs(query ?? ""))
-            let asked = try SearchQuery(type: type, parameters: parameters, base: request.base)
-            if let reader = request.reader { return try await reader.search(asked) }
-            return try await search(asked)
-        } catch let error as SearchError {
-            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
-        } catch let error as QueryString.Failure {
-            throw NodeError(.badRequest, error.description)
+        let asked = try index.parsing { known in
+            try SearchQuery(
+                type: type, parameters: SearchQuery.withoutEmpty(QueryString.pairs(query ?? "")),
+                base: request.base, known: known)
         }
+        if let reader = request.reader { return try await reader.search(asked) }
+        return try await search(asked)
     }
 }
 

@@ -1,4 +1,5 @@
 package import FHIR
+package import FHIRSearch
 package import LedgerRuntime
 package import NodeSupport
 package import Replication
@@ -111,10 +112,12 @@ package final class Records: Sendable {
 
     /// A page of what matches.
     package func search(_ query: SearchQuery) async throws -> SearchPage {
-        let page = try index.search(query, in: RecordIndex.everything)
+        let page = try index.page([query.indexQuery], in: RecordIndex.everything)
         return SearchPage(
             versions: try await open(page.found.map(\.row)), total: page.total,
-            nextCursor: page.nextCursor, sealedDocuments: page.sealedDocuments)
+            nextCursor: page.nextCursor,
+            sealedDocuments: try index.sealedDocuments(query.indexQuery, in: RecordIndex.everything)
+        )
     }
 
     /// Opens what a search found, without what was erased since the index was asked.
@@ -235,10 +238,16 @@ package struct SearchPage: Sendable {
     package let nextCursor: String?
     /// Why copies of others' records are missing from it; `nil` where none are.
     package var withheld: NodeError?
-    /// As the index says.
+    /// Documents of the patients that were named whose content nobody here can read: it may match,
+    /// too. On the first page alone.
     package let sealedDocuments: Int
     /// What matches, and cannot be read at the moment.
     package var unread: [VersionRow] = []
+    /// By `_include` and `_revinclude`.
+    package var included: [StoredVersion] = []
+    /// As in `SearchQuery`: the parts of the resources that are wanted.
+    package var summary: String?
+    package var elements: [String]?
 
     package init(
         versions: [StoredVersion], total: Int?, nextCursor: String?, withheld: NodeError? = nil,

@@ -1,4 +1,5 @@
 import FHIR
+import FHIRSearch
 import NodeSupport
 import SearchIndex
 
@@ -39,7 +40,7 @@ final class ReferenceResolver {
         /// `Type/id`.
         let reference: String
         /// What searches will find it by; `nil` where it is deleted.
-        let entries: [FHIR.SearchEntry]?
+        let entries: [SearchEntry]?
         /// Whether another Patient goes on in its place.
         let isReplaced: Bool
     }
@@ -63,21 +64,14 @@ final class ReferenceResolver {
         func found(by search: SearchQuery) -> [Change] {
             candidates(search).filter { change in
                 guard let entries = change.entries else { return false }
-                return search.criteria.allSatisfy { $0.matches(entries) }
+                return search.matches(entries)
             }
         }
 
         /// Those that have a code which the search names; all where it names none.
         private func candidates(_ search: SearchQuery) -> [Change] {
-            for criterion in search.criteria where criterion.modifier == .none {
-                let codes = criterion.terms.compactMap { term -> String? in
-                    switch term {
-                    case .code(let code), .id(let code), .codeWithoutSystem(let code): code
-                    case .systemAndCode(_, let code): code
-                    default: nil
-                    }
-                }
-                guard codes.count == criterion.terms.count else { continue }
+            for criterion in search.criteria {
+                guard let codes = criterion.codes else { continue }
                 return Set(codes.flatMap { places[$0] ?? [] }).sorted().map { all[$0] }
             }
             return all
@@ -205,15 +199,7 @@ final class ReferenceResolver {
 
     private func lookUp(type: String, query: String, text: String) throws -> String {
         if let known = found[text] { return known }
-        let search: SearchQuery
-        do {
-            search = try SearchQuery(
-                type: type, parameters: try QueryString.pairs(query), base: base)
-        } catch let error as SearchError {
-            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
-        } catch {
-            throw NodeError(.badRequest, "a conditional reference is not valid: \(error)")
-        }
+        let search = try index.condition(type: type, QueryString.pairs(query), base: base)
         let matches = try matches(search)
         guard matches.count == 1 else {
             throw NodeError(
@@ -255,7 +241,9 @@ final class ReferenceResolver {
         for (entry, target) in written where target.type == type {
             let resource = entry.request?.method == .delete ? nil : entry.resource
             let entries = resource.map {
-                SearchIndexer.entries(of: $0, id: target.fhirID, timeMs: target.lastUpdatedMs)
+                SearchIndexer.entries(
+                    of: $0, id: target.fhirID, timeMs: target.lastUpdatedMs,
+                    parameters: index.parameters)
             }
             let isReplaced = resource.map { !ReplacedMark.entries(of: $0).isEmpty } ?? false
             changes.add(

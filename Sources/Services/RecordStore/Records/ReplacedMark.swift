@@ -7,15 +7,15 @@ package enum ReplacedMark {
     private static let parameter = "cairn-replaced"
     static let type = "Patient"
 
-    static func entries(of resource: JSONView) -> [FHIR.SearchEntry] {
+    static func entries(of resource: JSONView) -> [SearchEntry] {
         let links = resource["link"]?.elements.map { $0["type"]?.string } ?? []
         guard resource["resourceType"]?.string == type, links.contains("replaced-by") else {
             return []
         }
-        return [FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: type))]
+        return [SearchEntry(parameter, .token(system: nil, code: type))]
     }
 
-    package static func isIn(_ entries: [SearchIndex.SearchEntry]) -> Bool {
+    package static func isIn(_ entries: [SearchEntry]) -> Bool {
         entries.contains { $0.parameter == parameter }
     }
 

@@ -10,7 +10,7 @@ package final class ResponseMemoryBudget: Sendable {
     /// Answers up to this size ask for none: the number of connections bounds them.
     package static let smallBytes = 1 << 20
     /// Bytes of one answer, unless a single resource has more.
-    static let bytesMax = 32 << 20
+    package static let bytesMax = 32 << 20
     /// What a resource takes beside its content.
     static let resourceBytes = 1 << 10
 

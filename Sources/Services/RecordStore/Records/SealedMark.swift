@@ -9,7 +9,7 @@ package enum SealedMark {
     private static let code = "content"
 
     /// Of a DocumentReference that names a sealed file; none of any other resource.
-    static func entries(of resource: JSONView) -> [FHIR.SearchEntry] {
+    static func entries(of resource: JSONView) -> [SearchEntry] {
         guard resource["resourceType"]?.isString("DocumentReference") ?? false,
             let contents = resource["content"]
         else { return [] }
@@ -17,7 +17,7 @@ package enum SealedMark {
             $0["attachment"]?["contentType"]?.string.map(Envelope.isMediaType) ?? false
         }
         return isSealed
-            ? [FHIR.SearchEntry(parameter: parameter, value: .token(system: nil, code: code))] : []
+            ? [SearchEntry(parameter, .token(system: nil, code: code))] : []
     }
 
     /// Holds for those alone.
@@ -39,7 +39,7 @@ package enum SealedMark {
 
 extension RecordIndex {
     /// How many sealed documents there are of the patients that a search names, for its first page.
-    func sealedDocuments(_ search: IndexQuery, in scope: IndexScope) throws -> Int {
+    package func sealedDocuments(_ search: IndexQuery, in scope: IndexScope) throws -> Int {
         guard var query = SealedMark.query(beside: search) else { return 0 }
         query.countOnly = true
         return Int(try ask { try $0.find(query, in: scope) }.total ?? 0)

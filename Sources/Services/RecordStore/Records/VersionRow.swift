@@ -1,5 +1,7 @@
-package import FHIR
+import FHIR
+package import FHIRSearch
 package import LedgerCore
+package import SearchIndex
 
 /// One version as the query index knows it.
 package struct VersionRow: Hashable, Sendable {
@@ -45,7 +47,7 @@ package struct IndexedVersion: Sendable {
     /// rebuilt.
     package init(
         sidecar: Sidecar, content: [UInt8], locator: Identifier,
-        contributors: [any IndexContributor.Type]
+        contributors: [any IndexContributor.Type], parameters: SearchParameters = .standard
     ) throws {
         row = VersionRow(
             record: sidecar.record, type: sidecar.type, fhirID: sidecar.fhirID,
@@ -80,7 +82,7 @@ package struct IndexedVersion: Sendable {
             FileMark.author(of: sidecar) + FileMark.names(in: served, sidecar)
             + EssentialMark.entries(of: served)
         entries =
-            SearchIndexer.entries(of: served) + marks + more
+            SearchIndexer.entries(of: served, parameters: parameters) + marks + more
             + ContextMark.entries(of: served, sidecar) + SealedMark.entries(of: served)
             + AwaitedMark.entries(awaited) + contributed(served)
         access.dataMs = IndexedVersion.timeMs(entries, served) ?? row.lastUpdatedMs
@@ -106,8 +108,11 @@ package struct IndexedVersion: Sendable {
 
     /// When what a resource says was so, where it says when.
     private static func timeMs(_ entries: [SearchEntry], _ resource: JSONView) -> Int64? {
+        // What was measured repeatedly goes by its events, though a search also takes its bounds.
+        let events = resource["effectiveTiming"]?["event"]?.elements.compactMap(\.string) ?? []
+        if let first = events.compactMap({ FHIRTime.range($0)?.lowMs }).min() { return first }
         let dates = entries.compactMap { entry -> Int64? in
-            guard entry.parameter == "date", case .date(let low, let high) = entry.value else {
+            guard entry.parameter == "date", case .date(let low, let high, _) = entry.value else {
                 return nil
             }
             return low == .min ? high : low

@@ -1,5 +1,6 @@
 package import Contracts
 package import FHIR
+package import FHIRSearch
 package import Identity
 package import LedgerCore
 package import SearchIndex

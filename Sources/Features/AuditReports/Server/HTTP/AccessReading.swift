@@ -5,6 +5,7 @@ import Contracts
 import Directory
 import FHIR
 import FHIRAPI
+import FHIRSearch
 import FeatureKit
 import HTTPKit
 import Hummingbird

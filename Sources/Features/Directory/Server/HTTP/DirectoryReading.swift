@@ -1,5 +1,6 @@
 import FHIR
 import FHIRAPI
+import FHIRSearch
 import FeatureKit
 import HTTPKit
 import Hummingbird
@@ -91,7 +92,7 @@ extension Handlers {
         try call.fhirParameters().requireOnly(["mode", "_summary", "_elements"])
         return Response.json(
             CapabilityStatement.json(
-                directory: CareDirectory.types, links: CareDirectory.links,
+                directory: CareDirectory.types, includes: CareDirectory.links.map(\.name),
                 baseURL: call.origin + "/directory", softwareVersion: configuration.version,
                 dateMs: Int64(clamping: startedMs)),
             isFHIR: true)

@@ -3,35 +3,62 @@ import Crypto
 import Foundation
 import LedgerCore
 
-/// Where a page ended: the sort key of its last row.
-struct IndexCursor: Hashable {
-    let sort: IndexSort
+/// A place in the order of a query, such as where a page ended.
+struct IndexCursor: Hashable, Comparable {
+    /// Which sort it belongs to.
+    private let order: UInt8
     let lastUpdatedMs: Int64
     let resource: Int64
+    /// Of `IndexSort.keys`: bytes that sort as the keys do.
+    let key: [UInt8]
 
     private static let version: UInt8 = 1
-    private static let bytesCount = 18
+    private static let fixedBytes = 18
 
     fileprivate var bytes: [UInt8] {
-        var bytes = [IndexCursor.version, sort.rawValue]
+        var bytes = [IndexCursor.version, order]
         bytes.append(bigEndian: lastUpdatedMs)
         bytes.append(bigEndian: resource)
-        return bytes
+        return bytes + key
     }
 
-    init(sort: IndexSort, lastUpdatedMs: Int64, resource: Int64) {
-        self.sort = sort
+    init(sort: IndexSort, lastUpdatedMs: Int64, resource: Int64, key: [UInt8] = []) {
+        order = sort.number
         self.lastUpdatedMs = lastUpdatedMs
         self.resource = resource
+        self.key = key
     }
 
     fileprivate init?(_ bytes: [UInt8], sort: IndexSort) {
-        guard bytes.count == IndexCursor.bytesCount, bytes[0] == IndexCursor.version,
-            bytes[1] == sort.rawValue
+        guard bytes.count >= IndexCursor.fixedBytes, bytes[0] == IndexCursor.version,
+            bytes[1] == sort.number
         else { return nil }
-        self.sort = sort
+        order = bytes[1]
         lastUpdatedMs = bytes.bigEndian(Int64.self, at: 2)
         resource = bytes.bigEndian(Int64.self, at: 10)
+        key = Array(bytes[IndexCursor.fixedBytes...])
+    }
+
+    static func < (left: IndexCursor, right: IndexCursor) -> Bool {
+        switch left.order {
+        case IndexSort.lastUpdatedAscending.number:
+            (left.lastUpdatedMs, left.resource) < (right.lastUpdatedMs, right.resource)
+        case IndexSort.lastUpdatedDescending.number:
+            (left.lastUpdatedMs, left.resource) > (right.lastUpdatedMs, right.resource)
+        case _ where left.key == right.key: left.resource < right.resource
+        default: left.key.lexicographicallyPrecedes(right.key)
+        }
+    }
+}
+
+extension IndexSort {
+    fileprivate var number: UInt8 {
+        switch self {
+        case .creation: 0
+        case .lastUpdatedAscending: 1
+        case .lastUpdatedDescending: 2
+        case .keys: 3
+        }
     }
 }
 
@@ -47,7 +74,7 @@ struct CursorSeal: Sendable {
             outputByteCount: 32)
     }
 
-    /// Unpadded base64url, always of the same length.
+    /// Unpadded base64url, of the same length for any row that is not shown.
     func text(_ cursor: IndexCursor) throws -> String { try text(sealing: cursor.bytes) }
 
     /// The same of any position.

@@ -1,6 +1,5 @@
 import FHIR
-@testable import NodeTestSupport
-@testable import RecordStore
+import FHIRSearch
 import Testing
 
 /// A criterion asked of one resource, which is in no index yet.
@@ -30,10 +29,10 @@ import Testing
             "birthdate=sa1980", "birthdate=ne1980", "name:missing=true",
         ]
         for text in hits {
-            #expect(try query(text).criteria.allSatisfy { $0.matches(entries) }, "\(text)")
+            #expect(try query(text).matches(entries), "\(text)")
         }
         for text in misses {
-            #expect(try !query(text).criteria.allSatisfy { $0.matches(entries) }, "\(text)")
+            #expect(try !query(text).matches(entries), "\(text)")
         }
     }
 }

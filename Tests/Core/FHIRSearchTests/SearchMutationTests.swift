@@ -1,4 +1,5 @@
 import FHIR
+import FHIRSearch
 import TestSupport
 import Testing
 
@@ -8,6 +9,8 @@ import Testing
         "_lastUpdated=gt2020-01-01T10:00:00.5%2B01:00&_sort=-_lastUpdated&_summary=count",
         #"name:exact=M%C3%BCller\,%20A&birthdate=lt1980-02&gender:not=male&_id=a,b"#,
         "subject:Patient=1&identifier:missing=true&code=s|&date=ap2024-02-29T23:59Z&_cursor=AQ",
+        "value-quantity=ap5.4e-3|http://unitsofmeasure.org|mg&code-value-quantity=a$gt1||g&_sort=-date,code",
+        "_has:Observation:patient:encounter.class=a&_include:iterate=*&_content=(a OR b) NOT c",
     ].map { Array($0.utf8) }
 
     /// Whatever stands behind the question mark, the answer is an error or a query.

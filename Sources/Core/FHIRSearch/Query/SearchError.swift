@@ -1,9 +1,13 @@
+package import FHIR
+
 /// A search that cannot be answered as asked. Names the parameter, never a value.
 package struct SearchError: Error, Sendable, Equatable {
     /// What sort of mistake it is.
     package enum Reason: Sendable, Equatable {
         case unknownType, unknownParameter, unsupportedModifier, unsupportedPrefix
         case malformedValue, repeated, tooMany
+        /// Existing records are still being indexed by the parameter.
+        case notIndexed
     }
 
     /// What sort of mistake it is.
@@ -13,12 +17,12 @@ package struct SearchError: Error, Sendable, Equatable {
     /// Text for people.
     package let diagnostics: String
 
-    init(_ reason: Reason, _ name: String, _ text: String) {
+    package init(_ reason: Reason, _ name: String, _ text: String) {
         let isName =
             name.utf8.count <= 64
             && name.utf8.allSatisfy {
-                ASCII.isAlphanumeric($0) || $0 == UInt8(ascii: "_") || $0 == UInt8(ascii: "-")
-                    || $0 == UInt8(ascii: ":") || $0 == UInt8(ascii: ".")
+                $0 < 0x80 && Unicode.Scalar($0).properties.isAlphabetic
+                    || "0123456789_-:.".utf8.contains($0)
             }
         self.reason = reason
         parameter = isName ? name : ""
@@ -33,6 +37,7 @@ package struct SearchError: Error, Sendable, Equatable {
             Issue(.notSupported, diagnostics)
         case .malformedValue, .repeated: Issue(.value, diagnostics)
         case .tooMany: Issue(.tooCostly, diagnostics)
+        case .notIndexed: Issue(.transient, diagnostics)
         }
     }
 }

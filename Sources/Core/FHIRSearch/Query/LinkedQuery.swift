@@ -1,3 +1,5 @@
+package import FHIR
+
 /// A search that also follows references to other resources, for who has both ends at hand.
 package struct LinkedQuery: Sendable {
     /// A reference that can be followed: a search parameter that leads to one type.
@@ -71,9 +73,9 @@ package struct LinkedQuery: Sendable {
                     throw SearchError(
                         .tooMany, name, "more than \(Self.chainedMax) chained parameters")
                 }
-                let criterion = try SearchCriterion(
-                    type: link.target, name: String(name[name.index(after: dot)...]), value: value,
-                    base: base)
+                var reader = CriterionReader(known: .standard, base: base)
+                let criterion = try reader.criterion(
+                    type: link.target, name: String(name[name.index(after: dot)...]), value: value)
                 chained.append((link, criterion))
             } else {
                 rest.append((name, value))

@@ -1,44 +1,5 @@
 package import LedgerCore
 
-/// A search over the newest, not deleted versions of one resource type.
-package struct IndexQuery: Sendable, Hashable {
-    package var type: String
-    /// All of them hold.
-    package var clauses: [IndexClause]
-    package var sort: IndexSort
-    /// 1 to `IndexLimits.pageRowsMax`; others are brought into that range.
-    package var limit: Int
-    /// From the page before.
-    package var cursor: String?
-    /// Whether to count all matches too: a pass over all of them.
-    package var wantsTotal: Bool
-    /// Counts and gives no rows.
-    package var countOnly: Bool
-
-    package init(
-        type: String, clauses: [IndexClause] = [], sort: IndexSort = .creation, limit: Int = 50,
-        cursor: String? = nil, wantsTotal: Bool = false, countOnly: Bool = false
-    ) {
-        self.type = type
-        self.clauses = clauses
-        self.sort = sort
-        self.limit = limit
-        self.cursor = cursor
-        self.wantsTotal = wantsTotal
-        self.countOnly = countOnly
-    }
-}
-
-package enum IndexSort: UInt8, Sendable {
-    /// The order in which the records first came. Stable: a page sequence gives every resource that
-    /// matches throughout exactly once, whatever is written meanwhile.
-    case creation = 0
-    /// A resource that changes between two pages may come again (ascending) or be missed
-    /// (descending; it then stands before the first page).
-    case lastUpdatedAscending = 1
-    case lastUpdatedDescending = 2
-}
-
 /// One condition. Of its alternatives at least one holds; a clause without any holds never.
 package enum IndexClause: Sendable, Hashable {
     /// Negated: no entry of the resource matches any alternative.
@@ -52,6 +13,54 @@ package enum IndexClause: Sendable, Hashable {
     case record(anyOf: [Identifier])
     case subject(anyOf: [Identifier])
     case lastUpdated(anyOf: [DateMatch])
+    /// A word of a `SearchValue.text` begins so, without case and diacritics.
+    case text(parameter: String, anyOf: [String])
+    /// The entries of one `SearchValue.group` hold the clause.
+    indirect case group(parameter: String, IndexClause)
+    /// A resource that this one refers to is in the scope, and holds the clause.
+    indirect case chain(IndexLink, IndexClause)
+    /// The same of a resource that refers to this one.
+    indirect case reverseChain(IndexLink, IndexClause)
+    indirect case not(IndexClause)
+    case any([IndexClause])
+    case all([IndexClause])
+
+    /// `any`, without a list around a single clause.
+    package static func anyOf(_ clauses: [IndexClause]) -> IndexClause {
+        clauses.count == 1 ? clauses[0] : .any(clauses)
+    }
+
+    /// The same of `all`.
+    package static func allOf(_ clauses: [IndexClause]) -> IndexClause {
+        clauses.count == 1 ? clauses[0] : .all(clauses)
+    }
+
+    /// Whether it depends on other resources.
+    package var followsReferences: Bool {
+        switch self {
+        case .chain, .reverseChain: true
+        case .not(let inner): inner.followsReferences
+        case .any(let clauses), .all(let clauses): clauses.contains(where: \.followsReferences)
+        default: false
+        }
+    }
+}
+
+/// One step of a chain.
+package struct IndexLink: Sendable, Hashable {
+    /// The token by which canonical references name a resource.
+    package static let urlParameter = "url"
+
+    /// The reference, of the resource that refers.
+    package let parameter: String
+    /// Of the resource at the far end.
+    package let type: String
+    /// Whether references may be canonical URLs.
+    package let hasCanonicals: Bool
+
+    package init(parameter: String, type: String, hasCanonicals: Bool = false) {
+        (self.parameter, self.type, self.hasCanonicals) = (parameter, type, hasCanonicals)
+    }
 }
 
 package enum TokenMatch: Sendable, Hashable {
@@ -61,6 +70,8 @@ package enum TokenMatch: Sendable, Hashable {
     case noSystem(code: String)
     /// Whatever the code.
     case system(String)
+    /// Codes that begin so, whatever the system.
+    case prefix(String)
 }
 
 package enum StringMatch: Sendable, Hashable {
@@ -70,6 +81,8 @@ package enum StringMatch: Sendable, Hashable {
     case exact(String)
     /// Without case and diacritics. Looks at every value of the parameter.
     case contains(String)
+    /// The same, but only where a word begins.
+    case word(String)
 
     /// Whether a value matches.
     package func matches(_ value: String) -> Bool {
@@ -90,16 +103,22 @@ package struct DateMatch: Sendable, Hashable {
     package var comparison: Comparison
     package var lowMs: Int64
     package var highMs: Int64
+    /// Whether values are compared as their own clocks showed them, and not in UTC.
+    package var isWallClock: Bool
 
-    package init(_ comparison: Comparison, lowMs: Int64, highMs: Int64) {
+    package init(_ comparison: Comparison, lowMs: Int64, highMs: Int64, isWallClock: Bool = false) {
+        self.isWallClock = isWallClock
         self.comparison = comparison
         self.lowMs = lowMs
         self.highMs = highMs
     }
 
     /// Whether a value that covers `low` to `high` matches.
-    package func matches(low: Int64, high: Int64) -> Bool {
-        switch comparison {
+    package func matches(low: Int64, high: Int64, offsets: UTCOffsets = UTCOffsets()) -> Bool {
+        // An open end has no offset.
+        let low = isWallClock ? low &+ Int64(offsets.low) * 60_000 : low
+        let high = isWallClock ? high &+ Int64(offsets.high) * 60_000 : high
+        return switch comparison {
         case .equal: low >= lowMs && high <= highMs
         case .notEqual: low < lowMs || high > highMs
         case .greater: high > highMs
@@ -117,17 +136,11 @@ package struct ReferenceMatch: Sendable, Hashable {
     /// `nil` matches any type, also none.
     package var type: String?
     package var id: String
+    /// Whether `id` need only begin the target.
+    package var isPrefix = false
 
     package init(type: String?, id: String) {
         self.type = type
         self.id = id
     }
-}
-
-package struct IndexPage: Sendable, Hashable {
-    package let rows: [IndexRow]
-    /// For the page after this one; `nil` on the last.
-    package let next: String?
-    /// If the query asked for it.
-    package let total: UInt64?
 }

@@ -1,0 +1,271 @@
+import FHIR
+import FHIRPath
+import SearchIndex
+
+/// What is known of a value beside its JSON.
+struct ValueForm {
+    let datatype: String
+    /// As in `SearchPath`.
+    var system: String?
+    var target: String?
+    var isInName = false
+}
+
+extension ValueForm {
+    init(_ path: SearchPath) {
+        self.init(
+            datatype: path.datatype, system: path.system, target: path.target,
+            isInName: path.isInName)
+    }
+}
+
+/// Turns the values of parameters into entries (https://hl7.org/fhir/R4/search.html#ptypes).
+struct EntryCollector {
+    var entries: [SearchEntry] = []
+
+    mutating func add(
+        _ view: JSONView, _ form: ValueForm, for parameter: SearchParameter, in resource: JSONView
+    ) {
+        let name = parameter.entryNames[0]
+        switch parameter.kind {
+        case .composite: addComposite(view, name, parameter.components, in: resource)
+        case .string where parameter.code == "phonetic":
+            for word in Self.texts(of: view, form).flatMap(Soundex.codes) {
+                add(name, .token(system: nil, code: word))
+            }
+        default: add(view, form, parameter.kind, name)
+        }
+    }
+
+    /// A result of FHIRPath: an element, or a value that the expression computed.
+    mutating func add(_ value: FHIRPathValue, for parameter: SearchParameter, in resource: JSONView)
+    {
+        if let node = value.node {
+            guard let json = node.json else { return }
+            let form = ValueForm(
+                datatype: node.typeName, isInName: node.parent?.typeName == "HumanName")
+            return add(json, form, for: parameter, in: resource)
+        }
+        var writer = JSONWriter()
+        value.write(to: &writer)
+        guard let json = try? JSONDocument(parsing: writer.bytes).root else { return }
+        let datatype = value.typeName.prefix(1).lowercased() + value.typeName.dropFirst()
+        add(json, ValueForm(datatype: datatype), for: parameter, in: resource)
+    }
+
+    mutating func add(_ name: String, _ value: SearchValue) {
+        entries.append(SearchEntry(name, value))
+    }
+
+    private mutating func add(
+        _ view: JSONView, _ form: ValueForm, _ kind: SearchKind, _ name: String
+    ) {
+        switch kind {
+        case .token: addToken(view, form, name)
+        case .string: addString(view, form, name)
+        case .date:
+            if let range = DateRange(view, datatype: form.datatype) { add(name, range.value) }
+        case .reference: addReference(view, form, name)
+        case .uri:
+            for uri in Self.versions(of: view, form) { add(name, .token(system: nil, code: uri)) }
+        case .number, .quantity: addQuantity(view, form, name, hasUnit: kind == .quantity)
+        case .special:
+            let parts = ["latitude", "longitude"].compactMap { part in
+                view[part]?.double.map { SearchEntry(part, .range($0, $0)) }
+            }
+            add(name, .group(parts))
+        case .composite: break
+        }
+    }
+
+    /// One group with the values of all components, each under its position.
+    private mutating func addComposite(
+        _ root: JSONView, _ name: String, _ components: [SearchParameterDefinition.Component],
+        in resource: JSONView
+    ) {
+        var group = EntryCollector()
+        // The last is the one that is most often absent.
+        for (position, component) in components.enumerated().reversed() {
+            let before = group.entries.count
+            for path in component.paths {
+                path.forEachValue(in: path.isAbsolute ? resource : root) {
+                    group.add($0, ValueForm(path), component.kind, String(position))
+                }
+            }
+            guard group.entries.count > before else { return }
+        }
+        // Components take no modifiers, and are not sought.
+        group.entries.removeAll {
+            $0.parameter.utf8.count > 1 && !$0.parameter.hasSuffix(EntrySuffix.unit)
+        }
+        add(name, .group(group.entries))
+    }
+
+    private mutating func addToken(_ view: JSONView, _ form: ValueForm, _ name: String) {
+        switch form.datatype {
+        case "CodeableConcept":
+            if let codings = view["coding"] {
+                for coding in codings.elements { addPair(coding, "code", name) }
+            }
+            addText(Self.displays(of: view), name)
+        case "Coding":
+            addPair(view, "code", name)
+            addText([view["display"]?.string], name)
+        case "Identifier":
+            addPair(view, "value", name)
+            guard let type = view["type"] else { return }
+            addText(Self.displays(of: type), name)
+            guard let value = view["value"]?.string, let codings = type["coding"] else { return }
+            for coding in codings.elements {
+                guard let code = coding["code"]?.string else { continue }
+                let typed = Self.typed(value, system: coding["system"]?.string ?? "", code: code)
+                add(name + EntrySuffix.ofType, .group([SearchEntry("", .string(typed))]))
+            }
+        case "ContactPoint": addPair(view, "value", name)
+        default:
+            guard let code = view.string ?? view.bool.map(String.init) ?? view.numberText else {
+                return
+            }
+            add(name, .token(system: form.system, code: code))
+        }
+    }
+
+    /// An identifier with its type, as one text.
+    static func typed(_ value: String, system: String, code: String) -> String {
+        "\(system)|\(code)|\(value)"
+    }
+
+    private mutating func addPair(_ view: JSONView, _ key: String, _ name: String) {
+        guard let code = view[key]?.string else { return }
+        add(name, .token(system: view["system"]?.string, code: code))
+    }
+
+    private static func displays(of concept: JSONView) -> [String?] {
+        [concept["text"]?.string]
+            + (concept["coding"]?.elements.map { $0["display"]?.string } ?? [])
+    }
+
+    private mutating func addText(_ texts: [String?], _ name: String) {
+        var last: String?
+        for case let text? in texts where text != last {
+            add(name + EntrySuffix.text, .text(IndexText.fold(text)))
+            last = text
+        }
+    }
+
+    private static let nameParts = ["text", "family", "given", "prefix", "suffix"]
+    private static let addressParts = [
+        "text", "line", "city", "district", "state", "postalCode", "country",
+    ]
+
+    /// Every part of a name or an address counts by itself.
+    private static func texts(of view: JSONView, _ form: ValueForm) -> [String] {
+        guard view.kind == .object else { return view.string.map { [$0] } ?? [] }
+        let parts = form.datatype == "HumanName" ? nameParts : addressParts
+        return parts.flatMap { view[$0]?.elementsOrSelf.compactMap(\.string) ?? [] }
+    }
+
+    private mutating func addString(_ view: JSONView, _ form: ValueForm, _ name: String) {
+        for text in Self.texts(of: view, form) {
+            add(name, .string(text))
+            guard form.isInName || form.datatype == "HumanName" else { continue }
+            for rest in IndexText.laterWords(of: text) {
+                add(name + EntrySuffix.word, .string(rest))
+            }
+        }
+    }
+
+    /// A canonical URL is found with its version and without.
+    private static func versions(of view: JSONView, _ form: ValueForm) -> [String] {
+        guard let text = view.string else { return [] }
+        guard form.datatype == "canonical", let bar = text.lastIndex(of: "|") else { return [text] }
+        return [text, String(text[..<bar])]
+    }
+
+    private mutating func addReference(_ view: JSONView, _ form: ValueForm, _ name: String) {
+        if let type = view["resourceType"]?.string { return addFirst(view, type, name) }
+        if let identifier = view["identifier"] {
+            let type = view["type"]?.string ?? view["reference"]?.string.flatMap(Self.type)
+            if form.target == nil || type ?? form.target == form.target {
+                addPair(identifier, "value", name + EntrySuffix.identifier)
+            }
+        }
+        let texts = view["reference"]?.string.map { [$0] } ?? Self.versions(of: view, form)
+        for text in texts {
+            let reference = ReferenceTarget(text)
+            guard form.target == nil || reference.typeName == form.target else { continue }
+            switch reference {
+            case .relative(let type, let id, _): add(name, .reference(type: type, id: id))
+            case .absolute, .urn: add(name, .reference(type: nil, id: text))
+            case .conditional, .contained, .malformed: continue
+            }
+        }
+    }
+
+    private static func type(of reference: String) -> String? {
+        ReferenceTarget(reference).typeName
+    }
+
+    /// A document or message is found by the resource that it begins with.
+    private mutating func addFirst(_ resource: JSONView, _ type: String, _ name: String) {
+        guard Self.firstResources[name] == type else { return }
+        let id = resource["id"]?.string
+        if let id { add(name, .reference(type: type, id: id)) }
+        let entries =
+            SearchIndexer.entries(of: resource).filter { !$0.parameter.hasPrefix("_") }
+            + [SearchEntry("_id", .token(system: nil, code: id ?? ""))]
+        add(name + EntrySuffix.first, .group(entries))
+    }
+
+    /// The parameters of Bundle that lead to its first entry, with the type of that.
+    static let firstResources = ["composition": "Composition", "message": "MessageHeader"]
+}
+
+/// The time that a date, period or timing covers.
+private struct DateRange {
+    var lowMs = Int64.min
+    var highMs = Int64.max
+    var offsets = UTCOffsets()
+
+    var value: SearchValue { .date(lowMs: lowMs, highMs: highMs, offsets: offsets) }
+
+    init?(_ view: JSONView, datatype: String) {
+        let range: DateRange? =
+            switch datatype {
+            case "Period": DateRange(period: view)
+            case "Timing": DateRange(timing: view)
+            case "date", "dateTime", "instant": DateRange(point: view)
+            default: nil
+            }
+        guard let range else { return nil }
+        self = range
+    }
+
+    private init?(point view: JSONView) {
+        guard view.kind == .string, let span = FHIRTime.span(view.utf8) else { return nil }
+        (lowMs, highMs) = (span.lowMs, span.highMs)
+        offsets = UTCOffsets(low: span.offsetMinutes, high: span.offsetMinutes)
+    }
+
+    /// A missing end is open.
+    private init?(period view: JSONView) {
+        let start = view["start"].flatMap { DateRange(point: $0) }
+        let end = view["end"].flatMap { DateRange(point: $0) }
+        guard start != nil || end != nil else { return nil }
+        if let start { (lowMs, offsets.low) = (start.lowMs, start.offsets.low) }
+        if let end { (highMs, offsets.high) = (end.highMs, end.offsets.high) }
+    }
+
+    /// The outer limits of its events and bounds.
+    private init?(timing view: JSONView) {
+        var parts = view["event"]?.elements.compactMap { DateRange(point: $0) } ?? []
+        if let bounds = view["repeat"]?["boundsPeriod"].flatMap({ DateRange(period: $0) }) {
+            parts.append(bounds)
+        }
+        guard let first = parts.min(by: { $0.lowMs < $1.lowMs }),
+            let last = parts.max(by: { $0.highMs < $1.highMs })
+        else { return nil }
+        (lowMs, highMs) = (first.lowMs, last.highMs)
+        offsets = UTCOffsets(low: first.offsets.low, high: last.offsets.high)
+    }
+}

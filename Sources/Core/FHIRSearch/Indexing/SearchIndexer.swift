@@ -1,0 +1,68 @@
+package import FHIR
+import FHIRPath
+package import SearchIndex
+
+/// Reads out of a resource what searches find it by.
+package enum SearchIndexer {
+    /// Most entries of one parameter: a resource with more (a huge CodeSystem) is found by the
+    /// first.
+    package static let entriesMax = 100_000
+
+    /// The entries of a resource in the order of parameters and document, perhaps with duplicates.
+    package static func entries(
+        of resource: JSONView, parameters: SearchParameters = .standard
+    ) -> [SearchEntry] {
+        guard let type = resource["resourceType"]?.string else { return [] }
+        var collector = EntryCollector()
+        collector.entries.reserveCapacity(32)
+        var node: FHIRPathNode?
+        for parameter in parameters.parameters(of: type) {
+            let start = collector.entries.count
+            switch parameter.source {
+            case .elsewhere: continue
+            case .paths(let paths):
+                for path in paths {
+                    path.forEachValue(in: resource) {
+                        collector.add($0, ValueForm(path), for: parameter, in: resource)
+                    }
+                }
+            case .expression(let expression, let member):
+                guard member.map({ resource[$0] != nil }) ?? true else { continue }
+                node = node ?? FHIRPathNode(resource: resource)
+                guard let node else { continue }
+                for value in evaluate(expression, on: node) {
+                    collector.add(value, for: parameter, in: resource)
+                }
+            }
+            collector.entries.removeLast(max(0, collector.entries.count - start - entriesMax))
+        }
+        return collector.entries + FullText.entries(of: resource)
+    }
+
+    /// The same with id and time, for `IndexClause.holds`: the index has those in columns.
+    package static func entries(
+        of resource: JSONView, id: String, timeMs: Int64, parameters: SearchParameters = .standard
+    ) -> [SearchEntry] {
+        entries(of: resource, parameters: parameters) + [
+            SearchEntry("_id", .token(system: nil, code: id)),
+            SearchEntry("_lastUpdated", .date(lowMs: timeMs, highMs: timeMs)),
+        ]
+    }
+
+    private static let extensionValue = try? FHIRPathExpression("value")
+
+    /// The results, with its value in the place of each extension. An expression that fails on a
+    /// resource finds nothing in it: no record may stop the index.
+    private static func evaluate(
+        _ expression: FHIRPathExpression, on node: FHIRPathNode
+    ) -> [FHIRPathValue] {
+        var options = FHIRPathOptions()
+        options.usesLenientTypes = true
+        options.allowsRegularExpressions = false
+        let results = (try? expression.evaluate(on: node, options: options)) ?? []
+        return results.flatMap { result in
+            guard let node = result.node, node.typeName == "Extension" else { return [result] }
+            return (try? extensionValue?.evaluate(on: node)) ?? []
+        }
+    }
+}

@@ -1,0 +1,142 @@
+import FHIR
+import FHIRPath
+import Foundation
+import SearchIndex
+
+/// Values with a prefix: dates, numbers and quantities.
+extension Terms {
+    private static let prefixes: [String: DateMatch.Comparison] = [
+        "eq": .equal, "ne": .notEqual, "gt": .greater, "lt": .less, "ge": .greaterOrEqual,
+        "le": .lessOrEqual, "sa": .startsAfter, "eb": .endsBefore, "ap": .approximately,
+    ]
+    /// The distance of `near` where none is given.
+    private static let nearKilometres = 10.0
+    private static let kilometresPerDegree = 111.195
+
+    /// The comparison, and the rest. An unescaped `+` of a zone or an exponent arrives as a blank.
+    private func prefixed(_ text: String) throws(SearchError) -> (DateMatch.Comparison, String) {
+        let text = text.replacing(" ", with: "+")
+        guard text.first?.isLetter == true else { return (.equal, text) }
+        guard let comparison = Self.prefixes[String(text.prefix(2))] else {
+            throw SearchError(.unsupportedPrefix, name, "unknown prefix")
+        }
+        return (comparison, String(text.dropFirst(2)))
+    }
+
+    /// A date without a time means the day as the resource wrote it, whatever its zone.
+    func dates() throws(SearchError) -> [DateMatch] {
+        try texts.map { text throws(SearchError) in
+            let (comparison, rest) = try prefixed(text)
+            guard let span = FHIRTime.span(Array(rest.utf8)[...]) else {
+                throw malformed("not a date; expected YYYY-MM-DD")
+            }
+            return DateMatch(
+                comparison, lowMs: span.lowMs, highMs: span.highMs, isWallClock: !span.hasTime)
+        }
+    }
+
+    func numbers() throws(SearchError) -> [DateMatch] {
+        try texts.map { text throws(SearchError) in try number(text).match { $0 } }
+    }
+
+    /// `value`, `value|system|code` or `value||code`.
+    func quantities(_ entry: String, isSought: Bool) throws(SearchError) -> [IndexClause] {
+        try fields.map { parts throws(SearchError) in
+            guard parts.count == 1 || parts.count == 3 else {
+                throw malformed("expected a number, number|system|code or number||code")
+            }
+            let number = try number(parts[0])
+            let written = number.match { $0 }
+            var sought = IndexClause.date(parameter: entry, anyOf: [written])
+            guard parts.count == 3, parts[1] + parts[2] != "" else { return sought }
+            let (system, code) = (parts[1], parts[2])
+            var within: IndexClause
+            if system == UCUM.system, let scale = UnitScale(code) {
+                let canonical = [number.match(scale.canonical)]
+                sought = .date(parameter: entry + EntrySuffix.canonical, anyOf: canonical)
+                within = .date(parameter: QuantityPart.canonical(scale), anyOf: canonical)
+            } else {
+                let short = QuantityPart.short(system: system)
+                let unit: TokenMatch =
+                    system.isEmpty
+                    ? .anySystem(code: code)
+                    : code.isEmpty ? .system(short) : .exact(system: short, code: code)
+                within = .all([
+                    .date(parameter: QuantityPart.value, anyOf: [written]),
+                    .any(
+                        [QuantityPart.code, QuantityPart.text].map {
+                            .token(parameter: $0, anyOf: [unit])
+                        }),
+                ])
+            }
+            within = .group(parameter: entry + EntrySuffix.unit, within)
+            return isSought ? .all([sought, within]) : within
+        }
+    }
+
+    /// `near=latitude|longitude|distance|unit`: the square around the circle.
+    func positions(_ entry: String) throws(SearchError) -> [IndexClause] {
+        try fields.map { parts throws(SearchError) in
+            let parts = parts + Array(repeating: "", count: max(0, 4 - parts.count))
+            let distance = parts[2].isEmpty ? Self.nearKilometres : Double(parts[2])
+            guard parts.count == 4, let latitude = Double(parts[0]), abs(latitude) <= 90,
+                let longitude = Double(parts[1]), abs(longitude) <= 180,
+                let distance, distance.isFinite, distance >= 0,
+                let unit = UnitScale(parts[2].isEmpty || parts[3].isEmpty ? "km" : parts[3]),
+                unit.baseUnits == "m"
+            else {
+                throw malformed("expected latitude|longitude|distance|unit, such as 52.5|13.4|5|km")
+            }
+            let north = unit.canonical(distance) / 1_000 / Self.kilometresPerDegree
+            let east = abs(latitude) + north >= 90 ? 360 : north / cos(latitude * .pi / 180)
+            func within(_ reach: Double, of middle: Double) -> DateMatch {
+                DateMatch(.equal, lowMs: (middle - reach).ordinal, highMs: (middle + reach).ordinal)
+            }
+            let square = IndexClause.all([
+                .date(parameter: "latitude", anyOf: [within(north, of: latitude)]),
+                .date(
+                    parameter: "longitude",
+                    anyOf: [-360, 0, 360].map { within(east, of: longitude + $0) }),
+            ])
+            return .group(parameter: entry, square)
+        }
+    }
+
+    /// What a number in a search covers: equality goes by its precision, order by its exact value.
+    private func number(_ text: String) throws(SearchError) -> NumberRange {
+        let (comparison, rest) = try prefixed(text)
+        let parts = rest.lowercased().split(separator: "e", omittingEmptySubsequences: false)
+        let decimals = parts[0].drop { $0 != "." }.dropFirst().count
+        guard rest.utf8.count <= 64, rest.allSatisfy("0123456789+-.eE".contains),
+            let value = Double(rest), value.isFinite,
+            let exponent = parts.count > 1 ? Int16(parts[1]) : 0,
+            let digits = ExactDecimal(parts[0].filter { $0 != "." && $0 != "+" } + "0")
+        else { throw malformed("not a number") }
+        func bound(_ half: Int) -> Double {
+            Double("\(digits + ExactDecimal(half))e\(Int(exponent) - decimals - 1)") ?? value
+        }
+        switch comparison {
+        case .equal, .notEqual:
+            return NumberRange(comparison: comparison, low: bound(-5), high: bound(5), isOpen: true)
+        case .approximately:
+            let reach = abs(value) / 10
+            return NumberRange(
+                comparison: comparison, low: min(value - reach, bound(-5)),
+                high: max(value + reach, bound(5)))
+        default: return NumberRange(comparison: comparison, low: value, high: value)
+        }
+    }
+}
+
+private struct NumberRange {
+    let comparison: DateMatch.Comparison
+    let low: Double
+    let high: Double
+    /// Whether `high` itself lies outside.
+    var isOpen = false
+
+    func match(_ convert: (Double) -> Double) -> DateMatch {
+        let (low, high) = (convert(low).ordinal, convert(high).ordinal)
+        return DateMatch(comparison, lowMs: low, highMs: isOpen && high > low ? high - 1 : high)
+    }
+}

@@ -1,0 +1,124 @@
+package import FHIR
+package import FHIRPath
+
+/// A search parameter of one resource type, ready to index and to search by.
+package struct SearchParameter: Sendable {
+    enum Source: Sendable {
+        case paths([SearchPath])
+        case expression(FHIRPathExpression, member: String?)
+        /// Other parameters, or the index's own columns, have its values.
+        case elsewhere
+    }
+
+    /// Its name in a query.
+    package let code: String
+    package let kind: SearchKind
+    /// The types that a reference may name; empty for any.
+    package let targets: [String]
+    /// The canonical URL of its definition.
+    package let url: String?
+    /// What its entries are called in the index: several for a union of other parameters.
+    package let entryNames: [String]
+    let source: Source
+    let components: [SearchParameterDefinition.Component]
+    let isSingleValued: Bool
+    let isInOldIndexes: Bool
+    /// Whether its references may be canonical URLs.
+    package let hasCanonicals: Bool
+    /// `false` for a custom one while existing records are indexed.
+    fileprivate(set) var isIndexed = true
+
+    /// A custom parameter.
+    ///
+    /// - Parameter entryName: must differ from the codes of R4, and change with the expression.
+    package init(
+        code: String, kind: SearchKind, expression: FHIRPathExpression, entryName: String,
+        targets: [String] = [], url: String? = nil
+    ) {
+        (self.code, self.kind, self.targets, self.url) = (code, kind, targets, url)
+        entryNames = [entryName]
+        source = .expression(expression, member: nil)
+        components = []
+        (isSingleValued, isInOldIndexes, hasCanonicals) = (false, false, true)
+    }
+
+    fileprivate init(_ definition: SearchParameterDefinition) {
+        (code, kind, targets) = (definition.code, definition.kind, definition.targets)
+        url = definition.url
+        (isSingleValued, isInOldIndexes) = (definition.isSingleValued, definition.isInOldIndexes)
+        var (names, components) = ([code], definition.components)
+        switch definition.source {
+        case .paths(let paths):
+            source = ["_id", "_lastUpdated"].contains(code) ? .elsewhere : .paths(paths)
+            hasCanonicals = paths.contains { $0.datatype != "Reference" }
+        case .expression(let text, let member):
+            source =
+                (try? FHIRPathExpression(text)).map { .expression($0, member: member) }
+                ?? .elsewhere
+            hasCanonicals = true
+        case .union(let codes):
+            (source, hasCanonicals, names, components) = (.elsewhere, false, codes, [])
+        }
+        entryNames = names
+        self.components = components
+    }
+}
+
+/// The search parameters that a node knows: those of R4, and its custom ones.
+package struct SearchParameters: Sendable {
+    /// Those of R4, all indexed.
+    package static let standard = SearchParameters()
+
+    /// `false` while the index holds only what releases up to 0.4.0 read out of records.
+    package var isComplete = true
+    private var custom: [String: [SearchParameter]] = [:]
+
+    private static let definitions: [String: [SearchParameter]] = {
+        let tables = SearchTables.shared
+        let common = tables.parameters(of: "Resource").map(SearchParameter.init)
+        return Dictionary(
+            uniqueKeysWithValues: FHIRDefinitions.shared.resourceTypes.map {
+                ($0, common + tables.parameters(of: $0).map(SearchParameter.init))
+            })
+    }()
+
+    /// Adds a custom parameter to one type. New versions are indexed by it at once; searches by it
+    /// are refused until `isIndexed`.
+    package mutating func add(_ parameter: SearchParameter, to type: String, isIndexed: Bool) {
+        var parameter = parameter
+        parameter.isIndexed = isIndexed
+        custom[type, default: []].append(parameter)
+    }
+
+    /// All of a type, without `_text`, `_content`, `_list` and `_has`, which have no values.
+    package func parameters(of type: String) -> [SearchParameter] {
+        let standard = Self.definitions[type] ?? []
+        return custom[type].map { standard + $0 } ?? standard
+    }
+
+    package func parameter(_ code: String, of type: String) -> SearchParameter? {
+        parameters(of: type).first { $0.code == code }
+    }
+
+    /// Whether all records have their entries of a parameter.
+    func isIndexed(_ parameter: SearchParameter) -> Bool {
+        parameter.isIndexed
+            && (isComplete || parameter.isInOldIndexes
+                || ["_id", "_lastUpdated"].contains(parameter.code))
+    }
+}
+
+/// What is appended to the name of a parameter for the entries that serve its modifiers.
+enum EntrySuffix {
+    static let text = ":text"
+    static let identifier = ":identifier"
+    static let ofType = ":of-type"
+    /// The later words of a name.
+    static let word = ":word"
+    /// A quantity in base units.
+    static let canonical = ":ucum"
+    /// A quantity's value together with its unit.
+    static let unit = ":unit"
+    /// The entries of the resource that a Bundle begins with.
+    static let first = ":first"
+}

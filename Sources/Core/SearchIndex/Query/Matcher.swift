@@ -1,0 +1,92 @@
+import Foundation
+import GRDB
+import LedgerCore
+
+/// A row of `resources` while a cursor stands on it. Its columns are read only when needed.
+struct Candidate {
+    static let select = "SELECT \(IndexRow.columns), r.entries FROM "
+
+    let row: Row
+
+    var id: Int64 { row[IndexRow.idColumn] }
+    var fhirId: String { row[3] }
+    var lastUpdatedMs: Int64 { row[6] }
+
+    /// Whether any value of a parameter passes a test.
+    func hasValue(of parameter: Int64, _ test: (PackedView.Value) throws -> Bool) throws -> Bool {
+        var found = false
+        let isWhole = try row.withUnsafeData(atIndex: IndexRow.entriesColumn) { data in
+            try (data ?? Data()).withUnsafeBytes { entries in
+                try PackedView.forEach(entries) { bytes in
+                    var head = bytes
+                    guard head.takeVarint() == parameter, let entry = PackedView(bytes) else {
+                        return true
+                    }
+                    found = try test(entry.value)
+                    return !found
+                }
+            }
+        }
+        guard isWhole else { throw IndexError.malformed(table: "resources", row: id) }
+        return found
+    }
+}
+
+/// Tests the candidates of one query. Chains pass only through what the scope admits.
+final class Matcher {
+    let db: Database
+    let scope: IndexScope
+    /// While it is not `nil`: the resources by which chains held.
+    private var linked: [IndexRow]?
+
+    init(_ db: Database, _ scope: IndexScope) { (self.db, self.scope) = (db, scope) }
+
+    func holds(_ clause: CompiledClause, _ candidate: Candidate) throws -> Bool {
+        switch clause {
+        case .entry(let parameter, let test): try candidate.hasValue(of: parameter, test.passes)
+        case .fhirId(let ids): ids.contains(candidate.fhirId)
+        case .record(let records): candidate.row.identifier(1).map(records.contains) ?? false
+        case .subject(let subjects): candidate.row.identifier(8).map(subjects.contains) ?? false
+        case .lastUpdated(let matches):
+            matches.contains {
+                $0.matches(low: candidate.lastUpdatedMs, high: candidate.lastUpdatedMs)
+            }
+        case .link(let link): try follow(link, from: candidate)
+        case .not(let inner): try !holds(inner, candidate)
+        case .any(let parts): try parts.contains { try holds($0, candidate) }
+        case .all(let parts): try parts.allSatisfy { try holds($0, candidate) }
+        }
+    }
+
+    /// The resources by which a candidate holds the chains of a clause; `nil` where it does not hold.
+    func linked(_ clause: CompiledClause, _ candidate: Candidate) throws -> [IndexRow]? {
+        let outer = linked
+        defer { linked = outer }
+        linked = []
+        return try holds(clause, candidate) ? linked : nil
+    }
+
+    private func follow(_ link: CompiledLink, from candidate: Candidate) throws -> Bool {
+        for reference in try link.references(of: candidate) {
+            let found = try link.known[reference] ?? path(link, reference)
+            link.known[reference] = found
+            guard found.isEmpty else {
+                linked? += found
+                return true
+            }
+        }
+        return false
+    }
+
+    private func path(_ link: CompiledLink, _ reference: CompiledLink.Reference) throws
+        -> [IndexRow]
+    {
+        let rows = try link.rows(of: reference, db)
+        while let row = try rows.next() {
+            guard let further = try linked(link.inner, Candidate(row: row)) else { continue }
+            let far = try IndexRow(row, type: link.farName)
+            if try scope.admits(far) { return [far] + further }
+        }
+        return []
+    }
+}

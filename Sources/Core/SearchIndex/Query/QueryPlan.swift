@@ -1,0 +1,220 @@
+import Foundation
+import GRDB
+
+/// Where the candidates of a query come from, and what is still to be tested on each.
+struct QueryPlan {
+    let sql: String
+    let arguments: [any DatabaseValueConvertible]
+    let remaining: CompiledClause
+    /// After this many candidates the next plan is tried from the start.
+    var candidatesMax = Int.max
+    /// What it collects, where that may be too much.
+    var collected: ClauseSeek?
+    /// Whether it is `SortOrder.walk`.
+    var followsFirstKey = false
+}
+
+/// Chooses how a query is answered.
+///
+/// Three ways. *Collect*: the rows of the clause with the fewest are collected and sorted, and the
+/// other clauses tested. *Along a key*: the rows of an exact value already lie in the order of
+/// creation, and a page ends the walk. *In order*: where all clauses match much, walking the
+/// resources in order and testing each soon fills a page; if it does not within some candidates,
+/// the rows are collected after all, but for millions. Counting walks in the cheapest way to the
+/// end.
+struct QueryPlanner {
+    let query: IndexQuery
+    let order: SortOrder
+    let cursor: IndexCursor?
+    /// All that must hold.
+    let clauses: [CompiledClause]
+    private let type: Int64
+    private let planning: IndexPlanning
+    private let db: Database
+    private var driver: Driver?
+
+    /// The clause whose rows are the candidates.
+    private struct Driver {
+        let seek: ClauseSeek
+        /// Counted no further than `IndexPlanning.manyRows`.
+        let rows: Int
+        /// What its rows may yet fail.
+        let remaining: [CompiledClause]
+    }
+
+    /// `nil` if nothing can match.
+    init?(_ query: IndexQuery, _ scope: IndexScope, _ index: Index, _ db: Database) throws {
+        guard let type = try index.names.number(.type, query.type, db) else { return nil }
+        let whole = try CompiledClause(.all(query.clauses), type: type, index.names, db)
+        guard !whole.isNever else { return nil }
+        guard whole.alternatives <= IndexLimits.alternativesMax else {
+            throw IndexError.queryTooLarge
+        }
+        (self.query, self.type, planning, self.db) = (query, type, index.planning, db)
+        // Chains cost most, and so are tested last.
+        clauses =
+            whole.conjuncts.filter { !$0.followsReferences }
+            + whole.conjuncts.filter(\.followsReferences)
+        order = try SortOrder(query.sort, index.names, db)
+        cursor = try query.cursor.map { try index.cursors.cursor($0, sort: query.sort) }
+        var steps = 0
+        let seeks = clauses.map { ClauseSeek($0, type: type, steps: &steps) }
+        guard let (place, rows) = try chooseDriver(seeks), let seek = seeks[place] else { return }
+        var remaining = clauses
+        if seek.isExact, scope.isWhole || !clauses[place].followsReferences {
+            remaining.remove(at: place)
+        }
+        driver = Driver(seek: seek, rows: rows, remaining: remaining)
+    }
+
+    /// The plans to try for a page, one after the other.
+    var pagePlans: [QueryPlan] {
+        guard !order.hasKeys else {
+            // Sorting by keys takes every match, unless an index has the order of the first.
+            guard driver?.rows ?? .max >= planning.manyRows / 10,
+                let walk = order.walk(type: type, after: cursor, clauses)
+            else { return plans(.creation, after: nil) }
+            let first = QueryPlan(
+                sql: walk.sql, arguments: walk.arguments, remaining: .all(clauses),
+                candidatesMax: 4 * planning.walkMax + query.limit, followsFirstKey: true)
+            return [first] + plans(.creation, after: nil)
+        }
+        let plans = plans(query.sort, after: cursor)
+        guard plans.count > 1, var first = plans.last else { return plans }
+        first.candidatesMax = planning.walkMax
+        return [first] + plans
+    }
+
+    /// The plan that meets every match.
+    func countPlan() throws -> QueryPlan? {
+        try plans(.creation, after: nil).first { try !isTooMuch($0) }
+    }
+
+    /// The numbers of the matches, where the index alone has them.
+    var numbers: ClauseSeek.Condition? {
+        guard let driver else {
+            let all = "SELECT id FROM resources WHERE type = ? AND deleted = 0"
+            return clauses.isEmpty ? ClauseSeek.Condition(sql: all, arguments: [type]) : nil
+        }
+        guard driver.remaining.isEmpty else { return nil }
+        let seek = driver.seek
+        let sql = seek.ordered == nil ? "SELECT DISTINCT * FROM (\(seek.sql))" : seek.sql
+        return ClauseSeek.Condition(sql: sql, arguments: seek.arguments)
+    }
+
+    /// Whether counting would look at more rows than this.
+    func hasMoreCandidates(than limit: Int) throws -> Bool {
+        guard let driver else {
+            return try count(
+                "SELECT id FROM resources WHERE type = ? AND deleted = 0", [type], limit + 1)
+                > limit
+        }
+        guard driver.rows >= min(limit, planning.manyRows) else { return false }
+        return try count(driver.seek.sql, driver.seek.arguments, limit + 1) > limit
+    }
+
+    /// Whether to pass over a plan: nothing ends the collecting of millions, and all others wait for
+    /// the reader meanwhile. To know takes some 30 ms, which most pages need not wait for.
+    func isTooMuch(_ plan: QueryPlan) throws -> Bool {
+        guard let seek = plan.collected else { return false }
+        return try count(seek.sql, seek.arguments, planning.collectMax) >= planning.collectMax
+    }
+
+    func count(_ sql: String, _ arguments: [any DatabaseValueConvertible], _ limit: Int) throws
+        -> Int
+    {
+        let statement = try db.makeStatement(sql: "SELECT count(*) FROM (\(sql) LIMIT \(limit))")
+        return try Int.fetchOne(statement, arguments: StatementArguments(arguments)) ?? 0
+    }
+
+    /// Plans that give every match in an order that SQL knows; the last is never too much.
+    private func plans(_ sort: IndexSort, after cursor: IndexCursor?) -> [QueryPlan] {
+        let builder = Builder(type: type, sort: sort, cursor: cursor)
+        guard let driver else { return [builder.inOrder(clauses)] }
+        if sort == .creation, let plan = builder.alongKey(driver.seek, driver.remaining) {
+            return [plan]
+        }
+        var collecting = builder.collect(driver.seek, driver.remaining)
+        if driver.rows < planning.manyRows { return [collecting] }
+        collecting.collected = driver.seek
+        return [collecting, builder.inOrder(clauses)]
+    }
+
+    /// The clause with the fewest rows, counted no further than needed. One that must look at every
+    /// value is not counted, and is taken only if the others have many.
+    private func chooseDriver(_ seeks: [ClauseSeek?]) throws -> (index: Int, rows: Int)? {
+        let sought = seeks.indices.filter { seeks[$0]?.looksAtAll == false }
+        let scanned = seeks.indices.first { seeks[$0]?.looksAtAll == true }
+        for bound in [planning.fewRows, planning.manyRows] {
+            var best: (index: Int, rows: Int)?
+            for index in sought {
+                guard let seek = seeks[index] else { continue }
+                let rows = try count(seek.sql, seek.arguments, min(bound, best?.rows ?? bound))
+                // Of two that have many, the one whose rows already lie in order.
+                let isBetter = best.map { best in
+                    rows < best.rows || (rows == bound && seeks[best.index]?.ordered == nil)
+                }
+                if isBetter ?? true { best = (index, rows) }
+            }
+            if let best, best.rows < bound { return best }
+            if bound == planning.manyRows, scanned == nil, let best { return best }
+        }
+        return scanned.map { ($0, 0) }
+    }
+}
+
+/// Puts the SQL together.
+private struct Builder {
+    let type: Int64
+    let sort: IndexSort
+    let cursor: IndexCursor?
+
+    func collect(_ seek: ClauseSeek, _ remaining: [CompiledClause]) -> QueryPlan {
+        // The signs keep SQLite from walking all resources of the type instead.
+        let condition = "r.id IN (\(seek.sql)) AND +r.type = ? AND +r.deleted = 0"
+        let (after, arguments) = afterCursor(time: "+r.last_updated", id: "r.id")
+        return QueryPlan(
+            sql: Candidate.select
+                + "resources r WHERE \(condition) \(after) ORDER BY \(order(sign: "+"))",
+            arguments: seek.arguments + [type] + arguments, remaining: .all(remaining))
+    }
+
+    func alongKey(_ seek: ClauseSeek, _ remaining: [CompiledClause]) -> QueryPlan? {
+        guard let (table, condition) = seek.ordered else { return nil }
+        let (after, arguments) = afterCursor(time: "", id: "k.resource")
+        return QueryPlan(
+            sql: Candidate.select
+                + "\(table) k CROSS JOIN resources r ON r.id = k.resource "
+                + "WHERE k.type = ? AND k.parameter = ? AND \(condition) "
+                + "AND +r.deleted = 0 \(after) ORDER BY k.resource",
+            arguments: seek.arguments + arguments, remaining: .all(remaining))
+    }
+
+    func inOrder(_ remaining: [CompiledClause]) -> QueryPlan {
+        let index = sort == .creation ? "resources_in_order" : "resources_by_time"
+        let (after, arguments) = afterCursor(time: "r.last_updated", id: "r.id")
+        return QueryPlan(
+            sql: Candidate.select
+                + "resources r INDEXED BY \(index) WHERE r.type = ? AND r.deleted = 0 \(after) "
+                + "ORDER BY \(order(sign: ""))",
+            arguments: [type] + arguments, remaining: .all(remaining))
+    }
+
+    private func order(sign: String) -> String {
+        switch sort {
+        case .creation, .keys: "r.id"
+        case .lastUpdatedAscending: "\(sign)r.last_updated, r.id"
+        case .lastUpdatedDescending: "\(sign)r.last_updated DESC, r.id DESC"
+        }
+    }
+
+    private func afterCursor(time: String, id: String) -> (String, [any DatabaseValueConvertible]) {
+        guard let cursor else { return ("", []) }
+        switch sort {
+        case .creation, .keys: return ("AND \(id) > ?", [cursor.resource])
+        case .lastUpdatedAscending, .lastUpdatedDescending:
+            let sign = sort == .lastUpdatedAscending ? ">" : "<"
+            return ("AND (\(time), \(id)) \(sign) (?, ?)", [cursor.lastUpdatedMs, cursor.resource])
+        }
+    }
+}

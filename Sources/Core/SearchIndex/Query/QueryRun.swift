@@ -1,0 +1,148 @@
+import GRDB
+
+/// Runs the plans of one request within its time.
+struct QueryRun {
+    struct Match {
+        let place: IndexCursor
+        let row: IndexRow
+        let linked: [IndexRow]
+    }
+
+    private let matcher: Matcher
+    private let duration: Duration
+
+    init(_ matcher: Matcher, for duration: Duration) {
+        (self.matcher, self.duration) = (matcher, duration)
+    }
+
+    /// The first matches of all queries in their order, and where the next page begins; `nil` on the
+    /// last.
+    func page(_ planners: [QueryPlanner], limit: Int) throws -> (
+        matches: [Match], end: IndexCursor?
+    ) {
+        var matches = [Match]()
+        var brokenOff: IndexCursor?
+        var deadline: ContinuousClock.Instant?
+        for planner in planners {
+            for plan in planner.pagePlans where try !planner.isTooMuch(plan) {
+                guard let found = try first(limit + 1, planner, plan, &deadline) else { continue }
+                matches += found.matches
+                brokenOff = [brokenOff, found.brokenOff].compactMap(\.self).min()
+                break
+            }
+        }
+        // Behind where one type broke off, the others may not go on.
+        if let brokenOff { matches.removeAll { $0.place > brokenOff } }
+        matches.sort { $0.place < $1.place }
+        guard matches.count > limit else { return (matches, brokenOff) }
+        return (Array(matches.prefix(limit)), matches[limit - 1].place)
+    }
+
+    /// `nil` where that takes too long, or there are more than `limit`.
+    func count(_ planners: [QueryPlanner], atMost limit: Int?) throws -> Int? {
+        var total = 0
+        var deadline: ContinuousClock.Instant?
+        let most = limit ?? .max - 1
+        for planner in planners {
+            // What is hidden must not decide whether there is a total.
+            if matcher.scope.isWhole {
+                if let limit, try planner.hasMoreCandidates(than: limit) { return nil }
+                if let numbers = planner.numbers {
+                    total += try planner.count(numbers.sql, numbers.arguments, .max)
+                    continue
+                }
+            }
+            guard let plan = try planner.countPlan() else { continue }
+            let ending = try scan(plan, &deadline) { candidate in
+                guard try matcher.holds(plan.remaining, candidate),
+                    try matcher.scope.isWhole
+                        || matcher.scope.admits(IndexRow(candidate.row, type: planner.query.type))
+                else { return true }
+                total += 1
+                return total <= most
+            }
+            guard ending == .complete else { return nil }
+        }
+        return total <= most ? total : nil
+    }
+
+    /// The first `count` matches behind the cursor; `nil` if the plan cannot tell them.
+    ///
+    /// `brokenOff` is the last row that was looked at, where that took too long. There may be
+    /// millions that do not match, or that who asks never sees.
+    private func first(
+        _ count: Int, _ planner: QueryPlanner, _ plan: QueryPlan,
+        _ deadline: inout ContinuousClock.Instant?
+    ) throws -> (matches: [Match], brokenOff: IndexCursor?)? {
+        let (order, whole) = (planner.order, CompiledClause.all(planner.clauses))
+        let followsReferences = whole.followsReferences
+        var matches = [Match]()
+        var last: (id: Int64, lastUpdatedMs: Int64)?
+        let ending = try scan(plan, &deadline) { candidate in
+            last = (candidate.id, candidate.lastUpdatedMs)
+            let worst = matches.count == count ? matches.last?.place : nil
+            if plan.followsFirstKey, let worst, order.isBehind(candidate.row, worst) {
+                return false
+            }
+            guard try matcher.holds(plan.remaining, candidate) else { return true }
+            let place = try order.place(of: candidate)
+            guard planner.cursor.map({ place > $0 }) ?? true, worst.map({ place < $0 }) ?? true
+            else {
+                return true
+            }
+            let position = matches.partitioningIndex { $0.place >= place }
+            guard position == matches.count || matches[position].place != place else { return true }
+            let row = try IndexRow(candidate.row, type: planner.query.type)
+            guard try matcher.scope.admits(row) else { return true }
+            let linked = followsReferences ? try matcher.linked(whole, candidate) : nil
+            matches.insert(Match(place: place, row: row, linked: linked ?? []), at: position)
+            if matches.count > count { matches.removeLast() }
+            return order.hasKeys || matches.count < count
+        }
+        switch ending {
+        case .stopped: return (matches, nil)
+        // Resources without a value of the key are still to come.
+        case .complete: return plan.followsFirstKey && matches.count < count ? nil : (matches, nil)
+        case .usedUp: return nil
+        case .outOfTime:
+            guard !order.hasKeys, let last else { throw IndexError.queryTooLarge }
+            let place = IndexCursor(
+                sort: planner.query.sort, lastUpdatedMs: last.lastUpdatedMs, resource: last.id)
+            return (matches, place)
+        }
+    }
+
+    private enum Ending { case complete, stopped, usedUp, outOfTime }
+
+    /// Visits the candidates of a plan until `visit` returns `false`.
+    private func scan(
+        _ plan: QueryPlan, _ deadline: inout ContinuousClock.Instant?,
+        _ visit: (Candidate) throws -> Bool
+    ) throws -> Ending {
+        let rows = try Row.fetchCursor(
+            matcher.db.makeStatement(sql: plan.sql), arguments: StatementArguments(plan.arguments))
+        var candidates = 0
+        while let row = try rows.next() {
+            candidates += 1
+            // To find and sort them may take as long: each further page would begin with that.
+            let end = deadline ?? .now + duration
+            deadline = end
+            if candidates > plan.candidatesMax { return .usedUp }
+            guard try visit(Candidate(row: row)) else { return .stopped }
+            if candidates % Index.rowsBetween == 0, .now > end { return .outOfTime }
+        }
+        return .complete
+    }
+}
+
+extension Array {
+    /// The first place from which on all elements belong to the second part.
+    fileprivate func partitioningIndex(where isInSecondPart: (Element) -> Bool) -> Int {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if isInSecondPart(self[middle]) { high = middle } else { low = middle + 1 }
+        }
+        return low
+    }
+}

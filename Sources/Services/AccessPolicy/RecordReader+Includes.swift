@@ -1,0 +1,139 @@
+import FHIR
+import FHIRSearch
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+/// `_include` and `_revinclude`. Each step finds only what the caller may see, and goes on from
+/// nothing else.
+extension RecordReader {
+    /// References in one query of the index.
+    private static let referencesMax = 1_000
+
+    /// What comes with the matches of a page, each once and none of those. Leaves no notes.
+    func included(
+        _ includes: [SearchInclude], with matches: [FoundRecord]
+    ) async throws -> [FoundRecord] {
+        guard !includes.isEmpty else { return [] }
+        let scope = doing(.reading).scope
+        var known = Set(matches.map(\.row.record))
+        var (all, newest, steps) = ([FoundRecord](), matches, includes)
+        while !newest.isEmpty, !steps.isEmpty {
+            let origins = try newest.map { found in
+                Origin(
+                    row: found.row,
+                    entries: try records.index.ask { try $0.entries(found.row.record) })
+            }
+            newest = []
+            for var query in queries(steps, from: origins) {
+                query.limit = SearchInclude.resourcesMax + matches.count + 1
+                newest += try records.index.rows(query, in: scope).filter {
+                    known.insert($0.row.record).inserted
+                }
+                guard all.count + newest.count <= SearchInclude.resourcesMax else {
+                    throw Self.tooMuch("more than \(SearchInclude.resourcesMax) resources")
+                }
+            }
+            all += newest
+            steps = steps.filter(\.isIterative)
+        }
+        guard try await records.fitting(all.map(\.row), room) == all.count else {
+            throw Self.tooMuch("more than \(ResponseMemoryBudget.bytesMax >> 20) MiB")
+        }
+        return all
+    }
+
+    private static func tooMuch(_ amount: String) -> NodeError {
+        let message = "the page would include \(amount)"
+        return NodeError(
+            .badRequest, message, hint: "lower _count, or search for the included type itself",
+            issues: [Issue(.tooCostly, message)])
+    }
+
+    private func queries(_ includes: [SearchInclude], from origins: [Origin]) -> [IndexQuery] {
+        let byType = Dictionary(grouping: origins, by: \.row.type)
+        var queries: [IndexQuery] = []
+        var ids: [String: Set<String>] = [:]
+        var urls: [String: Set<String>] = [:]
+        for link in Set(includes.filter { !$0.isReverse }.flatMap(\.links)) {
+            for origin in byType[link.source] ?? [] {
+                let targets = origin.targets(of: link.entryName)
+                for case (let type?, let id) in targets where link.leads(to: type) {
+                    ids[type, default: []].insert(id)
+                }
+                guard link.hasCanonicals else { continue }
+                // A canonical with a version also stands there without.
+                let named = targets.filter { $0.type == nil }.map(\.id)
+                let meant = named.filter { url in !named.contains { $0.hasPrefix(url + "|") } }
+                for type in Self.canonicalTypes where link.leads(to: type) && !meant.isEmpty {
+                    urls[type, default: []].formUnion(meant)
+                }
+            }
+        }
+        for (type, ids) in ids.sorted(by: { $0.key < $1.key }) {
+            queries += Self.queries(type, ids.sorted()) { .fhirId(anyOf: $0) }
+        }
+        for (type, urls) in urls.sorted(by: { $0.key < $1.key }) {
+            queries += Self.queries(type, urls.sorted()) { .any($0.map(Self.canonical)) }
+        }
+        var known = Set<SearchInclude.Link>()
+        for link in includes.filter(\.isReverse).flatMap(\.links) where known.insert(link).inserted
+        {
+            let names = byType.filter { link.leads(to: $0.key) }.flatMap(\.value).flatMap {
+                $0.names(withCanonical: link.hasCanonicals)
+            }
+            queries += Self.queries(link.source, names) {
+                .reference(parameter: link.entryName, anyOf: $0)
+            }
+        }
+        return queries
+    }
+
+    private static func queries<Value>(
+        _ type: String, _ values: [Value], _ clause: ([Value]) -> IndexClause
+    ) -> [IndexQuery] {
+        stride(from: 0, to: values.count, by: referencesMax).map { start in
+            IndexQuery(type: type, clauses: [clause(Array(values[start...].prefix(referencesMax)))])
+        }
+    }
+
+    private static let canonicalTypes = FHIRDefinitions.shared.resourceTypes.filter {
+        SearchTables.shared.parameter(IndexLink.urlParameter, of: $0) != nil
+    }
+
+    /// The resource that `url` or `url|version` names.
+    private static func canonical(_ text: String) -> IndexClause {
+        let parts = zip(
+            [IndexLink.urlParameter, "version"], text.split(separator: "|", maxSplits: 1))
+        return .allOf(parts.map { .token(parameter: $0, anyOf: [.noSystem(code: String($1))]) })
+    }
+}
+
+/// A resource from which references are followed.
+private struct Origin {
+    let row: VersionRow
+    let entries: [SearchEntry]
+
+    func targets(of parameter: String) -> [(type: String?, id: String)] {
+        entries.compactMap { entry in
+            guard entry.parameter == parameter, case .reference(let type, let id) = entry.value
+            else {
+                return nil
+            }
+            return (type, id)
+        }
+    }
+
+    /// What others may call it.
+    func names(withCanonical: Bool) -> [ReferenceMatch] {
+        var names = [ReferenceMatch(type: row.type, id: row.fhirID)]
+        for entry in entries where withCanonical && entry.parameter == IndexLink.urlParameter {
+            if case .token(_, let url) = entry.value {
+                names.append(ReferenceMatch(type: nil, id: url))
+            }
+        }
+        return names
+    }
+}

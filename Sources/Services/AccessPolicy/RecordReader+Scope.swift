@@ -1,0 +1,76 @@
+import AccessAudit
+import Contracts
+import Identity
+import LedgerCore
+import RecordStore
+package import SearchIndex
+import Synchronization
+
+extension RecordReader {
+    /// What of the index the caller may know of: a filter by patient and label, which a query
+    /// applies to its rows. It decides once for each patient, label and type, and about single
+    /// records only where a rule tells them apart.
+    package var scope: IndexScope {
+        guard !seesAll else { return .whole }
+        let filter = LabelFilter()
+        return IndexScope { row in
+            let found = try records.index.found(row)
+            let label = LabelFilter.Key(
+                subject: row.subject, type: row.type, sensitivity: found.data.sensitivity.bits)
+            // Copies go by their shares, and files by the records that name them.
+            let isLabelled = found.data.share == nil && row.type != "Binary"
+            let known = isLabelled ? filter.verdicts.withLock { $0[label] } : .byRecord
+            if case .all(let isPermitted) = known { return isPermitted }
+            let isPermitted = try judge(found, .read).decision.isPermitted
+            if known == nil {
+                let isByRecord = try tellsRecordsApart(of: row.subject)
+                filter.keep(isByRecord ? .byRecord : .all(isPermitted), for: label)
+            }
+            return isPermitted
+        }
+    }
+
+    /// Whether records of one patient, type and label may be decided differently.
+    private func tellsRecordsApart(of subject: Identifier?) throws -> Bool {
+        if request.caller.scope?.grants.contains(where: { $0.query != nil }) == true { return true }
+        return try access.rules(about: subject, for: caller, since: moment, granted: granted)
+            .contains(where: \.tellsRecordsApart)
+    }
+}
+
+/// The decisions of one scope.
+private final class LabelFilter: Sendable {
+    struct Key: Hashable {
+        let subject: Identifier?
+        let type: String
+        let sensitivity: UInt32
+    }
+
+    enum Verdict: Equatable {
+        case all(Bool)
+        case byRecord
+    }
+
+    /// Some 10 MB.
+    private static let verdictsMax = 200_000
+
+    let verdicts = Mutex<[Key: Verdict]>([:])
+
+    func keep(_ verdict: Verdict, for key: Key) {
+        verdicts.withLock { verdicts in
+            if verdicts.count >= Self.verdictsMax { verdicts.removeAll(keepingCapacity: true) }
+            verdicts[key] = verdict
+        }
+    }
+}
+
+extension AccessRule {
+    /// Whether it names records, their contexts or their time.
+    fileprivate var tellsRecordsApart: Bool {
+        !records.isEmpty || !contexts.isEmpty
+            || ([provision] + exceptions).contains {
+                !$0.records.isEmpty || !$0.contexts.isEmpty || $0.dataFromMs != .min
+                    || $0.dataUntilMs != .max
+            }
+    }
+}

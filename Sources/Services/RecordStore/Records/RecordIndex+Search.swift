@@ -1,0 +1,86 @@
+package import FHIR
+package import FHIRSearch
+import NodeSupport
+package import SearchIndex
+
+/// FHIR searches as queries of the index.
+extension RecordIndex {
+    /// What one page has, and how to go on.
+    package struct Page: Sendable {
+        package let found: [FoundRecord]
+        /// The records by which those hold their chains.
+        package let linked: [FoundRecord]
+        package let total: Int?
+        package let nextCursor: String?
+    }
+
+    /// Parses with this node's search parameters, and turns a refusal into the node's error.
+    package func parsing<Result>(_ parse: (SearchParameters) throws -> Result) throws -> Result {
+        do {
+            return try parse(parameters)
+        } catch let error as SearchError {
+            throw NodeError(
+                error.reason == .notIndexed ? .unavailable : .badRequest, error.diagnostics,
+                issues: [error.issue])
+        } catch let failure as QueryString.Failure {
+            throw NodeError(.badRequest, failure.description)
+        }
+    }
+
+    /// The search of a conditional interaction or reference.
+    package func condition(
+        type: String, _ pairs: @autoclosure () throws -> SearchQuery.Pairs, base: ServerBase?
+    ) throws -> SearchQuery {
+        try parsing { known in
+            let query = try SearchQuery(type: type, parameters: pairs(), base: base, known: known)
+            try query.requireSelfContained()
+            return query
+        }
+    }
+
+    /// The first few matches of a query among this member's own records, whatever its page size. Of
+    /// somebody who was registered twice it is the Patient that goes on, where that one alone is.
+    ///
+    /// - Parameter prefersInUse: `false` gives the replaced Patients, too.
+    func matches(
+        _ query: SearchQuery, atMost limit: Int, in scope: IndexScope, prefersInUse: Bool = true
+    ) throws -> [VersionRow] {
+        var plan = query.indexQuery
+        plan.clauses.append(CopyMark.absent)
+        plan.limit = limit
+        plan.wantsTotal = false
+        plan.countOnly = false
+        // A page that ended early would say that nothing matches, or only one.
+        let found = try rows(plan, in: scope).map(\.row)
+        guard found.count > 1, prefersInUse else { return found }
+        plan.clauses.append(ReplacedMark.absent)
+        let inUse = try rows(plan, in: scope).map(\.row)
+        return inUse.count == 1 ? inUse : found
+    }
+
+    /// One page of queries of different types, as if what the scope does not admit were not there.
+    package func page(_ queries: [IndexQuery], in scope: IndexScope) throws -> Page {
+        do {
+            let result = try ask { try $0.find(queries, in: scope) }
+            return Page(
+                found: try result.rows.map(found), linked: try result.linked.map(found),
+                total: result.total.map(Int.init), nextCursor: result.next)
+        } catch IndexError.cursorUnusable {
+            throw NodeError(
+                .badRequest, "the _cursor is not valid for this search",
+                hint: "follow the page's next link unchanged")
+        } catch IndexError.queryTooLarge {
+            throw NodeError(
+                .badRequest, "the search has too many values, or too many matches to count or sort",
+                hint: "split the search, or restrict it to one patient")
+        }
+    }
+}
+
+/// Looks for parts of texts as searches do.
+package enum TextSearch {
+    /// Whether a part stands anywhere in a text, whatever the case and the accents.
+    package static func finds(_ part: String, in text: String) -> Bool {
+        StringMatch.contains(part).matches(text)
+    }
+}
