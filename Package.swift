@@ -29,6 +29,7 @@ let x509: Target.Dependency = .product(name: "X509", package: "swift-certificate
 let asn1: Target.Dependency = .product(name: "SwiftASN1", package: "swift-asn1")
 let jwt: Target.Dependency = .product(name: "JWTKit", package: "jwt-kit")
 let grdb: Target.Dependency = .product(name: "GRDB", package: "GRDB.swift")
+let sqlite: Target.Dependency = .product(name: "GRDBSQLite", package: "GRDB.swift")
 let nioCore: Target.Dependency = .product(name: "NIOCore", package: "swift-nio")
 let nioPosix: Target.Dependency = .product(name: "NIOPosix", package: "swift-nio")
 let nioHTTP1: Target.Dependency = .product(name: "NIOHTTP1", package: "swift-nio")
@@ -169,7 +170,7 @@ let core: [Target] = [
         .core, "Vault", ["CISAL", "KeyValue", "LedgerCore", nioCore, nioPosix],
         settings: alwaysOptimised),
     target(.core, "S3Backend", ["Vault", httpClient, nioHTTP1]),
-    target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", grdb]),
+    target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", grdb, sqlite]),
     target(.core, "FHIRSearch", ["FHIRPath", "SearchIndex"]),
     target(.core, "VaultSharing", ["CGFShare", "Vault"]),
     target(

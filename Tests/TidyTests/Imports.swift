@@ -45,6 +45,7 @@ enum Imports {
     /// Heavy libraries, and the targets or layers that may import them.
     static let wrapped: [String: Set<String>] = [
         "GRDB": ["SearchIndex"],
+        "GRDBSQLite": ["SearchIndex"],
         "JWTKit": ["Identity"],
         "X509": ["Identity"],
         "SwiftASN1": ["Identity"],

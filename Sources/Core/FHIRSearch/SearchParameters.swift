@@ -23,7 +23,7 @@ package struct SearchParameter: Sendable {
     let components: [SearchParameterDefinition.Component]
     let isSingleValued: Bool
     let isInOldIndexes: Bool
-    /// Whether its references may be canonical URLs.
+    /// Whether its values may be canonical URLs.
     package let hasCanonicals: Bool
     /// `false` for a custom one while existing records are indexed.
     fileprivate(set) var isIndexed = true
@@ -50,7 +50,8 @@ package struct SearchParameter: Sendable {
         switch definition.source {
         case .paths(let paths):
             source = ["_id", "_lastUpdated"].contains(code) ? .elsewhere : .paths(paths)
-            hasCanonicals = paths.contains { $0.datatype != "Reference" }
+            let canonical = kind == .uri ? ["canonical"] : ["canonical", "uri"]
+            hasCanonicals = paths.contains { canonical.contains($0.datatype) }
         case .expression(let text, let member):
             source =
                 (try? FHIRPathExpression(text)).map { .expression($0, member: member) }

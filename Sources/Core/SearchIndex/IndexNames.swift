@@ -91,7 +91,10 @@ final class IndexNames: Sendable {
         mutating func number(_ kind: Kind, _ text: String, _ db: Database) throws -> Int64 {
             let key = Key(kind: kind, text: text)
             if let number = given[key] { return number }
-            if let number = try names.number(kind, text, db) { return number }
+            if let number = try names.number(kind, text, db) {
+                given[key] = number
+                return number
+            }
             let statement = try db.cachedStatement(
                 sql: "INSERT INTO names (kind, text) VALUES (?, ?)")
             try statement.execute(arguments: [kind.rawValue, text])

@@ -7,11 +7,25 @@ struct IndexWriter {
     let db: Database
     private var names: IndexNames.Pending
     private var nextResource: Int64
-    private var knownSystems: Set<[Int64]> = []
+    private var knownSystems: Set<SIMD3<Int64>> = []
     /// Systems that lost a token, perhaps their last one.
-    private var leftSystems: Set<[Int64]> = []
+    private var leftSystems: Set<SIMD3<Int64>> = []
+
+    private let into:
+        (
+            tokens: RawStatement, strings: RawStatement, dates: RawStatement, refs: RawStatement,
+            resources: RawStatement, versions: RawStatement
+        )
 
     init(_ db: Database, _ names: IndexNames) throws {
+        func insert(_ table: String) throws -> RawStatement {
+            try RawStatement("INSERT OR IGNORE INTO \(table) VALUES (?, ?, ?, ?, ?)", db)
+        }
+        into = try (
+            insert("tokens"), insert("strings"), insert("dates"), insert("refs"),
+            RawStatement("INSERT INTO resources VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", db),
+            RawStatement("INSERT OR REPLACE INTO versions VALUES (?, ?, ?, ?, ?, ?, ?)", db)
+        )
         self.db = db
         self.names = IndexNames.Pending(names)
         nextResource =
@@ -27,14 +41,14 @@ struct IndexWriter {
     }
 
     /// Searches without a system seek in each one that is listed.
-    private func removeUnused(_ system: [Int64]) throws {
+    private func removeUnused(_ system: SIMD3<Int64>) throws {
         let key = "type = ? AND parameter = ? AND system = ?"
         try run(
             """
             DELETE FROM token_systems
             WHERE \(key) AND NOT EXISTS (SELECT 1 FROM tokens WHERE \(key))
             """,
-            StatementArguments(system + system))
+            [system.x, system.y, system.z, system.x, system.y, system.z])
     }
 
     private func set(_ key: String, _ value: any DatabaseValueConvertible) throws {
@@ -159,22 +173,22 @@ struct IndexWriter {
                     "INSERT OR IGNORE INTO token_systems VALUES (?, ?, ?)",
                     [type, parameter, system])
             }
-            try run(
-                "INSERT OR IGNORE INTO tokens VALUES (?, ?, ?, ?, ?)",
-                [type, parameter, system, code, resource])
+            try into.tokens.run(
+                .integer(type), .integer(parameter), .integer(system), .text(code),
+                .integer(resource))
         case .string(let parameter, let value):
-            try run(
-                "INSERT OR IGNORE INTO strings VALUES (?, ?, ?, ?, ?)",
-                [type, parameter, IndexText.fold(value), resource, value])
+            try into.strings.run(
+                .integer(type), .integer(parameter), .text(IndexText.fold(value)),
+                .integer(resource), .text(value))
         case .text, .group: break
         case .date(let parameter, let low, let high, _):
-            try run(
-                "INSERT OR IGNORE INTO dates VALUES (?, ?, ?, ?, ?)",
-                [type, parameter, low, high, resource])
+            try into.dates.run(
+                .integer(type), .integer(parameter), .integer(low), .integer(high),
+                .integer(resource))
         case .reference(let parameter, let targetType, let target):
-            try run(
-                "INSERT OR IGNORE INTO refs VALUES (?, ?, ?, ?, ?)",
-                [type, parameter, target, targetType, resource])
+            try into.refs.run(
+                .integer(type), .integer(parameter), .text(target), .integer(targetType),
+                .integer(resource))
         }
     }
 
@@ -220,14 +234,12 @@ struct IndexWriter {
     private func insert(
         _ version: IndexableVersion, as fhirId: String, id: Int64, type: Int64, entries: [UInt8]
     ) throws {
-        try run(
-            "INSERT INTO resources VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)",
-            [
-                id, Data(version.record.bytes), type, fhirId, Int64(clamping: version.version),
-                version.isDeleted, version.lastUpdatedMs, Data(version.locator.bytes),
-                version.subject.map { Data($0.bytes) },
-                Int64(clamping: version.height), Data(version.access), Data(entries),
-            ])
+        try into.resources.run(
+            .integer(id), .blob(version.record.bytes), .integer(type), .text(fhirId),
+            .integer(Int64(clamping: version.version)), .integer(version.isDeleted ? 1 : 0),
+            .integer(version.lastUpdatedMs), .blob(version.locator.bytes),
+            .blob(version.subject?.bytes),
+            .integer(Int64(clamping: version.height)), .blob(version.access), .blob(entries))
     }
 
     /// A resource keeps the id under which it came.
@@ -245,13 +257,11 @@ struct IndexWriter {
     }
 
     private func insert(_ version: IndexableVersion, resource: Int64) throws {
-        try run(
-            "INSERT OR REPLACE INTO versions VALUES (?, ?, ?, ?, ?, ?, ?)",
-            [
-                resource, Int64(clamping: version.version), Int64(version.method.rawValue),
-                version.lastUpdatedMs, Data(version.locator.bytes),
-                Int64(clamping: version.height), Data(version.transaction.bytes),
-            ])
+        try into.versions.run(
+            .integer(resource), .integer(Int64(clamping: version.version)),
+            .integer(Int64(version.method.rawValue)), .integer(version.lastUpdatedMs),
+            .blob(version.locator.bytes), .integer(Int64(clamping: version.height)),
+            .blob(version.transaction.bytes))
     }
 
     private mutating func erase(_ record: Identifier) throws {

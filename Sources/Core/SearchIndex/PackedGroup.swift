@@ -1,7 +1,8 @@
 /// The packed form of `SearchValue.group`. It spells its names out, and so needs no table.
 ///
-/// Each entry is three fields, a field being its length as varint and then its bytes: the parameter;
-/// the kind byte of `PackedView`, followed by 1 and the system or type if there is one; the value.
+/// Each entry is three fields, a field being its length as varint and then its bytes: the
+/// parameter; the kind byte of `PackedView`, followed by 1 and the system or type if there is one;
+/// the value.
 enum PackedGroup {
     static func encoded(_ entries: [SearchEntry]) -> [UInt8] {
         var bytes = [UInt8]()

@@ -20,7 +20,11 @@ extension RecordReader {
         let scope = doing(.reading).scope
         var known = Set(matches.map(\.row.record))
         var (all, newest, steps) = ([FoundRecord](), matches, includes)
-        while !newest.isEmpty, !steps.isEmpty {
+        for depth in 0... {
+            guard !newest.isEmpty, !steps.isEmpty else { break }
+            guard depth <= SearchInclude.depthMax else {
+                throw Self.tooMuch("resources more than \(SearchInclude.depthMax) references away")
+            }
             let origins = try newest.map { found in
                 Origin(
                     row: found.row,
@@ -64,9 +68,7 @@ extension RecordReader {
                     ids[type, default: []].insert(id)
                 }
                 guard link.hasCanonicals else { continue }
-                // A canonical with a version also stands there without.
-                let named = targets.filter { $0.type == nil }.map(\.id)
-                let meant = named.filter { url in !named.contains { $0.hasPrefix(url + "|") } }
+                let meant = targets.filter { $0.type == nil }.map(\.id)
                 for type in Self.canonicalTypes where link.leads(to: type) && !meant.isEmpty {
                     urls[type, default: []].formUnion(meant)
                 }
@@ -76,7 +78,9 @@ extension RecordReader {
             queries += Self.queries(type, ids.sorted()) { .fhirId(anyOf: $0) }
         }
         for (type, urls) in urls.sorted(by: { $0.key < $1.key }) {
-            queries += Self.queries(type, urls.sorted()) { .any($0.map(Self.canonical)) }
+            queries += Self.queries(type, urls.sorted()) { urls in
+                .token(parameter: IndexLink.urlParameter, anyOf: urls.map { .noSystem(code: $0) })
+            }
         }
         var known = Set<SearchInclude.Link>()
         for link in includes.filter(\.isReverse).flatMap(\.links) where known.insert(link).inserted
@@ -101,13 +105,6 @@ extension RecordReader {
 
     private static let canonicalTypes = FHIRDefinitions.shared.resourceTypes.filter {
         SearchTables.shared.parameter(IndexLink.urlParameter, of: $0) != nil
-    }
-
-    /// The resource that `url` or `url|version` names.
-    private static func canonical(_ text: String) -> IndexClause {
-        let parts = zip(
-            [IndexLink.urlParameter, "version"], text.split(separator: "|", maxSplits: 1))
-        return .allOf(parts.map { .token(parameter: $0, anyOf: [.noSystem(code: String($1))]) })
     }
 }
 

@@ -1,6 +1,7 @@
 import FHIR
 import FHIRPath
 import FHIRSearch
+import FoundationEssentials
 import SearchIndex
 import TestSupport
 import Testing

@@ -76,8 +76,8 @@ package struct SearchTables: Sendable {
 
     private var parameters: [String: [SearchParameterDefinition]] = [:]
     private var compartment: [String: [SearchPath]] = [:]
-    /// For each kind of compartment, such as `Patient`: the types in it, and the parameters by which
-    /// they are. `{def}` stands for the resource that the compartment belongs to.
+    /// For each kind of compartment, such as `Patient`: the types in it, and the parameters by
+    /// which they are. `{def}` stands for the resource that the compartment belongs to.
     package private(set) var compartments: [String: [String: [String]]] = [:]
 
     private init() {

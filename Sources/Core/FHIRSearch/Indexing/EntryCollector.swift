@@ -33,6 +33,11 @@ struct EntryCollector {
             for word in Self.texts(of: view, form).flatMap(Soundex.codes) {
                 add(name, .token(system: nil, code: word))
             }
+        case .uri where parameter.code == IndexLink.urlParameter:
+            add(view, form, .uri, name)
+            // A canonical reference may name one version.
+            guard let url = view.string, let version = resource["version"]?.string else { return }
+            add(name, .token(system: nil, code: url + "|" + version))
         default: add(view, form, parameter.kind, name)
         }
     }
@@ -67,7 +72,7 @@ struct EntryCollector {
             if let range = DateRange(view, datatype: form.datatype) { add(name, range.value) }
         case .reference: addReference(view, form, name)
         case .uri:
-            for uri in Self.versions(of: view, form) { add(name, .token(system: nil, code: uri)) }
+            if let uri = view.string { add(name, .token(system: nil, code: uri)) }
         case .number, .quantity: addQuantity(view, form, name, hasUnit: kind == .quantity)
         case .special:
             let parts = ["latitude", "longitude"].compactMap { part in
@@ -175,13 +180,6 @@ struct EntryCollector {
         }
     }
 
-    /// A canonical URL is found with its version and without.
-    private static func versions(of view: JSONView, _ form: ValueForm) -> [String] {
-        guard let text = view.string else { return [] }
-        guard form.datatype == "canonical", let bar = text.lastIndex(of: "|") else { return [text] }
-        return [text, String(text[..<bar])]
-    }
-
     private mutating func addReference(_ view: JSONView, _ form: ValueForm, _ name: String) {
         if let type = view["resourceType"]?.string { return addFirst(view, type, name) }
         if let identifier = view["identifier"] {
@@ -190,15 +188,13 @@ struct EntryCollector {
                 addPair(identifier, "value", name + EntrySuffix.identifier)
             }
         }
-        let texts = view["reference"]?.string.map { [$0] } ?? Self.versions(of: view, form)
-        for text in texts {
-            let reference = ReferenceTarget(text)
-            guard form.target == nil || reference.typeName == form.target else { continue }
-            switch reference {
-            case .relative(let type, let id, _): add(name, .reference(type: type, id: id))
-            case .absolute, .urn: add(name, .reference(type: nil, id: text))
-            case .conditional, .contained, .malformed: continue
-            }
+        guard let text = view["reference"]?.string ?? view.string else { return }
+        let reference = ReferenceTarget(text)
+        guard form.target == nil || reference.typeName == form.target else { return }
+        switch reference {
+        case .relative(let type, let id, _): add(name, .reference(type: type, id: id))
+        case .absolute, .urn: add(name, .reference(type: nil, id: text))
+        case .conditional, .contained, .malformed: break
         }
     }
 

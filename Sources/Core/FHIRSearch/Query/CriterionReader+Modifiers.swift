@@ -22,8 +22,9 @@ extension CriterionReader {
         case (.token, _) where parameter.code != "_id": return try token(names, modifier, terms)
         case (.string, nil) where parameter.code == "phonetic":
             let alternatives = terms.texts.map { text in
-                IndexClause.allOf(
-                    Soundex.codes(of: text).map {
+                let codes = Soundex.codes(of: text)
+                return IndexClause.allOf(
+                    (codes.isEmpty ? [text] : codes).map {
                         .token(parameter: names[0], anyOf: [.noSystem(code: $0)])
                     })
             }
@@ -32,7 +33,11 @@ extension CriterionReader {
             return try string(parameter, modifier, terms)
         case (.reference, _): return try reference(parameter, modifier, terms)
         case (.uri, nil), (.uri, "above"), (.uri, "below"):
-            let matches = try terms.uris(modifier)
+            var matches = try terms.uris(modifier)
+            // A canonical URL without a version means any.
+            if modifier == nil, parameter.hasCanonicals {
+                matches += terms.texts.map { .prefix($0 + "|") }
+            }
             return .anyOf(names.map { .token(parameter: $0, anyOf: matches) })
         case (.date, nil), (.number, nil), (.quantity, nil):
             var alternatives: [IndexClause] = []
@@ -61,7 +66,11 @@ extension CriterionReader {
         if ["_id", "_lastUpdated"].contains(parameter.code) {
             return isMissing ? .any([]) : .all([])
         }
-        let clauses = parameter.entryNames.map { IndexClause.missing(parameter: $0, isMissing) }
+        // A concept with only a text has a value, and so has a reference with only an identifier.
+        let suffixes = ["", EntrySuffix.text, EntrySuffix.identifier]
+        let clauses = parameter.entryNames.flatMap { name in
+            suffixes.map { IndexClause.missing(parameter: name + $0, isMissing) }
+        }
         return isMissing ? .allOf(clauses) : .anyOf(clauses)
     }
 
@@ -117,7 +126,7 @@ extension CriterionReader {
         let entry = parameter.entryNames[0]
         switch modifier {
         case "exact": return .string(parameter: entry, anyOf: terms.texts.map { .exact($0) })
-        case "contains":
+        case "contains", "text":
             return .string(parameter: entry, anyOf: try terms.parts().map { .contains($0) })
         case nil: break
         default: throw terms.unsupportedModifier
@@ -141,7 +150,7 @@ extension CriterionReader {
             return .token(parameter: entry + EntrySuffix.identifier, anyOf: try terms.tokens())
         case "above", "below":
             var alternatives: [IndexClause] = []
-            for var target in try terms.references(type: nil, implied: implied) {
+            for target in try terms.references(type: nil, implied: implied) {
                 guard !ReferenceTarget.isID(target.id) else {
                     alternatives.append(
                         try hierarchy(
@@ -150,11 +159,8 @@ extension CriterionReader {
                 }
                 guard modifier == "below" else { throw terms.malformed("expected Type/id") }
                 // Below `url|1` is `url|1.2`.
-                let exact = target
-                (target.id, target.isPrefix) = (
-                    target.id + (target.id.contains("|") ? "." : "|"), true
-                )
-                alternatives.append(.reference(parameter: entry, anyOf: [exact, target]))
+                let versions = target.extended(by: target.id.contains("|") ? "." : "|")
+                alternatives.append(.reference(parameter: entry, anyOf: [target, versions]))
             }
             return .anyOf(alternatives)
         default:
@@ -162,7 +168,12 @@ extension CriterionReader {
                 throw terms.unsupportedModifier
             }
             let targets = try terms.references(type: modifier, implied: implied)
-            return .reference(parameter: entry, anyOf: targets)
+            // A canonical URL without a version means any.
+            let versions = targets.filter {
+                parameter.hasCanonicals && !ReferenceTarget.isID($0.id)
+            }
+            return .reference(
+                parameter: entry, anyOf: targets + versions.map { $0.extended(by: "|") })
         }
     }
 }
@@ -172,5 +183,14 @@ extension SearchParameter {
     fileprivate var mayHaveNames: Bool {
         guard case .paths(let paths) = source else { return true }
         return paths.contains { $0.isInName || $0.datatype == "HumanName" }
+    }
+}
+
+extension ReferenceMatch {
+    /// Matches the targets that go on from this one with a separator.
+    fileprivate func extended(by separator: String) -> ReferenceMatch {
+        var match = ReferenceMatch(type: nil, id: id + separator)
+        match.isPrefix = true
+        return match
     }
 }

@@ -4,6 +4,10 @@ import FHIR
 package struct SearchInclude: Sendable, Hashable {
     /// Most resources that one page includes.
     package static let resourcesMax = 5_000
+    /// Most includes of one search.
+    package static let includesMax = 32
+    /// Most steps from a match to what `:iterate` includes.
+    package static let depthMax = 16
 
     /// A reference parameter of one type.
     package struct Link: Sendable, Hashable {
@@ -64,6 +68,10 @@ package struct SearchInclude: Sendable, Hashable {
                 "no such reference; those of \(parts[0]) are: " + codes.joined(separator: ", "))
         }
         self.links = links
+    }
+
+    static func isNamed(_ parameter: String) -> Bool {
+        ["_include", "_revinclude"].contains(parameter.prefix { $0 != ":" })
     }
 
     /// Whether it can apply to the matches of a search of one type.

@@ -3,7 +3,8 @@ import SearchIndex
 
 /// Searches of several types: one query for each, whose pages the index merges.
 extension SearchQuery {
-    /// The resources that belong with one Patient, Encounter, Practitioner, RelatedPerson or Device.
+    /// The resources that belong with one Patient, Encounter, Practitioner, RelatedPerson or
+    /// Device.
     package struct Compartment: Sendable {
         let type: String
         let id: String
@@ -40,6 +41,8 @@ extension SearchQuery {
         var budget = CriterionReader.clausesMax
         for type in types.isEmpty ? all : Set(types).sorted() {
             var query = try SearchQuery(type, rest, reader, isLenient)
+            // The first query says what a page includes.
+            rest.removeAll { SearchInclude.isNamed($0.name) }
             if let compartment { query.add(try compartment.criterion(for: type, reader)) }
             // Each type reads the values anew.
             budget -= rest.reduce(0) { $0 + $1.value.utf8.count } / 64

@@ -153,6 +153,10 @@ package struct SearchQuery: Sendable {
             elements = (elements ?? []) + value.split(separator: ",").map(String.init)
             return true
         case "_total": total = try one(of: "none", "estimate", "accurate")
+        // The Python client fhirpy asks so.
+        case "_totalMethod":
+            _ = try one(of: "count")
+            total = "accurate"
         case "_sort": sort = try reader.sort(value, of: type)
         case "_cursor":
             guard !value.isEmpty else { throw SearchError(.malformedValue, name, "empty") }
@@ -161,12 +165,14 @@ package struct SearchQuery: Sendable {
         case "_contained": _ = try one(of: "false")
         case "_containedType": _ = try one(of: "container", "contained")
         default:
-            guard ["_include", "_revinclude"].contains(name.prefix { $0 != ":" }) else {
-                return false
-            }
+            guard SearchInclude.isNamed(name) else { return false }
             for part in value.split(separator: ",") {
+                guard includes.count < SearchInclude.includesMax else {
+                    throw SearchError(
+                        .tooMany, name, "more than \(SearchInclude.includesMax) includes")
+                }
                 let include = try SearchInclude(name: name, value: part, known: reader.known)
-                if !includes.contains(include) { includes.append(include) }
+                includes.append(include)
             }
             return true
         }
@@ -194,7 +200,15 @@ extension CriterionReader {
             switch parameter.kind {
             case _ where parameter.code == "_id": values = .fhirId
             case _ where parameter.code == "_lastUpdated": values = .lastUpdated
-            case .date, .number, .quantity: values = .ranges(parameter.entryNames)
+            case .quantity:
+                // In base units; those without a UCUM unit follow.
+                let canonical = parameter.entryNames.map { $0 + EntrySuffix.canonical }
+                keys.append(
+                    SortKey(
+                        .ranges(canonical), isDescending: isDescending,
+                        isSingleValued: parameter.isSingleValued))
+                values = .ranges(parameter.entryNames)
+            case .date, .number: values = .ranges(parameter.entryNames)
             case .string where parameter.code != "phonetic": values = .strings(parameter.entryNames)
             case .string, .token, .uri, .reference: values = .codes(parameter.entryNames)
             case .composite, .special:

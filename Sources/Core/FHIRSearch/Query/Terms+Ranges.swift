@@ -9,6 +9,10 @@ extension Terms {
         "eq": .equal, "ne": .notEqual, "gt": .greater, "lt": .less, "ge": .greaterOrEqual,
         "le": .lessOrEqual, "sa": .startsAfter, "eb": .endsBefore, "ap": .approximately,
     ]
+    /// The prefixes of FHIR's first release, which the Python client fhirclient still sends.
+    private static let signs: [(String, DateMatch.Comparison)] = [
+        (">=", .greaterOrEqual), ("<=", .lessOrEqual), (">", .greater), ("<", .less),
+    ]
     /// The distance of `near` where none is given.
     private static let nearKilometres = 10.0
     private static let kilometresPerDegree = 111.195
@@ -16,6 +20,9 @@ extension Terms {
     /// The comparison, and the rest. An unescaped `+` of a zone or an exponent arrives as a blank.
     private func prefixed(_ text: String) throws(SearchError) -> (DateMatch.Comparison, String) {
         let text = text.replacing(" ", with: "+")
+        if let (sign, comparison) = Self.signs.first(where: { text.hasPrefix($0.0) }) {
+            return (comparison, String(text.dropFirst(sign.count)))
+        }
         guard text.first?.isLetter == true else { return (.equal, text) }
         guard let comparison = Self.prefixes[String(text.prefix(2))] else {
             throw SearchError(.unsupportedPrefix, name, "unknown prefix")
@@ -137,6 +144,11 @@ private struct NumberRange {
 
     func match(_ convert: (Double) -> Double) -> DateMatch {
         let (low, high) = (convert(low).ordinal, convert(high).ordinal)
-        return DateMatch(comparison, lowMs: low, highMs: isOpen && high > low ? high - 1 : high)
+        return switch comparison {
+        // An interval that only touches the number does reach it.
+        case .greaterOrEqual: DateMatch(.greater, lowMs: low - 1, highMs: high - 1)
+        case .lessOrEqual: DateMatch(.less, lowMs: low + 1, highMs: high + 1)
+        default: DateMatch(comparison, lowMs: low, highMs: isOpen && high > low ? high - 1 : high)
+        }
     }
 }

@@ -118,7 +118,8 @@ struct ClauseSeek {
             ? """
             SELECT n.id \(far) json_each(targets(f.entries,
                 \(link.parameter), \(link.nearType))) j
-            CROSS JOIN resources n ON n.type = \(link.nearType) AND n.fhir_id = j.value AND +n.deleted = 0
+            CROSS JOIN resources n ON n.type = \(link.nearType)
+            AND n.fhir_id = j.value AND +n.deleted = 0
             """
             : """
             SELECT k.resource \(far) refs k

@@ -49,7 +49,7 @@ enum CompiledClause {
     /// - Parameter type: of the resources that are tested.
     init(_ clause: IndexClause, type: Int64, _ names: IndexNames, _ db: Database) throws {
         func entry(_ code: String, _ test: Test) throws -> CompiledClause {
-            guard test.alternatives > 0, let number = try names.number(.parameter, code, db) else {
+            guard !test.isEmpty, let number = try names.number(.parameter, code, db) else {
                 return .any([])
             }
             return .entry(parameter: number, test)
@@ -100,19 +100,13 @@ enum CompiledClause {
     var conjuncts: [CompiledClause] { if case .all(let parts) = self { parts } else { [self] } }
 
     /// Whether it is known to hold for nothing.
-    var isNever: Bool { alternatives == 0 }
-
-    /// How many values the clause compares with.
-    var alternatives: Int {
+    var isNever: Bool {
         switch self {
-        case .entry(_, let test): test.alternatives
-        case .lastUpdated(let dates): dates.count
-        case .fhirId(let ids): ids.count
-        case .record(let ids), .subject(let ids): ids.count
-        case .link(let link): link.inner.alternatives
-        case .not(let inner): max(1, inner.alternatives)
-        case .any(let parts): parts.reduce(0) { $0 + $1.alternatives }
-        case .all(let parts): max(1, parts.reduce(0) { $0 + $1.alternatives })
+        case .any(let parts): parts.isEmpty
+        case .lastUpdated(let dates): dates.isEmpty
+        case .fhirId(let ids): ids.isEmpty
+        case .record(let ids), .subject(let ids): ids.isEmpty
+        default: false
         }
     }
 
@@ -127,14 +121,14 @@ enum CompiledClause {
 }
 
 extension CompiledClause.Test {
-    fileprivate var alternatives: Int {
+    fileprivate var isEmpty: Bool {
         switch self {
-        case .token(let tokens): tokens.count
-        case .string(let texts): texts.count
-        case .date(let dates): dates.count
-        case .reference(let targets): targets.count
-        case .text(let texts): texts.count
-        case .exists, .group: 1
+        case .token(let tokens): tokens.isEmpty
+        case .string(let texts): texts.isEmpty
+        case .date(let dates): dates.isEmpty
+        case .reference(let targets): targets.isEmpty
+        case .text(let texts): texts.isEmpty
+        case .exists, .group: false
         }
     }
 

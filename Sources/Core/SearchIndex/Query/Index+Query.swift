@@ -13,9 +13,21 @@ extension Index {
     /// The same for queries of several types that agree in all but their clauses: one page of all.
     package func find(_ queries: [IndexQuery], in scope: IndexScope) throws -> IndexPage {
         guard let first = queries.first else { return IndexPage(rows: [], next: nil, total: 0) }
+        // Before the index is asked: what it holds, hidden or not, must not decide about a refusal.
+        let cursor =
+            first.countOnly
+            ? nil : try first.cursor.map { try cursors.cursor($0, sort: first.sort) }
+        guard
+            queries.allSatisfy({ IndexClause.all($0.clauses).values <= IndexLimits.alternativesMax }
+            )
+        else {
+            throw IndexError.queryTooLarge
+        }
         return try read { db in
-            let planners = try queries.compactMap { try QueryPlanner($0, scope, self, db) }
-            let run = QueryRun(Matcher(db, scope), for: planning.judgesFor)
+            let planners = try queries.compactMap {
+                try QueryPlanner($0, after: cursor, scope, self, db)
+            }
+            let run = QueryRun(matcher: Matcher(db, scope, for: planning.judgesFor))
             if first.countOnly {
                 guard let total = try run.count(planners, atMost: nil) else {
                     throw IndexError.queryTooLarge
@@ -49,14 +61,17 @@ extension Index {
             guard let row else { return false }
             let clause = try CompiledClause(
                 .all(clauses), type: row[IndexRow.typeColumn], names, db)
-            return try Matcher(db, .whole).holds(clause, Candidate(row: row))
+            return try Matcher(db, .whole, for: planning.judgesFor).holds(
+                clause, Candidate(row: row))
         }
     }
 
     /// SQLite's plan for a query, one step a line: for tests that hold the promise of seeks.
     package func explain(_ query: IndexQuery) throws -> [String] {
         try read { db in
-            guard let planner = try QueryPlanner(query, .whole, self, db) else { return [] }
+            guard let planner = try QueryPlanner(query, after: nil, .whole, self, db) else {
+                return []
+            }
             return try planner.pagePlans.filter { try !planner.isTooMuch($0) }.flatMap { plan in
                 try Row.fetchAll(
                     db, sql: "EXPLAIN QUERY PLAN " + plan.sql,

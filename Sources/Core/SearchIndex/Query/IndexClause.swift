@@ -35,6 +35,23 @@ package enum IndexClause: Sendable, Hashable {
         clauses.count == 1 ? clauses[0] : .all(clauses)
     }
 
+    /// How many values it compares with.
+    var values: Int {
+        switch self {
+        case .token(_, let matches, _): matches.count
+        case .string(_, let matches): matches.count
+        case .date(_, let matches), .lastUpdated(let matches): matches.count
+        case .reference(_, let matches): matches.count
+        case .fhirId(let texts), .text(_, let texts): texts.count
+        case .record(let ids), .subject(let ids): ids.count
+        case .missing: 1
+        case .group(_, let inner), .chain(_, let inner), .reverseChain(_, let inner),
+            .not(let inner):
+            inner.values
+        case .any(let clauses), .all(let clauses): clauses.reduce(0) { $0 + $1.values }
+        }
+    }
+
     /// Whether it depends on other resources.
     package var followsReferences: Bool {
         switch self {

@@ -39,7 +39,24 @@ final class Matcher {
     /// While it is not `nil`: the resources by which chains held.
     private var linked: [IndexRow]?
 
-    init(_ db: Database, _ scope: IndexScope) { (self.db, self.scope) = (db, scope) }
+    private let duration: Duration
+    private var deadline: ContinuousClock.Instant?
+    private var followedRows = 0
+
+    init(_ db: Database, _ scope: IndexScope, for duration: Duration) {
+        (self.db, self.scope, self.duration) = (db, scope, duration)
+    }
+
+    /// Gives the next scan its whole time. That counts from its first candidate: to find and sort
+    /// them may take as long, and each further page would begin with that.
+    func restartClock() { deadline = nil }
+
+    /// Whether the time is up; the first call starts it.
+    func isLate(by grace: Duration = .zero) -> Bool {
+        let end = deadline ?? .now + duration
+        deadline = end
+        return .now > end + grace
+    }
 
     func holds(_ clause: CompiledClause, _ candidate: Candidate) throws -> Bool {
         switch clause {
@@ -58,7 +75,8 @@ final class Matcher {
         }
     }
 
-    /// The resources by which a candidate holds the chains of a clause; `nil` where it does not hold.
+    /// The resources by which a candidate holds the chains of a clause; `nil` where it does not
+    /// hold.
     func linked(_ clause: CompiledClause, _ candidate: Candidate) throws -> [IndexRow]? {
         let outer = linked
         defer { linked = outer }
@@ -83,6 +101,9 @@ final class Matcher {
     {
         let rows = try link.rows(of: reference, db)
         while let row = try rows.next() {
+            followedRows += 1
+            // A page can end between candidates, but not within one.
+            if followedRows % 1_024 == 0, isLate(by: duration) { throw IndexError.queryTooLarge }
             guard let further = try linked(link.inner, Candidate(row: row)) else { continue }
             let far = try IndexRow(row, type: link.farName)
             if try scope.admits(far) { return [far] + further }

@@ -43,20 +43,20 @@ struct QueryPlanner {
     }
 
     /// `nil` if nothing can match.
-    init?(_ query: IndexQuery, _ scope: IndexScope, _ index: Index, _ db: Database) throws {
+    init?(
+        _ query: IndexQuery, after cursor: IndexCursor?, _ scope: IndexScope, _ index: Index,
+        _ db: Database
+    ) throws {
         guard let type = try index.names.number(.type, query.type, db) else { return nil }
         let whole = try CompiledClause(.all(query.clauses), type: type, index.names, db)
         guard !whole.isNever else { return nil }
-        guard whole.alternatives <= IndexLimits.alternativesMax else {
-            throw IndexError.queryTooLarge
-        }
         (self.query, self.type, planning, self.db) = (query, type, index.planning, db)
         // Chains cost most, and so are tested last.
         clauses =
             whole.conjuncts.filter { !$0.followsReferences }
             + whole.conjuncts.filter(\.followsReferences)
         order = try SortOrder(query.sort, index.names, db)
-        cursor = try query.cursor.map { try index.cursors.cursor($0, sort: query.sort) }
+        self.cursor = cursor
         var steps = 0
         let seeks = clauses.map { ClauseSeek($0, type: type, steps: &steps) }
         guard let (place, rows) = try chooseDriver(seeks), let seek = seeks[place] else { return }
@@ -113,8 +113,8 @@ struct QueryPlanner {
         return try count(driver.seek.sql, driver.seek.arguments, limit + 1) > limit
     }
 
-    /// Whether to pass over a plan: nothing ends the collecting of millions, and all others wait for
-    /// the reader meanwhile. To know takes some 30 ms, which most pages need not wait for.
+    /// Whether to pass over a plan: nothing ends the collecting of millions, and all others wait
+    /// for the reader meanwhile. To know takes some 30 ms, which most pages need not wait for.
     func isTooMuch(_ plan: QueryPlan) throws -> Bool {
         guard let seek = plan.collected else { return false }
         return try count(seek.sql, seek.arguments, planning.collectMax) >= planning.collectMax

@@ -8,24 +8,18 @@ struct QueryRun {
         let linked: [IndexRow]
     }
 
-    private let matcher: Matcher
-    private let duration: Duration
+    let matcher: Matcher
 
-    init(_ matcher: Matcher, for duration: Duration) {
-        (self.matcher, self.duration) = (matcher, duration)
-    }
-
-    /// The first matches of all queries in their order, and where the next page begins; `nil` on the
-    /// last.
+    /// The first matches of all queries in their order, and where the next page begins; `nil` on
+    /// the last.
     func page(_ planners: [QueryPlanner], limit: Int) throws -> (
         matches: [Match], end: IndexCursor?
     ) {
         var matches = [Match]()
         var brokenOff: IndexCursor?
-        var deadline: ContinuousClock.Instant?
         for planner in planners {
             for plan in planner.pagePlans where try !planner.isTooMuch(plan) {
-                guard let found = try first(limit + 1, planner, plan, &deadline) else { continue }
+                guard let found = try first(limit + 1, planner, plan) else { continue }
                 matches += found.matches
                 brokenOff = [brokenOff, found.brokenOff].compactMap(\.self).min()
                 break
@@ -41,7 +35,7 @@ struct QueryRun {
     /// `nil` where that takes too long, or there are more than `limit`.
     func count(_ planners: [QueryPlanner], atMost limit: Int?) throws -> Int? {
         var total = 0
-        var deadline: ContinuousClock.Instant?
+        matcher.restartClock()
         let most = limit ?? .max - 1
         for planner in planners {
             // What is hidden must not decide whether there is a total.
@@ -53,7 +47,7 @@ struct QueryRun {
                 }
             }
             guard let plan = try planner.countPlan() else { continue }
-            let ending = try scan(plan, &deadline) { candidate in
+            let ending = try scan(plan) { candidate in
                 guard try matcher.holds(plan.remaining, candidate),
                     try matcher.scope.isWhole
                         || matcher.scope.admits(IndexRow(candidate.row, type: planner.query.type))
@@ -71,14 +65,13 @@ struct QueryRun {
     /// `brokenOff` is the last row that was looked at, where that took too long. There may be
     /// millions that do not match, or that who asks never sees.
     private func first(
-        _ count: Int, _ planner: QueryPlanner, _ plan: QueryPlan,
-        _ deadline: inout ContinuousClock.Instant?
+        _ count: Int, _ planner: QueryPlanner, _ plan: QueryPlan
     ) throws -> (matches: [Match], brokenOff: IndexCursor?)? {
         let (order, whole) = (planner.order, CompiledClause.all(planner.clauses))
         let followsReferences = whole.followsReferences
         var matches = [Match]()
         var last: (id: Int64, lastUpdatedMs: Int64)?
-        let ending = try scan(plan, &deadline) { candidate in
+        let ending = try scan(plan) { candidate in
             last = (candidate.id, candidate.lastUpdatedMs)
             let worst = matches.count == count ? matches.last?.place : nil
             if plan.followsFirstKey, let worst, order.isBehind(candidate.row, worst) {
@@ -116,7 +109,7 @@ struct QueryRun {
 
     /// Visits the candidates of a plan until `visit` returns `false`.
     private func scan(
-        _ plan: QueryPlan, _ deadline: inout ContinuousClock.Instant?,
+        _ plan: QueryPlan,
         _ visit: (Candidate) throws -> Bool
     ) throws -> Ending {
         let rows = try Row.fetchCursor(
@@ -124,12 +117,10 @@ struct QueryRun {
         var candidates = 0
         while let row = try rows.next() {
             candidates += 1
-            // To find and sort them may take as long: each further page would begin with that.
-            let end = deadline ?? .now + duration
-            deadline = end
+            if candidates == 1 { _ = matcher.isLate() }
             if candidates > plan.candidatesMax { return .usedUp }
             guard try visit(Candidate(row: row)) else { return .stopped }
-            if candidates % Index.rowsBetween == 0, .now > end { return .outOfTime }
+            if candidates % Index.rowsBetween == 0, matcher.isLate() { return .outOfTime }
         }
         return .complete
     }

@@ -57,8 +57,8 @@ struct SortOrder {
             sort: sort, lastUpdatedMs: candidate.lastUpdatedMs, resource: candidate.id, key: bytes)
     }
 
-    /// The resources in the order of the values of the first key, from a cursor on. A resource comes
-    /// once for each value, and not at all without one. `nil` where no index has that order.
+    /// The resources in the order of the values of the first key, from a cursor on. A resource
+    /// comes once for each value, and not at all without one. `nil` where no index has that order.
     ///
     /// - Parameter clauses: of the query; those on the key itself are tested in the index.
     func walk(type: Int64, after cursor: IndexCursor?, _ clauses: [CompiledClause]) -> ClauseSeek
