@@ -17,7 +17,8 @@ extension RecordReader {
         _ includes: [SearchInclude], with matches: [FoundRecord]
     ) async throws -> [FoundRecord] {
         guard !includes.isEmpty else { return [] }
-        let scope = doing(.reading).scope
+        // To follow a reference is to read; to find what refers to something is to search.
+        let scopes = (forward: doing(.reading).scope, reverse: doing(.search).scope)
         var known = Set(matches.map(\.row.record))
         var (all, newest, steps) = ([FoundRecord](), matches, includes)
         for depth in 0... {
@@ -31,7 +32,10 @@ extension RecordReader {
                     entries: try records.index.ask { try $0.entries(found.row.record) })
             }
             newest = []
-            for var query in queries(steps, from: origins) {
+            let lookups =
+                targets(steps, of: origins).map { ($0, scopes.forward) }
+                + referrers(steps, to: origins).map { ($0, scopes.reverse) }
+            for case (var query, let scope) in lookups {
                 query.limit = SearchInclude.resourcesMax + matches.count + 1
                 newest += try records.index.rows(query, in: scope).filter {
                     known.insert($0.row.record).inserted
@@ -56,7 +60,7 @@ extension RecordReader {
             issues: [Issue(.tooCostly, message)])
     }
 
-    private func queries(_ includes: [SearchInclude], from origins: [Origin]) -> [IndexQuery] {
+    private func targets(_ includes: [SearchInclude], of origins: [Origin]) -> [IndexQuery] {
         let byType = Dictionary(grouping: origins, by: \.row.type)
         var queries: [IndexQuery] = []
         var ids: [String: Set<String>] = [:]
@@ -82,6 +86,12 @@ extension RecordReader {
                 .token(parameter: IndexLink.urlParameter, anyOf: urls.map { .noSystem(code: $0) })
             }
         }
+        return queries
+    }
+
+    private func referrers(_ includes: [SearchInclude], to origins: [Origin]) -> [IndexQuery] {
+        let byType = Dictionary(grouping: origins, by: \.row.type)
+        var queries: [IndexQuery] = []
         var known = Set<SearchInclude.Link>()
         for link in includes.filter(\.isReverse).flatMap(\.links) where known.insert(link).inserted
         {

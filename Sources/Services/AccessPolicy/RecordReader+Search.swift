@@ -37,8 +37,9 @@ extension RecordReader {
         for found in page.linked { _ = try finding.note(.listing, found) }
         let isWhole = query.cursor == nil && page.nextCursor == nil && !query.isCountOnly
         let hasCounted = try !isWhole && finding.noteCounted(plans, beside: shown)
-        let sealed = try records.index.sealedDocuments(plans[0], in: scope)
-        let hasSealed = try sealed > 0 && finding.noteSealed(plans[0], beside: shown)
+        let naming = plans.first { SealedMark.query(beside: $0) != nil } ?? plans[0]
+        let sealed = try records.index.sealedDocuments(naming, in: scope)
+        let hasSealed = try sealed > 0 && finding.noteSealed(naming, beside: shown)
         if shown.isEmpty && !hasCounted && !hasSealed {
             trail.add(AccessNote(.listing, of: nil, nil))
         }

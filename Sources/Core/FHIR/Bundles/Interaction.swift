@@ -10,6 +10,9 @@ package enum Interaction: Sendable, Equatable {
     case historyType(type: String, query: String?)
     case historySystem(query: String?)
     case search(type: String, query: String?)
+    case searchSystem(query: String?)
+    /// `member` is a type, or `*` for all.
+    case searchCompartment(type: String, id: String, member: String, query: String?)
     case conditionalUpdate(type: String, query: String)
     case conditionalDelete(type: String, query: String)
     case conditionalPatch(type: String, query: String)
@@ -26,8 +29,18 @@ package enum Interaction: Sendable, Equatable {
             self = .historySystem(query: query)
             return
         }
+        if parts == [""], method == .get, query != nil {
+            self = .searchSystem(query: query)
+            return
+        }
         guard let type = parts.first, FHIRDefinitions.shared.isResourceType(type) else {
             return nil
+        }
+        if parts.count == 3, method == .get, ReferenceTarget.isID(parts[1]),
+            parts[2] == "*" || FHIRDefinitions.shared.isResourceType(parts[2])
+        {
+            self = .searchCompartment(type: type, id: parts[1], member: parts[2], query: query)
+            return
         }
         let isValid = parts.dropFirst().allSatisfy { $0 == "_history" || ReferenceTarget.isID($0) }
         guard isValid else { return nil }
@@ -71,16 +84,16 @@ package enum Interaction: Sendable, Equatable {
         }
     }
 
-    /// The resource type that the url begins with; empty for the history of the system.
+    /// The resource type that the url begins with; empty for the system.
     package var type: String {
         switch self {
         case .create(let type), .read(let type, _), .vread(let type, _, _), .update(let type, _),
             .delete(let type, _), .patch(let type, _), .historyInstance(let type, _, _),
             .search(let type, _), .conditionalUpdate(let type, _),
             .conditionalDelete(let type, _), .conditionalPatch(let type, _),
-            .historyType(let type, _):
+            .historyType(let type, _), .searchCompartment(let type, _, _, _):
             type
-        case .historySystem: ""
+        case .historySystem, .searchSystem: ""
         }
     }
 
@@ -112,7 +125,9 @@ package enum Interaction: Sendable, Equatable {
         case .delete, .conditionalDelete: 0
         case .create: 1
         case .update, .conditionalUpdate, .patch, .conditionalPatch: 2
-        case .read, .vread, .search, .historyInstance, .historyType, .historySystem: 3
+        case .read, .vread, .search, .historyInstance, .historyType, .historySystem, .searchSystem,
+            .searchCompartment:
+            3
         }
     }
 }

@@ -95,6 +95,12 @@ extension Records {
                 path: "\(type)/\(id)/_history", query: query ?? "")
         case .search(let type, let query):
             .searched(try await search(type, query, request), path: type, query: query ?? "")
+        case .searchSystem(let query):
+            .searched(try await search(nil, in: nil, query, request), path: "", query: query ?? "")
+        case .searchCompartment(let type, let id, let member, let query):
+            .searched(
+                try await search(member == "*" ? nil : member, in: (type, id), query, request),
+                path: "\(type)/\(id)/\(member)", query: query ?? "")
         case .historyType(let type, let query):
             .history(
                 try await history(type, query, request.reader), path: "\(type)/_history",
@@ -150,8 +156,28 @@ extension Records {
                 type: type, parameters: SearchQuery.withoutEmpty(QueryString.pairs(query ?? "")),
                 base: request.base, known: known)
         }
-        if let reader = request.reader { return try await reader.search(asked) }
+        if let reader = request.reader { return try await reader.search([asked]) }
         return try await search(asked)
+    }
+
+    private func search(
+        _ type: String?, in owner: (type: String, id: String)?, _ query: String?,
+        _ request: WriteRequest
+    ) async throws -> SearchPage {
+        guard let reader = request.reader else {
+            throw NodeError(.forbidden, "several types are searched on a user's behalf")
+        }
+        let compartment = owner.flatMap { SearchQuery.Compartment(type: $0.type, id: $0.id) }
+        guard owner == nil || compartment != nil else {
+            throw NodeError(.notFound, "there is no such compartment")
+        }
+        let asked = try index.parsing { known in
+            try SearchQuery.across(
+                type: type, in: compartment,
+                parameters: SearchQuery.withoutEmpty(QueryString.pairs(query ?? "")),
+                base: request.base, known: known, isLenient: false)
+        }
+        return try await reader.search(asked)
     }
 }
 

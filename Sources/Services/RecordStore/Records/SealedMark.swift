@@ -25,13 +25,19 @@ package enum SealedMark {
         .token(parameter: parameter, anyOf: [.noSystem(code: code)])
     }
 
+    /// The part of a clause that names patients, as a compartment does among other parameters.
+    private static func patients(_ clause: IndexClause) -> IndexClause? {
+        switch clause {
+        case .reference("patient", _), .reference("subject", _): clause
+        case .any(let alternatives): alternatives.lazy.compactMap(patients).first
+        default: nil
+        }
+    }
+
     /// Finds those of the patients whom a search names, for its first page; `nil` where it names
     /// none.
     package static func query(beside search: IndexQuery) -> IndexQuery? {
-        let patients = search.clauses.filter {
-            guard case .reference(let parameter, _) = $0 else { return false }
-            return parameter == "patient" || parameter == "subject"
-        }
+        let patients = search.clauses.compactMap(patients)
         guard !patients.isEmpty, search.cursor == nil, !search.countOnly else { return nil }
         return IndexQuery(type: "DocumentReference", clauses: patients + [present])
     }

@@ -58,7 +58,7 @@ package protocol WriteAuthorizer: Sendable {
     /// Reads the history of a type, or of all types, for an entry of a bundle.
     func history(type: String?, _ asked: HistoryQuery) async throws -> HistoryPage
     /// Searches for an entry of a bundle.
-    func search(_ query: SearchQuery) async throws -> SearchPage
+    func search(_ queries: [SearchQuery]) async throws -> SearchPage
     /// A copy for entries whose responses share one memory budget.
     func together() -> Self
 }
