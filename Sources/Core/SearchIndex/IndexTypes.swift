@@ -232,7 +232,7 @@ package struct IndexPlanning: Sendable {
     package var walkMax = 5_000
     /// Rows that are collected and sorted at most: in 0.3 s from memory, and 20 s from a disk.
     package var collectMax = 300_000
-    /// Records that are counted for `IndexQuery.countsFewOnly`.
+    /// From this many records on, `IndexQuery.countsFewOnly` gives no total.
     package var countMax = 20_000
     /// How long rows are looked at. Then the page ends, and the next one goes on from there; and
     /// there is no total.

@@ -15,6 +15,8 @@ struct ClauseSeek {
     private var selects: [Condition]
     /// The common table expressions of chains. SQLite's parser takes few nested selects.
     private var tables: [Condition] = []
+    /// Rows as many as `selects` looks at, where those are far quicker to count.
+    private var work: [Condition]?
     /// Where the rows come in the order of the resources, each once: the table and the condition on
     /// its key behind type and parameter, to walk along.
     private(set) var ordered: (table: String, condition: String)?
@@ -29,6 +31,9 @@ struct ClauseSeek {
     }
 
     var arguments: [any DatabaseValueConvertible] { (tables + selects).flatMap(\.arguments) }
+
+    /// What to count to know its cost.
+    var cost: ClauseSeek { ClauseSeek(selects: work ?? selects, tables: tables) }
 
     /// SQLite joins at most 500 selects.
     private static let unionMax = 400
@@ -61,6 +66,7 @@ struct ClauseSeek {
             let seeks = parts.compactMap { ClauseSeek($0, type: type, steps: &steps) }
             guard seeks.count == parts.count else { return nil }
             self.init(selects: seeks.flatMap(\.selects), tables: seeks.flatMap(\.tables))
+            work = seeks.flatMap { $0.work ?? $0.selects }
             isExact = seeks.allSatisfy(\.isExact)
             looksAtAll = seeks.contains(where: \.looksAtAll)
         }
@@ -130,6 +136,7 @@ struct ClauseSeek {
             sql: "\(table)(id) AS (SELECT DISTINCT * FROM (\(union)))",
             arguments: inner.selects.flatMap(\.arguments))
         self.init(selects: [Condition(sql: sql, arguments: [])], tables: inner.tables + [named])
+        if link.isReverse { work = [Condition(sql: "SELECT id FROM \(table)", arguments: [])] }
         (isExact, looksAtAll) = (inner.isExact, inner.looksAtAll)
     }
 

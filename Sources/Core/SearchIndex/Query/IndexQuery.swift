@@ -12,7 +12,7 @@ package struct IndexQuery: Sendable, Hashable {
     package var wantsTotal: Bool
     /// Counts and gives no rows.
     package var countOnly: Bool
-    /// Whether `wantsTotal` holds only up to `IndexPlanning.countMax` records.
+    /// Whether `wantsTotal` holds only below `IndexPlanning.countMax` records.
     package var countsFewOnly = false
 
     package init(

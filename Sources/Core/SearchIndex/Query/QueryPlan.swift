@@ -102,22 +102,23 @@ struct QueryPlanner {
         return ClauseSeek.Condition(sql: sql, arguments: seek.arguments)
     }
 
-    /// Whether counting would look at more rows than this.
-    func hasMoreCandidates(than limit: Int) throws -> Bool {
+    /// Whether counting would look at so many rows.
+    func hasCandidates(atLeast limit: Int) throws -> Bool {
         guard let driver else {
             return try count(
-                "SELECT id FROM resources WHERE type = ? AND deleted = 0", [type], limit + 1)
-                > limit
+                "SELECT id FROM resources WHERE type = ? AND deleted = 0", [type], limit) == limit
         }
-        guard driver.rows >= min(limit, planning.manyRows) else { return false }
-        return try count(driver.seek.sql, driver.seek.arguments, limit + 1) > limit
+        guard limit > planning.manyRows, driver.rows == planning.manyRows else {
+            return driver.rows >= limit
+        }
+        return try cost(of: driver.seek, limit) == limit
     }
 
     /// Whether to pass over a plan: nothing ends the collecting of millions, and all others wait
     /// for the reader meanwhile. To know takes some 30 ms, which most pages need not wait for.
     func isTooMuch(_ plan: QueryPlan) throws -> Bool {
         guard let seek = plan.collected else { return false }
-        return try count(seek.sql, seek.arguments, planning.collectMax) >= planning.collectMax
+        return try cost(of: seek, planning.collectMax) >= planning.collectMax
     }
 
     func count(_ sql: String, _ arguments: [any DatabaseValueConvertible], _ limit: Int) throws
@@ -125,6 +126,10 @@ struct QueryPlanner {
     {
         let statement = try db.makeStatement(sql: "SELECT count(*) FROM (\(sql) LIMIT \(limit))")
         return try Int.fetchOne(statement, arguments: StatementArguments(arguments)) ?? 0
+    }
+
+    private func cost(of seek: ClauseSeek, _ limit: Int) throws -> Int {
+        try count(seek.cost.sql, seek.cost.arguments, limit)
     }
 
     /// Plans that give every match in an order that SQL knows; the last is never too much.
@@ -149,7 +154,7 @@ struct QueryPlanner {
             var best: (index: Int, rows: Int)?
             for index in sought {
                 guard let seek = seeks[index] else { continue }
-                let rows = try count(seek.sql, seek.arguments, min(bound, best?.rows ?? bound))
+                let rows = try cost(of: seek, min(bound, best?.rows ?? bound))
                 // Of two that have many, the one whose rows already lie in order.
                 let isBetter = best.map { best in
                     rows < best.rows || (rows == bound && seeks[best.index]?.ordered == nil)

@@ -32,15 +32,15 @@ struct QueryRun {
         return (Array(matches.prefix(limit)), matches[limit - 1].place)
     }
 
-    /// `nil` where that takes too long, or there are more than `limit`.
+    /// `nil` where that takes too long, or there are `limit` or more.
     func count(_ planners: [QueryPlanner], atMost limit: Int?) throws -> Int? {
         var total = 0
         matcher.restartClock()
-        let most = limit ?? .max - 1
+        let most = (limit ?? .max) - 1
         for planner in planners {
             // What is hidden must not decide whether there is a total.
             if matcher.scope.isWhole {
-                if let limit, try planner.hasMoreCandidates(than: limit) { return nil }
+                if let limit, try planner.hasCandidates(atLeast: limit) { return nil }
                 if let numbers = planner.numbers {
                     total += try planner.count(numbers.sql, numbers.arguments, .max)
                     continue
