@@ -1,0 +1,234 @@
+#!/usr/bin/env python3
+"""Measures a node beside bare PostgreSQL, the ceiling of the FHIR servers that are built on it.
+
+PostgreSQL gets one jsonb table with a GIN jsonb_path_ops index, and fsync on. The two take turns,
+so each has the machine to itself. Needs PostgreSQL's server programs and wrk.
+
+parts:
+  import   copies of the Synthea bundles with fresh ids, four at a time, a transaction each
+  disk     the node's folder after that import, against the size of the resources as compact JSON
+  create   single Observations at 64 connections
+  read     random resources by id at 64 connections
+  scale    Cairn alone: a large import, its last rate against its first, then first pages of searches
+"""
+import argparse
+import itertools
+import json
+import os
+import re
+import statistics
+import sys
+import tempfile
+import time
+import uuid
+from collections.abc import Callable, Iterable, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any, TypeVar
+
+from servers import Cairn, Postgres, cairn, postgres
+
+PARTS = ["import", "disk", "create", "read", "scale"]
+IMPORTERS = 4
+UUID = re.compile(r"([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})")
+TABLE = """
+    CREATE TABLE resources (id bigserial PRIMARY KEY, resource jsonb NOT NULL);
+    CREATE INDEX ON resources USING gin (resource jsonb_path_ops);"""
+SEARCHES = [
+    "Patient?family=S",
+    "Patient?gender=female&birthdate=ge1970&_sort=birthdate",
+    "Patient?_has:Condition:patient:code=http://snomed.info/sct|444814009",
+    "Observation?date=ge2020",
+    "Observation?_sort=-date",
+    "Observation?code=http://loinc.org|8302-2&_sort=-date",
+    "Observation?code=http://loinc.org|29463-7&value-quantity=gt80|http://unitsofmeasure.org|kg",
+    "Observation?patient={patient}",
+    "Observation?patient={patient}&category=vital-signs&_sort=-date",
+    "Observation?patient.gender=female&code=http://loinc.org|8302-2",
+    "Condition?code:text=sinusitis",
+    "Encounter?patient={patient}&_include=Encounter:practitioner",
+    "Patient?_id={patient}&_revinclude=Condition:patient",
+]
+SEARCH_RUNS = 15
+Item = TypeVar("Item")
+
+
+def compact(value: Any) -> str:
+    return json.dumps(value, separators=(",", ":"), ensure_ascii=False)
+
+
+def resources(bundle: str) -> list[Any]:
+    return [entry["resource"] for entry in json.loads(bundle)["entry"]]
+
+
+class Synthea:
+    """A folder of bundles: one for each patient, and those that they refer to."""
+
+    def __init__(self, folder: Path) -> None:
+        self.shared: list[str] = []
+        self.patients: list[tuple[list[str], int]] = []
+        for file in sorted(folder.glob("*.json")):
+            bundle = json.loads(file.read_text())
+            first = bundle["entry"][0]["resource"]
+            if first["resourceType"] != "Patient":
+                self.shared.append(compact(bundle))
+                continue
+            for identifier in first["identifier"]:
+                if not UUID.fullmatch(identifier["value"]):
+                    identifier["value"] = str(uuid.uuid4())
+            self.patients.append((UUID.split(compact(bundle)), len(bundle["entry"])))
+        if not self.patients:
+            sys.exit(f"{folder} has no bundle that starts with a Patient")
+        self.kept = {name: name for text in self.shared for name in UUID.findall(text)}
+
+    def choose(self, count: int) -> Iterator[tuple[list[str], int]]:
+        """Patients in turn, until they have this many resources."""
+        for patient in itertools.cycle(self.patients):
+            if count <= 0:
+                return
+            count -= patient[1]
+            yield patient
+
+    def copy(self, pieces: list[str]) -> str:
+        names = {name: self.kept.get(name) or str(uuid.uuid4()) for name in set(pieces[1::2])}
+        fresh = pieces.copy()
+        fresh[1::2] = [names[name] for name in pieces[1::2]]
+        return "".join(fresh)
+
+
+def timed(work: Callable[[Item], Any], items: Iterable[Item]) -> tuple[float, list[Any]]:
+    start = time.monotonic()
+    with ThreadPoolExecutor(IMPORTERS) as pool:
+        results = list(pool.map(work, items))
+    return time.monotonic() - start, results
+
+
+def insert(rows: list[Any]) -> str:
+    values = ",".join(f"($json${compact(row)}$json$)" for row in rows)
+    return f"INSERT INTO resources (resource) VALUES {values};\n"
+
+
+def report(name: str, ours: float, theirs: float, cpu_seconds: float) -> None:
+    print(f"{name}: {ours / theirs:.2f} of PostgreSQL ({ours:,.0f} against {theirs:,.0f} a second; "
+          f"{cpu_seconds * 1e6:,.0f} µs of the node's CPU each)", flush=True)
+
+
+def disk(node: Cairn, json_bytes: int, count: int, settle_seconds: int) -> None:
+    time.sleep(settle_seconds)
+    sizes = {part.name: sum(file.stat().st_blocks * 512 for file in [part, *part.rglob("*")])
+             for part in node.data.iterdir()}
+    each = ", ".join(f"{name} {size // count:,}" for name, size
+                     in sorted(sizes.items(), key=lambda pair: -pair[1]) if size >= count)
+    print(f"disk: {sum(sizes.values()) / json_bytes:.2f} times the JSON "
+          f"(bytes a resource: JSON {json_bytes // count:,}; {each})", flush=True)
+
+
+def compare(node: Cairn, database: Postgres, data: Synthea, options: argparse.Namespace) -> None:
+    bundles = [data.copy(pieces) for pieces, _ in data.choose(options.resources)]
+    rows = [resources(bundle) for bundle in bundles]
+    count = sum(map(len, rows))
+    shared = [row for bundle in data.shared for row in resources(bundle)]
+    database.execute(TABLE + insert(shared))
+    for bundle in data.shared:
+        node.post(bundle.encode())
+    scripts = ["".join(map(insert, rows[first::IMPORTERS])) for first in range(IMPORTERS)]
+    theirs, _ = timed(database.execute, scripts)
+    database.execute("VACUUM ANALYZE; CHECKPOINT;")
+    before = node.cpu_seconds()
+    ours, answers = timed(node.post, [bundle.encode() for bundle in bundles])
+    if "import" in options.parts:
+        report("import", count / ours, count / theirs, (node.cpu_seconds() - before) / count)
+    if "disk" in options.parts:
+        stored = list(itertools.chain(shared, *rows))
+        disk(node, sum(len(compact(row).encode()) for row in stored), len(stored), options.settle)
+    paths = [re.findall(r"(\w+/[^/]+)/_history", entry["response"]["location"])[0]
+             for answer in answers for entry in json.loads(answer)["entry"]]
+    if "read" in options.parts:
+        # Lua limits the constants of one script.
+        reads = [(f"/fhir/{path}", "") for path in paths[::len(paths) // 10_000 + 1]]
+        ours, cpu = node.rate(reads, options.seconds)
+        select = f"\\set id random(1, {count})\nSELECT resource FROM resources WHERE id = :id;"
+        report("read", ours, database.rate([select], options.seconds), cpu)
+    if "create" in options.parts:
+        patients = [path for path in paths if path.startswith("Patient/")][:100]
+        model = next(row for row in rows[0] if row["resourceType"] == "Observation")
+        model = {key: value for key, value in model.items() if key not in ("id", "encounter")}
+        created = [model | {"subject": {"reference": patient}} for patient in patients]
+        ours, cpu = node.rate([("/fhir/Observation", compact(row)) for row in created],
+                              options.seconds)
+        report("create", ours, database.rate([insert([row]) for row in created], options.seconds), cpu)
+
+
+def fill(node: Cairn, data: Synthea, count: int) -> None:
+    """Imports in ten equal steps, and compares the last with the first."""
+    for bundle in data.shared:
+        node.post(bundle.encode())
+    rates = []
+    for step in range(10):
+        chosen = list(data.choose(count // 10))
+        seconds, _ = timed(lambda patient: len(node.post(data.copy(patient[0]).encode())), chosen)
+        rates.append(sum(size for _, size in chosen) / seconds)
+        print(f"scale: tenth {step + 1}: {rates[-1]:,.0f} resources a second", flush=True)
+    print(f"scale: the import ends at {rates[-1] / rates[0]:.2f} of its first rate")
+
+
+def search(node: Cairn) -> None:
+    found = json.loads(node.request(f"/fhir/Patient?_count={SEARCH_RUNS}")[1])["entry"]
+    patients = [entry["resource"]["id"] for entry in found]
+    for query in SEARCHES:
+        times = []
+        for patient in itertools.islice(itertools.cycle(patients), SEARCH_RUNS):
+            path = f"/fhir/{query}&_count=20".format(patient=patient).replace("|", "%7C")
+            node.headers()  # Renews the token before the clock starts.
+            start = time.monotonic()
+            status, answer = node.request(path)
+            times.append((time.monotonic() - start) * 1000)
+        entries = len(json.loads(answer).get("entry", []))
+        print(f"median {statistics.median(times):6.1f} ms, worst {max(times):6.1f} ms, "
+              f"{entries:3} entries: {query}" if status == 200 else f"status {status}: {query}",
+              flush=True)
+
+
+def scale(program: str, folder: Path, data: Synthea, options: argparse.Namespace) -> None:
+    is_filled = (folder / "data").exists()
+    folder.mkdir(exist_ok=True)
+    with cairn(program, folder / "data") as node:
+        if not is_filled:
+            fill(node, data, options.scale)
+            chosen = list(data.choose(options.scale // 10))
+            rows = [row for pieces, _ in chosen[:len(data.patients)]
+                    for row in resources("".join(pieces))]
+            each = sum(len(compact(row).encode()) for row in rows) // len(rows)
+            count = 10 * sum(size for _, size in chosen)
+            disk(node, each * count, count, options.settle)
+        search(node)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("cairn", help="the program")
+    parser.add_argument("synthea", type=Path, help="a folder of Synthea R4 transaction bundles")
+    parser.add_argument("--parts", nargs="+", choices=PARTS, default=PARTS[:-1],
+                        help="default: all but scale")
+    for name, default, meaning in [
+            ("seconds", 10, "duration of create and read, for each server"),
+            ("resources", 50_000, "size of the import"),
+            ("scale", 1_000_000, "size of the import of scale"),
+            ("settle", 30, "seconds of rest before the disk is measured")]:
+        parser.add_argument(f"--{name}", type=int, default=default, help=f"{meaning} ({default:,})")
+    parser.add_argument("--keep", type=Path, metavar="FOLDER",
+                        help="keep the node of scale here; if it is there already, only search")
+    options = parser.parse_args()
+    program, data = os.path.realpath(options.cairn), Synthea(options.synthea)
+    print(f"load of the machine: {os.getloadavg()[0]:.1f}")
+    with tempfile.TemporaryDirectory() as ours, tempfile.TemporaryDirectory() as theirs:
+        if set(options.parts) - {"scale"}:
+            with cairn(program, Path(ours, "data")) as node, postgres(Path(theirs)) as database:
+                compare(node, database, data, options)
+        if "scale" in options.parts:
+            scale(program, options.keep or Path(ours, "scale"), data, options)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,132 @@
+"""The two servers that Benchmarks/postgres.py compares. Each runs in a folder of its own."""
+import glob
+import http.client
+import os
+import re
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+CONNECTIONS = 64
+# Tokens are short-lived, and a large import outlasts one.
+TOKEN_SECONDS = 60
+FHIR_JSON = "application/fhir+json"
+
+
+def run(*command: object, **options: Any) -> str:
+    done = subprocess.run([str(word) for word in command], capture_output=True, text=True, **options)
+    if done.returncode:
+        sys.exit(f"{command[0]} failed: {done.stderr or done.stdout}")
+    return done.stdout
+
+
+class Cairn:
+    """A running node, used as its administrator."""
+
+    def __init__(self, program: str, data: Path, address: str, pid: int) -> None:
+        self.program, self.data, self.address, self.pid = program, data, address, pid
+        self.token, self.token_expiry = "", 0.0
+
+    def headers(self) -> dict[str, str]:
+        if time.monotonic() > self.token_expiry:
+            self.token = run(self.program, "token", "--server", self.address,
+                             "--wallet", self.data / "wallets/administrator.wallet").strip()
+            self.token_expiry = time.monotonic() + TOKEN_SECONDS
+        return {"Authorization": f"Bearer {self.token}", "Content-Type": FHIR_JSON}
+
+    def request(self, path: str, body: bytes | None = None) -> tuple[int, bytes]:
+        connection = http.client.HTTPConnection(self.address.removeprefix("http://"))
+        connection.request("GET" if body is None else "POST", path, body, self.headers())
+        response = connection.getresponse()
+        return response.status, response.read()
+
+    def post(self, bundle: bytes) -> bytes:
+        status, answer = self.request("/fhir", bundle)
+        if status != 200:
+            sys.exit(f"a bundle was answered with {status}: {answer[:500]!r}")
+        return answer
+
+    def cpu_seconds(self) -> float:
+        fields = Path(f"/proc/{self.pid}/stat").read_text().rsplit(")", 1)[1].split()
+        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+
+    def rate(self, requests: list[tuple[str, str]], seconds: int) -> tuple[float, float]:
+        """Sends random ones of these paths and bodies: requests a second, and CPU seconds each."""
+        script = self.data.parent / "requests.lua"
+        calls = ",\n".join(
+            f'{{"POST", "{path}", [====[{body}]====]}}' if body else f'{{"GET", "{path}"}}'
+            for path, body in requests)
+        script.write_text(f"""
+            local all = {{{calls}}}
+            function init()
+                for i, r in ipairs(all) do all[i] = wrk.format(r[1], r[2], nil, r[3]) end
+            end
+            function request() return all[math.random(#all)] end""")
+        headers = [word for pair in self.headers().items() for word in ("-H", ": ".join(pair))]
+        before = self.cpu_seconds()
+        report = run("wrk", "-t1", f"-c{CONNECTIONS}", f"-d{seconds}", "--timeout", "30",
+                     "-s", script, *headers, self.address)
+        if "Non-2xx" in report or "Socket errors" in report:
+            sys.exit(f"requests failed:\n{report}")
+        rate = float(re.findall(r"Requests/sec: +([\d.]+)", report)[0])
+        return rate, (self.cpu_seconds() - before) / (rate * seconds)
+
+
+@contextmanager
+def cairn(program: str, data: Path) -> Iterator[Cairn]:
+    node = subprocess.Popen([program, "serve", "--data", data, "--listen", "127.0.0.1:0"],
+                            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    try:
+        ready = next((line for line in node.stdout or [] if line.startswith("ready ")), None)
+        if not ready:
+            sys.exit(f"the node did not start; see {data}/log")
+        yield Cairn(program, data, ready.split()[1], node.pid)
+    finally:
+        node.terminate()
+        node.wait()
+
+
+class Postgres:
+    """A cluster with default settings, reached by a socket in its folder."""
+
+    def __init__(self, programs: Path, folder: Path) -> None:
+        self.programs, self.folder = programs, folder
+        self.login = ["-h", folder, "-U", "bench"]
+
+    def execute(self, sql: str) -> str:
+        return run(self.programs / "psql", *self.login, "-XAtq", "-v", "ON_ERROR_STOP=1",
+                   "postgres", input=sql)
+
+    def rate(self, scripts: list[str], seconds: int) -> float:
+        """Runs random ones of these pgbench scripts: transactions a second."""
+        files: list[object] = []
+        for number, script in enumerate(scripts):
+            (self.folder / f"{number}.sql").write_text(script)
+            files += ["-f", self.folder / f"{number}.sql"]
+        report = run(self.programs / "pgbench", *self.login, "-n", "-c", CONNECTIONS,
+                     "-T", seconds, *files, "postgres")
+        return float(re.findall(r"tps = ([\d.]+)", report)[0])
+
+
+@contextmanager
+def postgres(folder: Path) -> Iterator[Postgres]:
+    found = shutil.which("initdb") or max(glob.glob("/usr/lib/postgresql/*/bin/initdb"), default="")
+    if not found:
+        sys.exit("PostgreSQL is not installed (Debian: postgresql)")
+    programs, data = Path(found).resolve().parent, folder / "data"
+    # PostgreSQL refuses to run as root.
+    owner = {"user": "postgres", "cwd": folder} if os.getuid() == 0 else {}
+    if owner:
+        shutil.chown(folder, "postgres")
+    run(programs / "initdb", "--no-sync", "-A", "trust", "-U", "bench", "-E", "UTF8", data, **owner)
+    run(programs / "pg_ctl", "start", "-D", data, "-l", folder / "log",
+        "-o", f"-k {folder} -c listen_addresses=", **owner)
+    try:
+        yield Postgres(programs, folder)
+    finally:
+        run(programs / "pg_ctl", "stop", "-D", data, "-m", "immediate", **owner)
