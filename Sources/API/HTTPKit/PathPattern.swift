@@ -23,23 +23,31 @@ struct PathPattern: Sendable {
         segments.map { $0 == .rest ? 2 : $0 == .placeholder ? 1 : 0 }
     }
 
-    /// What stands for the placeholders, in order; `nil` where the path is another.
-    func match(_ path: [String]) -> [String]? {
-        guard
-            path.count == segments.count
-                || segments.last == .rest && path.count > segments.count
-        else { return nil }
-        var arguments = [String]()
-        for (index, (segment, text)) in zip(segments, path).enumerated() {
-            switch segment {
-            case .literal(let literal):
-                // Some clients escape the dollar sign of an operation's name.
-                let sent = text.hasPrefix("%24") ? "$" + text.dropFirst(3) : text
-                guard literal.utf8.elementsEqual(sent.utf8) else { return nil }
-            case .placeholder: arguments.append(text)
-            case .rest: arguments.append(path[index...].joined(separator: "/"))
+    /// Whether a path has this pattern. Every request asks most patterns, so it allocates nothing.
+    func matches(_ path: [String]) -> Bool {
+        if path.count != segments.count {
+            guard path.count > segments.count, case .rest? = segments.last else { return false }
+        }
+        for index in segments.indices {
+            guard case .literal(let literal) = segments[index] else { continue }
+            let (sought, sent) = (literal.utf8, path[index].utf8)
+            if sought.count == sent.count, sought.elementsEqual(sent) { continue }
+            // Some clients escape the dollar sign of an operation's name.
+            guard sent.count == sought.count + 2, sought.first == UInt8(ascii: "$"),
+                sent.elementsEqual("%24\(literal.dropFirst())".utf8)
+            else { return false }
+        }
+        return true
+    }
+
+    /// What stands for the placeholders in a path that matches, in order.
+    func arguments(in path: [String]) -> [String] {
+        segments.indices.compactMap { index in
+            switch segments[index] {
+            case .literal: nil
+            case .placeholder: path[index]
+            case .rest: path[index...].joined(separator: "/")
             }
         }
-        return arguments
     }
 }

@@ -49,9 +49,12 @@ package final class RouteTable: Sendable {
         guard let segments = RouteTable.segments(path) else { return .unknown }
         let sought = method == .head ? HTTPRequest.Method.get : method
         var allowed = [HTTPRequest.Method]()
-        for route in sorted {
-            guard let arguments = route.path.match(segments) else { continue }
-            if route.method == sought { return .found(route, arguments: arguments) }
+        // By index: copying each endpoint costs more than comparing its path.
+        for index in sorted.indices where sorted[index].path.matches(segments) {
+            let route = sorted[index]
+            if route.method == sought {
+                return .found(route, arguments: route.path.arguments(in: segments))
+            }
             if !allowed.contains(route.method) { allowed.append(route.method) }
         }
         guard !allowed.isEmpty else { return .unknown }

@@ -40,7 +40,8 @@ extension WireAccessReceipt {
     }
 
     private static func short(_ text: String) -> String {
-        String(String.UnicodeScalarView(text.unicodeScalars.prefix(textMax)))
+        if text.utf8.count <= textMax { return text }
+        return String(String.UnicodeScalarView(text.unicodeScalars.prefix(textMax)))
     }
 }
 

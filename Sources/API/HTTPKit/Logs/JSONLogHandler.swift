@@ -62,11 +62,12 @@ package struct JSONLogHandler: LogHandler {
     /// Numbers and booleans stay what they are.
     private static func write(_ value: Logger.MetadataValue, to writer: inout JSONWriter) {
         switch value {
+        case .string(let text): writer.string(text)
         case .stringConvertible(let value as Int): writer.integer(value)
         case .stringConvertible(let value as Bool): writer.boolean(value)
         case .stringConvertible(let value as Double) where value.isFinite:
             writer.raw("\(value)".utf8)
-        case .string, .stringConvertible: writer.string("\(value)")
+        case .stringConvertible: writer.string("\(value)")
         case .array(let values):
             writer.beginArray()
             for value in values { write(value, to: &writer) }
