@@ -89,7 +89,7 @@ package final class AccessLog: Sendable {
             try AccessJournal(directory: $0, network: network, seal: seal) { room.giveBack() }
         }
         let thread = SerialThread("cairn.receipts")
-        group = GroupCommit { jobs in
+        group = GroupCommit(delays: false) { jobs in
             try await withTaskExecutorPreference(thread) {
                 try await AccessLog.append(jobs.flatMap { $0 }, to: found.get())
             }
