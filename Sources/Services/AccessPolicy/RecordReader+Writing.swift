@@ -26,6 +26,7 @@ extension RecordReader: WriteAuthorizer {
     /// The version of which a write's answer tells: its own, or the one that was there and made it
     /// needless, which the author may know of or not.
     package func stored(by outcome: WriteOutcome, _ row: VersionRow) async throws -> StoredVersion {
+        if let written = outcome.written, medicines == nil { return written }
         if outcome.effect == .unchanged { try require(.read, row) }
         return try await opened(row)
     }

@@ -16,11 +16,14 @@ struct BundlePlan {
         var target: Planner.Target
         /// `Records.Patched.settled`.
         var settled: Set<String> = []
+
+        /// Whether it creates a record under an id that the server chose.
+        var isNew: Bool { entry.request?.method == .post && target.satisfiedBy == nil }
     }
 
     init(_ bundle: BundleReader, records: Records, _ request: WriteRequest) async throws {
         // All that its patches read is in memory at once.
-        let planner = try records.planner(request.together())
+        var planner = try records.planner(request.together())
         let resolver = ReferenceResolver(
             index: records.index, request, isTransaction: true)
         let deleted = try BundlePlan.deleted(by: bundle, planner)
@@ -51,6 +54,7 @@ struct BundlePlan {
             position[entry.index] = steps.count
             steps.append(step)
         }
+        planner.created = Set(steps.filter(\.isNew).map(\.target.reference))
         // A condition that two entries meet only with their references resolved is the first one's.
         var conditions = Set<Digest>()
         for step in steps {

@@ -28,8 +28,9 @@ extension Planner {
         let former = before?.sensitivity.bits ?? 0
         for source in label.sources {
             let name = "\(source.type)/\(source.id)"
-            let other = try index.found(type: source.type, fhirID: source.id)
-            if try state.isGone(source.id, other) { classes.bits |= former }
+            let other =
+                created.contains(name) ? nil : try index.found(type: source.type, fhirID: source.id)
+            if former != 0, try state.isGone(source.id, other) { classes.bits |= former }
             guard let found = other else {
                 write.sidecar.awaited.append(name)
                 continue

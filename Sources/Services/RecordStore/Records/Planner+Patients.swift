@@ -1,6 +1,7 @@
 import FHIR
 import LedgerCore
 import SearchIndex
+import Synchronization
 import Vault
 
 /// Whom resources are about.
@@ -78,6 +79,21 @@ extension Planner {
             return
         }
         write.related = related.map { "\($0.type)/\($0.id)" }
+    }
+}
+
+/// The patients that one planner has looked up: the entries of a bundle mostly name the same one.
+final class KnownPatients: Sendable {
+    private let indexer: Indexer
+    private let known = Mutex<[String: Identifier]>([:])
+
+    init(_ indexer: Indexer) { self.indexer = indexer }
+
+    func patient(named id: String) throws -> Identifier {
+        if let patient = known.withLock({ $0[id] }) { return patient }
+        let patient = try indexer.patient(named: id)
+        known.withLock { $0[id] = patient }
+        return patient
     }
 }
 

@@ -9,10 +9,8 @@ extension Planner {
     ///
     /// - Throws: `NodeError`: `forbidden`.
     func requireTier() throws {
-        guard !isStamped else { return }
-        let least = try state.accessPolicy(of: request.caller.member).writeTier
-        guard request.caller.tier.rawValue < least else { return }
-        guard least == Tier.bound.rawValue else {
+        guard request.caller.tier.rawValue < leastTier else { return }
+        guard leastTier == Tier.bound.rawValue else {
             throw NodeError(
                 .forbidden, "this member requires writes to be signed with the author's own key",
                 hint: "sign the request with a wallet key (RFC 9421), or send a Cairn-Stamp for "

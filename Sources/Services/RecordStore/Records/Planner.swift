@@ -14,8 +14,8 @@ package struct Planner {
     let reservationKeys: ReservationKeys
     let request: WriteRequest
     let nowMs: UInt64
-    /// Whether the author stamps what is written, or signed the request for it.
-    let isStamped: Bool
+    /// The weakest `Tier` of authentication that may write; 0 where the author signs.
+    let leastTier: UInt32
     /// Whether resources are committed to by their elements: as the author did, else wherever the
     /// ledger takes it.
     let byElements: Bool
@@ -25,6 +25,8 @@ package struct Planner {
     let patient: @Sendable (_ fhirID: String) throws -> Identifier
     let sensitivity: SensitivityTable
     let validator = ResourceValidator()
+    /// `Type/id` of the new records of a transaction: the index cannot have them yet.
+    var created: Set<String> = []
 
     /// A resource to create.
     struct Creation {

@@ -119,12 +119,14 @@ extension Records {
     /// - Parameter isCommitted: whether the author has committed to the content, so that nothing
     ///   has to be asked about how this is done.
     package func planner(_ request: WriteRequest, isCommitted: Bool = false) throws -> Planner {
-        Planner(
+        let isStamped = isCommitted || request.stamp != nil || request.caller.tier == .ownKey
+        let patients = KnownPatients(committer.indexer)
+        return Planner(
             index: index, state: state, reservationKeys: reservationKeys, request: request,
             nowMs: clock(),
-            isStamped: isCommitted || request.stamp != nil || request.caller.tier == .ownKey,
+            leastTier: isStamped ? 0 : try state.accessPolicy(of: request.caller.member).writeTier,
             byElements: try request.stamp?.byElements ?? (!isCommitted && state.takesElements()),
-            patient: { [indexer = committer.indexer] in try indexer.patient(named: $0) },
+            patient: { try patients.patient(named: $0) },
             sensitivity: sensitivity)
     }
 
@@ -155,7 +157,14 @@ extension Records {
                     [write], intentBytes: intent,
                     stamps: request.stamp?.stamps(intents: [Intent.id(of: intent)]) ?? [],
                     caller: request.caller, idempotency: idempotency)
-                return outcome(write, committed)
+                var outcome = outcome(write, committed)
+                if write.sidecar.form == .fhirJSON,
+                    write.content.count <= ResponseMemoryBudget.smallBytes
+                {
+                    outcome.written = StoredVersion(
+                        row: write.row, sidecar: write.sidecar, content: write.content)
+                }
+                return outcome
             } catch let refusal as LedgerRefusal {
                 try retry(refusal, attempt: &attempt)
             }

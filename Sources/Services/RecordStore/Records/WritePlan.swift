@@ -87,6 +87,8 @@ package struct WriteOutcome: Sendable {
     package let receipt: WriteReceipt?
     /// The answer of an earlier request under the same idempotency key, given again.
     package let isReplay: Bool
+    /// A small resource that was just written, so that the response need not read it back.
+    package var written: StoredVersion?
 
     package init(
         effect: Effect, row: VersionRow?, receipt: WriteReceipt?, isReplay: Bool = false
