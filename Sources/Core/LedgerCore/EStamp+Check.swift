@@ -21,6 +21,13 @@ extension EStamp {
 
     /// Why the stamp does not hold for this intent under `key`; `nil` where it does.
     package func fault(for intent: Digest, key: PublicKey, parsed: ParsedKey) -> Fault? {
+        var last = LastValidSignature()
+        return fault(for: intent, key: key, parsed: parsed, last: &last)
+    }
+
+    func fault(
+        for intent: Digest, key: PublicKey, parsed: ParsedKey, last: inout LastValidSignature
+    ) -> Fault? {
         guard key.id == self.key else { return .signature }
         guard key.scheme == scheme else { return .scheme }
         if let batch {
@@ -47,6 +54,17 @@ extension EStamp {
             }
             signed = webauthn.signedBytes
         }
-        return parsed.verifies(signature, over: signed) ? nil : .signature
+        if let valid = last.valid, valid == (key.id, signature, signed) { return nil }
+        guard parsed.verifies(signature, over: signed) else { return .signature }
+        last.valid = (key.id, signature, signed)
+        return nil
     }
+}
+
+/// The signature that was verified last. The stamps of a batch share key, signature and signed
+/// bytes, so that only their paths to the root have to be checked for each.
+package struct LastValidSignature {
+    fileprivate var valid: (key: Digest, signature: [UInt8], signed: [UInt8])?
+
+    package init() {}
 }

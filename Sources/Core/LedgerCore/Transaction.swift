@@ -91,11 +91,19 @@ package struct UnverifiedTransaction: Sendable {
     package func verified(
         key: (Digest) throws -> (PublicKey, ParsedKey)?
     ) throws -> VerifiedTransaction {
+        var last = LastValidSignature()
+        return try verified(after: &last, key: key)
+    }
+
+    /// The same for one of several transactions in a row, which may share a signature.
+    package func verified(
+        after last: inout LastValidSignature, key: (Digest) throws -> (PublicKey, ParsedKey)?
+    ) throws -> VerifiedTransaction {
         for (place, stamp) in stamps.enumerated() {
             guard let (publicKey, parsed) = try key(stamp.key) else {
                 throw StampProblem.unknownKey(stamp.key, at: place)
             }
-            if let fault = stamp.fault(for: id, key: publicKey, parsed: parsed) {
+            if let fault = stamp.fault(for: id, key: publicKey, parsed: parsed, last: &last) {
                 throw StampProblem.doesNotHold(stamp.key, fault, at: place)
             }
         }

@@ -37,6 +37,8 @@ package final class LedgerEngine: Sendable {
     private let stopping = Handoff<Never>(limit: 1)
     /// Tells of every block that is durable and applied.
     package let heads: HeadSignal
+    /// Makes the stamps on behalf of authors who sign nothing themselves.
+    package let onBehalf = StampBatcher()
 
     struct Shared {
         var tip: LedgerTip

@@ -33,8 +33,9 @@ enum StampChecker {
     private static func check(
         _ transactions: ArraySlice<UnverifiedTransaction>, _ state: LedgerState
     ) -> [Result<VerifiedTransaction, any Error>] {
-        transactions.map { transaction in
-            Result { try transaction.verified { try state.key($0) } }
+        var last = LastValidSignature()
+        return transactions.map { transaction in
+            Result { try transaction.verified(after: &last) { try state.key($0) } }
         }
     }
 }

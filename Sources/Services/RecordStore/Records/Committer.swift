@@ -111,8 +111,11 @@ package struct Committer: Sendable {
         _ writes: [PlannedWrite], _ sizes: [UInt64], intent: ReceivedIntent, stamps: [EStamp],
         caller: Caller, idempotency: IdempotencyReservation?
     ) async throws -> CommittedTransaction {
+        let shared =
+            stamps.isEmpty
+            ? try await engine.onBehalf.stamp(intent.id, signingWith: engine.stampKey) : nil
         let transaction = try transaction(
-            intent, stamps: stamps,
+            intent, stamps: stamps, onBehalf: shared,
             attachment: attachment(writes, sizes, idempotency: idempotency), caller: caller)
         let written = writes.filter { $0.satisfiedBy == nil }
         indexer.expect(
@@ -134,9 +137,10 @@ package struct Committer: Sendable {
     }
 
     /// A transaction under the author's stamps; where there are none, the node's on the author's
-    /// behalf.
+    /// behalf, which is made here unless it is given.
     func transaction(
-        _ intent: ReceivedIntent, stamps: [EStamp], attachment: Attachment, caller: Caller
+        _ intent: ReceivedIntent, stamps: [EStamp], onBehalf: EStamp? = nil, attachment: Attachment,
+        caller: Caller
     ) throws -> UnverifiedTransaction {
         guard stamps.isEmpty else {
             return try UnverifiedTransaction(intent, stamps: stamps, attachment: attachment)
@@ -147,8 +151,10 @@ package struct Committer: Sendable {
         attachment.onBehalf = Attachment.OnBehalf(
             evidence: .sha256(caller.evidence.bytes + intent.id.bytes),
             tier: UInt32(caller.tier.rawValue))
-        let stamp = try EStamp(
-            intent: intent.id, purpose: .onBehalf, signingWith: engine.stampKey)
+        let stamp =
+            try onBehalf
+            ?? EStamp(
+                intent: intent.id, purpose: .onBehalf, signingWith: engine.stampKey)
         return try UnverifiedTransaction(intent, stamps: [stamp], attachment: attachment)
     }
 

@@ -1,0 +1,70 @@
+import FeatureKit
+import LedgerCore
+@testable import LedgerRuntime
+import NodeSupport
+@testable import NodeTestSupport
+import RecordStore
+import Testing
+
+/// Writes that are ready together share one signature of the node.
+@Suite("Shared stamps", .timeLimit(.minutes(5)))
+struct SharedStampTests {
+    @Test func intentsThatMeetShareASignatureAndNoOtherCanUseIt() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path)
+        let (engine, batcher) = (node.node.engine, StampBatcher())
+        let intents = try (0...StampBatcher.intentsMax + 1).map { _ in
+            try ReceivedIntent(bytes: node.node.records.committer.intentBytes([], node.request()))
+        }
+        // On one thread, all tasks add their intent before the first one runs again.
+        var transactions = try await withTaskExecutorPreference(SerialThread("test")) {
+            try await withThrowingTaskGroup(of: UnverifiedTransaction.self) { group in
+                for intent in intents.dropLast() {
+                    group.addTask {
+                        let stamp = try await batcher.stamp(intent.id, signingWith: engine.stampKey)
+                        return try UnverifiedTransaction(
+                            intent, stamps: [stamp], attachment: Attachment())
+                    }
+                }
+                return try await group.reduce(into: []) { $0.append($1) }
+            }
+        }
+        let sizes = transactions.map { $0.stamps[0].batch?.size }
+        #expect(sizes == Array(repeating: 64, count: StampBatcher.intentsMax) + [nil])
+
+        // Each follows the valid stamp that it was copied from.
+        let stamp = transactions[0].stamps[0]
+        var altered = stamp
+        altered.signature[0] ^= 1
+        let forged = [(intents[intents.count - 1], stamp), (intents[0], altered)]
+        transactions.insert(
+            contentsOf: try forged.map {
+                try UnverifiedTransaction($0, stamps: [$1], attachment: Attachment())
+            }, at: 1)
+        let results = await StampChecker.check(transactions, state: engine.state)
+        #expect(results.indices.filter { (try? results[$0].get()) == nil } == [1, 2])
+        try await node.stop()
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test func concurrentCreatesAnswerWithWhatWasStored() async throws {
+        let folder = try TestFolder()
+        let node = try await TestNode(folder.path)
+        let (records, request) = (node.node.records, node.request())
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for number in 0..<40 {
+                group.addTask {
+                    let outcome = try await records.create(
+                        type: "Patient", body: TestNode.patient("Name\(number)"), request)
+                    let written = try #require(outcome.written)
+                    let stored = try await records.read(type: "Patient", id: written.row.fhirID)
+                    #expect(written.sidecar == stored.sidecar)
+                    #expect(written.content == stored.content)
+                }
+            }
+            try await group.waitForAll()
+        }
+        try await node.stop()
+        withExtendedLifetime(folder) {}
+    }
+}
