@@ -9,13 +9,14 @@ parts:
   disk     the node's folder after that import, against the size of the resources as compact JSON
   create   single Observations at 64 connections
   read     random resources by id at 64 connections
-  scale    Cairn alone: a large import, its last rate against its first, then first pages of searches
+  scale    Cairn alone: a large import, its last rate against its first, then first search pages
 """
 import argparse
 import itertools
 import json
 import os
 import re
+import signal
 import statistics
 import sys
 import tempfile
@@ -156,7 +157,8 @@ def compare(node: Cairn, database: Postgres, data: Synthea, options: argparse.Na
         created = [model | {"subject": {"reference": patient}} for patient in patients]
         ours, cpu = node.rate([("/fhir/Observation", compact(row)) for row in created],
                               options.seconds)
-        report("create", ours, database.rate([insert([row]) for row in created], options.seconds), cpu)
+        theirs = database.rate([insert([row]) for row in created], options.seconds)
+        report("create", ours, theirs, cpu)
 
 
 def fill(node: Cairn, data: Synthea, count: int) -> None:
@@ -220,6 +222,8 @@ def main() -> None:
     parser.add_argument("--keep", type=Path, metavar="FOLDER",
                         help="keep the node of scale here; if it is there already, only search")
     options = parser.parse_args()
+    # Unwinds, so that the servers are stopped and their folders removed.
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))
     program, data = os.path.realpath(options.cairn), Synthea(options.synthea)
     print(f"load of the machine: {os.getloadavg()[0]:.1f}")
     with tempfile.TemporaryDirectory() as ours, tempfile.TemporaryDirectory() as theirs:

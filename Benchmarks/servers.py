@@ -3,7 +3,9 @@ import glob
 import http.client
 import os
 import re
+import secrets
 import shutil
+import socket
 import subprocess
 import sys
 import time
@@ -19,7 +21,7 @@ FHIR_JSON = "application/fhir+json"
 
 
 def run(*command: object, **options: Any) -> str:
-    done = subprocess.run([str(word) for word in command], capture_output=True, text=True, **options)
+    done = subprocess.run(list(map(str, command)), capture_output=True, text=True, **options)
     if done.returncode:
         sys.exit(f"{command[0]} failed: {done.stderr or done.stdout}")
     return done.stdout
@@ -92,15 +94,16 @@ def cairn(program: str, data: Path) -> Iterator[Cairn]:
 
 
 class Postgres:
-    """A cluster with default settings, reached by a socket in its folder."""
+    """A cluster with default settings, reached like the node: by TCP on loopback."""
 
-    def __init__(self, programs: Path, folder: Path) -> None:
+    def __init__(self, programs: Path, folder: Path, port: int, password: str) -> None:
         self.programs, self.folder = programs, folder
-        self.login = ["-h", folder, "-U", "bench"]
+        self.login = ["-h", "127.0.0.1", "-p", port, "-U", "bench"]
+        self.environment = dict(os.environ, PGPASSWORD=password)
 
     def execute(self, sql: str) -> str:
         return run(self.programs / "psql", *self.login, "-XAtq", "-v", "ON_ERROR_STOP=1",
-                   "postgres", input=sql)
+                   "postgres", input=sql, env=self.environment)
 
     def rate(self, scripts: list[str], seconds: int) -> float:
         """Runs random ones of these pgbench scripts: transactions a second."""
@@ -109,7 +112,7 @@ class Postgres:
             (self.folder / f"{number}.sql").write_text(script)
             files += ["-f", self.folder / f"{number}.sql"]
         report = run(self.programs / "pgbench", *self.login, "-n", "-c", CONNECTIONS,
-                     "-T", seconds, *files, "postgres")
+                     "-T", seconds, *files, "postgres", env=self.environment)
         return float(re.findall(r"tps = ([\d.]+)", report)[0])
 
 
@@ -123,10 +126,15 @@ def postgres(folder: Path) -> Iterator[Postgres]:
     owner = {"user": "postgres", "cwd": folder} if os.getuid() == 0 else {}
     if owner:
         shutil.chown(folder, "postgres")
-    run(programs / "initdb", "--no-sync", "-A", "trust", "-U", "bench", "-E", "UTF8", data, **owner)
+    password = secrets.token_hex(16)
+    (folder / "password").write_text(password)
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    run(programs / "initdb", "--no-sync", "-A", "scram-sha-256", "--pwfile", folder / "password",
+        "-U", "bench", "-E", "UTF8", data, **owner)
     run(programs / "pg_ctl", "start", "-D", data, "-l", folder / "log",
-        "-o", f"-k {folder} -c listen_addresses=", **owner)
+        "-o", f"-k {folder} -h 127.0.0.1 -p {port}", **owner)
     try:
-        yield Postgres(programs, folder)
+        yield Postgres(programs, folder, port, password)
     finally:
         run(programs / "pg_ctl", "stop", "-D", data, "-m", "immediate", **owner)
