@@ -1,3 +1,4 @@
+import KeyValue
 import Synchronization
 
 /// Merges concurrent jobs into one commit each, so that they share its disk writes.
@@ -5,9 +6,6 @@ import Synchronization
 /// The first caller leads: it commits its own job together with what waits, wakes everyone it
 /// committed for, and hands the lead to the first that came meanwhile. No task is spawned; a
 /// cancelled caller still waits, for its job may be on disk already.
-///
-/// Under load the leader first waits briefly for more jobs, like PostgreSQL's `commit_delay`:
-/// every group costs a file and an fsync on each backend, and a block of the ledger.
 package final class GroupCommit<Job: Sendable>: Sendable {
     private enum Wake: Sendable {
         case lead
@@ -24,27 +22,16 @@ package final class GroupCommit<Job: Sendable>: Sendable {
         var waiting: [Waiter] = []
         var waitingBytes = 0
         var isLed = false
-        /// Jobs in the previous group.
-        var lastCount = 0
     }
 
     private let state = Mutex(State())
     private let commit: @Sendable ([Job]) async throws -> Void
-    private let delays: Bool
+    private let delay: CommitDelay?
 
-    /// The size of group that shows load. A few writers are never delayed.
-    private static var busyCount: Int { 8 }
-    /// The leader pauses again while jobs keep arriving: 6 ms at most, a fraction of the time that
-    /// a write takes under such load.
-    private static var pause: Duration { .milliseconds(2) }
-    private static var pausesMax: Int { 3 }
-
-    /// - Parameters:
-    ///   - delays: `false` where a commit is too cheap to be worth waiting for more jobs.
-    ///   - commit: makes the jobs of one group durable, all or none.
+    /// `commit` makes the jobs of one group durable, all or none. A cheap one needs no delay.
     package init(delays: Bool = true, commit: @escaping @Sendable ([Job]) async throws -> Void) {
         self.commit = commit
-        self.delays = delays
+        delay = delays ? CommitDelay() : nil
     }
 
     /// Returns once the job is committed; throws what the commit of its group threw. Throws
@@ -73,8 +60,11 @@ package final class GroupCommit<Job: Sendable>: Sendable {
     }
 
     private func lead(_ job: Job, sizeBytes: Int) async throws {
-        if delays { await gather() }
+        await delay?.wait {
+            state.withLock { $0.waitingBytes < Limits.packPlaintextBytes ? $0.waiting.count : nil }
+        }
         let others = takeOthers(beside: sizeBytes)
+        delay?.note(groupOf: others.count + 1)
         let result: Result<Void, any Error>
         do {
             try await commit([job] + others.map(\.job))
@@ -94,18 +84,6 @@ package final class GroupCommit<Job: Sendable>: Sendable {
         try result.get()
     }
 
-    private func gather() async {
-        guard state.withLock({ $0.lastCount }) >= Self.busyCount else { return }
-        var seen = -1
-        for _ in 0..<Self.pausesMax {
-            let (count, bytes) = state.withLock { ($0.waiting.count, $0.waitingBytes) }
-            guard count > seen, count < Limits.packVersions, bytes < Limits.packPlaintextBytes
-            else { return }
-            seen = count
-            try? await Task.sleep(for: Self.pause)
-        }
-    }
-
     /// What waits and fits into one pack with the leader's own job.
     private func takeOthers(beside sizeBytes: Int) -> [Waiter] {
         state.withLock { state in
@@ -117,7 +95,6 @@ package final class GroupCommit<Job: Sendable>: Sendable {
                 } ?? state.waiting.count
             let taken = Array(state.waiting.prefix(min(count, Limits.packVersions)))
             state.waiting.removeFirst(taken.count)
-            state.lastCount = taken.count + 1
             state.waitingBytes -= taken.reduce(0) { $0 + $1.sizeBytes }
             return taken
         }
