@@ -1,3 +1,4 @@
+import KeyValue
 import Synchronization
 
 /// Merges concurrent jobs into one commit each, so that they share its disk writes.
@@ -25,9 +26,13 @@ package final class GroupCommit<Job: Sendable>: Sendable {
 
     private let state = Mutex(State())
     private let commit: @Sendable ([Job]) async throws -> Void
+    private let delay: CommitDelay?
 
-    /// - Parameter commit: makes the jobs of one group durable, all or none.
-    package init(commit: @escaping @Sendable ([Job]) async throws -> Void) { self.commit = commit }
+    /// `commit` makes the jobs of one group durable, all or none. A cheap one needs no delay.
+    package init(delays: Bool = true, commit: @escaping @Sendable ([Job]) async throws -> Void) {
+        self.commit = commit
+        delay = delays ? CommitDelay() : nil
+    }
 
     /// Returns once the job is committed; throws what the commit of its group threw. Throws
     /// `busy` where too much waits already.
@@ -55,7 +60,11 @@ package final class GroupCommit<Job: Sendable>: Sendable {
     }
 
     private func lead(_ job: Job, sizeBytes: Int) async throws {
+        await delay?.wait {
+            state.withLock { $0.waitingBytes < Limits.packPlaintextBytes ? $0.waiting.count : nil }
+        }
         let others = takeOthers(beside: sizeBytes)
+        delay?.note(groupOf: others.count + 1)
         let result: Result<Void, any Error>
         do {
             try await commit([job] + others.map(\.job))
