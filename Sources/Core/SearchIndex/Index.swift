@@ -2,6 +2,7 @@ package import Crypto
 import Foundation
 import GRDB
 package import LedgerCore
+import Synchronization
 
 /// The query index of one node (`DIR/index/index.sqlite`): what FHIR search, reads by id and
 /// histories need, rebuildable from chain and vault.
@@ -26,6 +27,8 @@ package final class Index: Sendable {
     let renewal: IndexRenewal?
     /// Where it lies; `nil` for a copy that is only read.
     let directory: String?
+    /// Since `truncateIdleLog` last looked.
+    let hasNewVersions = Atomic(false)
 
     package static let fileName = "index.sqlite"
 
@@ -106,6 +109,7 @@ package final class Index: Sendable {
         guard let writer else {
             throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")
         }
+        if !batch.versions.isEmpty { hasNewVersions.store(true, ordering: .relaxed) }
         try IndexError.naming {
             try writer.write { db in
                 var writer = try IndexWriter(db, names)
@@ -177,7 +181,10 @@ package final class Index: Sendable {
             guard let number = try names.number(.type, type, db) else { return nil }
             let statement = try db.cachedStatement(
                 sql: IndexRow.select + "WHERE r.type = ? AND r.fhir_id = ?")
-            return try Row.fetchOne(statement, arguments: [number, fhirId]).map {
+            // A cursor's row reads its columns in place, where `fetchOne` would box each.
+            let rows = try Row.fetchCursor(statement, arguments: [number, fhirId])
+            defer { withExtendedLifetime(rows) {} }
+            return try rows.next().map {
                 try IndexRow($0, type: type)
             }
         }

@@ -221,6 +221,9 @@ package final class CairnNode: Sendable {
                 }
             }
             group.addTask { [vault] in await vault.tend() }
+            group.addTask(executorPreference: SerialThread("cairn.index")) { [index] in
+                await index.tend()
+            }
             group.addTask { [upkeep] in await upkeep.run() }
             group.addTask { [records] in await records.tendUploads() }
             group.addTask(executorPreference: SerialThread("cairn.reads")) { [access] in

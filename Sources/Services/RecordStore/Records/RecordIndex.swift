@@ -79,6 +79,14 @@ package final class RecordIndex: Sendable {
     /// Whether this version of the program made all of it.
     package var isCurrent: Bool { get throws { try ask { try $0.isCurrent } } }
 
+    /// Gives the space of the write-ahead log back whenever writes pause, until it is cancelled.
+    package func tend() async {
+        while (try? await Task.sleep(for: .seconds(2))) != nil {
+            // A long query or a full disk puts it off until the next time.
+            try? index.truncateIdleLog()
+        }
+    }
+
     /// Gives the database back. Nothing is called after it.
     package func close() throws { try index.close() }
 
