@@ -80,6 +80,36 @@ import Testing
         #expect(update.entryStatuses == [200], "\(update.text)")
     }
 
+    /// Criteria that went through another encoding, case or system than the identifier.
+    @Test(arguments: [("Ö6", "?6"), ("abc", "ABC"), ("z", "urn:other|z")])
+    func aResourceThatMissesItsConditionIsCreatedOnce(number: String, written: String) async throws
+    {
+        let server = try SharedServer.server
+        let (json, criteria) = (Self.patient(number), "identifier=\(written)")
+        @Sendable func create() async throws -> TestResponse {
+            try await server.send(
+                "POST", "/fhir/Patient", json: json, headers: [("if-none-exist", criteria)])
+        }
+        let update: (line: String, resource: String?) = ("PUT Patient?\(criteria)", json)
+        #expect(try await server.bundle("transaction", [update, update]).status == 400)
+        async let (one, other) = (create(), create())
+        let answers = try await [one, other].sorted { $0.status < $1.status }
+        #expect(answers.map(\.status) == [201, 400] && answers[1].text.contains("duplicate"))
+        #expect(try await server.bundle("batch", [update]).entryStatuses == [400])
+        let id = try #require(answers[0].json["id"] as? String)
+        #expect(try await server.send("DELETE", "/fhir/Patient/\(id)").status == 204)
+        #expect(try await create().status == 201)
+    }
+
+    @Test func aTransactionDoesNotRepeatAConditionThatItsResourceMisses() async throws {
+        let entry =
+            #"{"resource":\#(Self.patient("missed")),"request":{"method":"POST","url":"Patient","#
+            + #""ifNoneExist":"identifier=MISSED"}}"#
+        let answer = try await SharedServer.server.send(
+            "POST", "/fhir", json: Family.bundle("transaction", [entry, entry]))
+        #expect(answer.status == 400 && answer.text.contains("duplicate"), "\(answer.text)")
+    }
+
     @Test func aConditionInLatin1IsRefused() async throws {
         let server = try SharedServer.server
         let body = Array(Self.patient("Ö").utf8)

@@ -206,8 +206,8 @@ import Testing
         }
         let host = "http://127.0.0.1:\(server.port)/fhir"
         for (criteria, status) in [
-            ("Patient?identifier=urn:none|1", 201), ("/fhir/Patient?identifier=urn:none|1", 201),
-            ("\(host)/Patient?identifier=urn:none|1", 201), ("Observation?code=1", 400),
+            ("Patient?identifier=urn:none|1", 201), ("/fhir/Patient?identifier=urn:none|2", 201),
+            ("\(host)/Patient?identifier=urn:none|3", 201), ("Observation?code=1", 400),
         ] {
             let answer = try await server.send(
                 "POST", "/fhir/Patient", json: Self.patient, headers: [("if-none-exist", criteria)])

@@ -91,14 +91,12 @@ struct WriteConditionTests {
     }
 
     /// What does not match its own condition answers for nobody.
-    @Test func createsThatMissTheirOwnConditionCreateEachTime() async throws {
+    @Test func aCreateThatMissesItsOwnConditionLetsOneMatchBeCreated() async throws {
         try await WriteConditionTests.with { node in
             let criteria = "identifier=s|zz99"
-            for _ in 0..<2 {
-                let made = try await WriteConditionTests.create(
-                    node, WriteConditionTests.patient(), if: criteria)
-                #expect(made.effect == .created)
-            }
+            let made = try await WriteConditionTests.create(
+                node, WriteConditionTests.patient(), if: criteria)
+            #expect(made.effect == .created)
             let match = WriteConditionTests.patient(
                 more: #","identifier":[{"system":"s","value":"zz99"}]"#)
             let effects = try await withThrowingTaskGroup(of: WriteOutcome.Effect.self) { group in

@@ -51,7 +51,7 @@ struct BundlePlan {
             position[entry.index] = steps.count
             steps.append(step)
         }
-        // A condition that two entries meet only with their references resolved is the first one's.
+        // A condition is reserved once. It creates again only for the first entry that meets it.
         var conditions = Set<Digest>()
         for step in steps {
             var write = try BundlePlan.write(step, planner, resolver)
@@ -59,6 +59,11 @@ struct BundlePlan {
             let again = write.claims.filter { claim in
                 claim.kind == .condition && !conditions.insert(claim.id).inserted
             }.map(\.id)
+            if !again.isEmpty, write.satisfiedBy == nil,
+                !again.contains(where: { taken[$0]?.record == write.record })
+            {
+                throw NodeError.repeatedCondition(creator: "an entry before \(step.entry.index)")
+            }
             write.claims.removeAll { again.contains($0.id) }
             write.sidecar.claims.removeAll { again.contains($0.id) }
             writes.append(write)

@@ -82,6 +82,20 @@ extension Planner {
         return rows.first
     }
 
+    /// A resource that does not meet its own condition is created once. No search finds it, so each
+    /// repetition would duplicate it; and it cannot answer for one, which may mean somebody else.
+    ///
+    /// - Parameter holders: what was created under the same condition. Hidden ones do not count.
+    func refuseRepetition(after holders: [VersionRow]) throws {
+        let scope = request.reader?.scope ?? RecordIndex.everything
+        for holder in holders {
+            let query = try condition(type: holder.type, "_id=\(holder.fhirID)")
+            guard try !index.matches(query, atMost: 1, in: scope).isEmpty else { continue }
+            try request.reader?.noteNamed([holder])
+            throw NodeError.repeatedCondition(creator: "an earlier request")
+        }
+    }
+
     /// The record to delete; `nil` where there is none, or it is gone already.
     func deleteTarget(
         type: String, _ selector: ResourceSelector, ifMatch: String?, position: Int
@@ -100,7 +114,7 @@ extension Planner {
     ///
     /// - Parameters:
     ///   - resource: what is created if nothing matches. It decides between the readings of a value
-    ///     that was not escaped: by one that it does not meet, each repetition creates it anew.
+    ///     that was not escaped: by one that it does not meet, a repetition is refused.
     ///   - id: asks whether that one resource matches.
     func condition(
         type: String, _ text: String, for resource: JSONView? = nil, id: String? = nil
@@ -150,6 +164,15 @@ extension Planner {
 }
 
 extension NodeError {
+    /// A conditional write would create a second resource under one condition.
+    static func repeatedCondition(creator: String) -> NodeError {
+        NodeError(
+            .badRequest,
+            "the condition does not match the resource that \(creator) created under it, "
+                + "so this write would create a duplicate",
+            hint: "use criteria that the resource meets, percent-encoded as UTF-8")
+    }
+
     /// A condition must name one resource.
     static func severalMatches(_ type: String) -> NodeError {
         NodeError(

@@ -57,7 +57,7 @@ package struct Planner {
         let known = request.reader?.scope ?? RecordIndex.everything
         let scope = isNamed ? RecordIndex.everything : known
         var claims = reservationKeys.condition(type: type, criteria: criteria)
-        var passed = 0
+        var passed: [VersionRow] = []
         // A claim whose row is not in the index yet belongs to a block that is being published.
         while let holder = try holder(of: claims), let row = try index.current(record: holder) {
             let ofHolder = try condition(type: type, ifNoneExist, for: resource, id: row.fhirID)
@@ -72,11 +72,11 @@ package struct Planner {
             }
             // It may have been let go since: the state is ahead of the index.
             guard try self.holder(of: claims) == holder else { break }
-            // Its holder is hidden from the author, or holds it in error. Another claim stands in
+            // Its holder is hidden from the author, or does not meet it. Another claim stands in
             // for it: without any, two equal creates would tell of a hidden record.
-            passed += 1
+            passed.append(row)
             let next = "\(criteria)&\(holder)"
-            claims = passed < 16 ? reservationKeys.condition(type: type, criteria: next) : []
+            claims = passed.count < 16 ? reservationKeys.condition(type: type, criteria: next) : []
         }
         target.claims = claims.map { ($0, .condition) }
         target.held = claims.map { .init(id: $0, criteria: criteria) }
@@ -85,6 +85,11 @@ package struct Planner {
         for match in matches { try request.reader?.requireKnown(match) }
         guard matches.count < 2 else { throw NodeError.severalMatches(type) }
         target.satisfiedBy = matches.first
+        if matches.isEmpty, !passed.isEmpty, let resource,
+            !self.matches(resource, target, criteria: criteria)
+        {
+            try refuseRepetition(after: passed)
+        }
         return target
     }
 
@@ -270,9 +275,8 @@ package struct Planner {
         return SymmetricKey(size: .bits256).withUnsafeBytes { Digest($0) } ?? .zero
     }
 
-    /// Gives the write its compartment, lets go of the condition that it does not meet itself, and
-    /// ends or carries on the claims that its record holds. `before`: of the version that it
-    /// follows.
+    /// Gives the write its compartment, and ends or carries on the claims that its record holds.
+    /// `before`: of the version that it follows.
     func finish(_ write: inout PlannedWrite, before: Sidecar?) throws {
         guard write.satisfiedBy == nil else { return }
         try requireTier()
@@ -296,14 +300,6 @@ package struct Planner {
                 to: isCreation ? .create : .update, write.sidecar.type,
                 about: write.sidecar.patient)
             try label(&write, served, before: before)
-        }
-        if let served, !write.sidecar.claims.isEmpty {
-            // Held by what does not match, the claim would answer for a resource nobody asked for.
-            let unmet = write.sidecar.claims.filter { claim in
-                !matches(served, write.sidecar, criteria: claim.criteria)
-            }.map(\.id)
-            write.sidecar.claims.removeAll { unmet.contains($0.id) }
-            write.claims.removeAll { unmet.contains($0.id) }
         }
         guard let before else { return }
         if served == nil {
