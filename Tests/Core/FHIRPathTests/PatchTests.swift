@@ -42,6 +42,7 @@ import Testing
     /// Operations, a part of the patient, and what they turn it into.
     private static let changes: [(String, String, String)] = [
         (operation("delete", "Patient.gender"), "false", "false"),
+        (operation("delete", "Patient.deceasedDateTime"), "false", "false"),
         (
             operation("delete", "Patient.name.given[1]"), #"["A","B"],"_given":[null,{"id":"b"}]"#,
             #"["A"]"#
@@ -87,6 +88,8 @@ import Testing
     private static let refusals: [(String, FHIR.Issue.Code)] = [
         (operation("copy", "Patient"), .invalid), (operation("delete", "name."), .invalid),
         (operation("replace", "maritalStatus"), .invalid),
+        (operation("delete", "Patient.brithDate"), .invalid),
+        (operation("delete", "Person.name"), .invalid),
         (add("Patient", "nickname", #""valueString":"x""#), .invalid),
         (add("Patient", "name", #""valueString":"x""#), .invalid),
         (add("Patient", "deceased", #""valueBoolean":true"#), .processing),

@@ -84,7 +84,7 @@ private struct PatchEditor {
             try set(name, of: owner, to: values)
         case "replace": try replace(target(path), with: operation.part("value"))
         case "delete":
-            guard let node = try single(nodes(path)) else { return }
+            guard let node = try single(nodes(path)) else { return try requirePossible(path) }
             try replace(node, with: nil)
             hasDeleted = true
         default:
@@ -153,6 +153,12 @@ private struct PatchEditor {
             }
             return node
         }
+    }
+
+    /// Deleting what is absent succeeds, so a misspelt path would leave the data there unnoticed.
+    private func requirePossible(_ path: Syntax) throws {
+        let context = StaticType([.fhir(root.type)])
+        _ = try TypeChecker(context: context, allowsChoiceNames: true).type(of: path, this: context)
     }
 
     private func single(_ nodes: [FHIRPathNode]) throws -> FHIRPathNode? {

@@ -46,6 +46,8 @@ struct StaticType {
 /// The static check. It refuses only what cannot be right for any resource of the context type.
 struct TypeChecker {
     let context: StaticType
+    /// Whether a choice may be named as in JSON, such as `valueQuantity`.
+    var allowsChoiceNames = false
 
     func type(of syntax: Syntax, this: StaticType) throws(FHIRPathError) -> StaticType {
         func type(_ part: Syntax?) throws(FHIRPathError) -> StaticType {
@@ -112,6 +114,7 @@ struct TypeChecker {
             } else if type.name == "Resource" || type.name == "DomainResource" {
                 found.append(.unknown)
             } else if let property = type.properties[name] {
+                if allowsChoiceNames { found.append(StaticType([.fhir(property.type)])) }
                 hint = "; write \(property.elementName).ofType(\(property.type.name))"
             }
         }
