@@ -35,6 +35,15 @@ import Testing
         }
     }
 
+    @Test func digitsArePartOfWords() {
+        expect(
+            #"""
+            '11/30/72'.replaceMatches('\\b(?<m>\\d+)/(?<d>\\d+)\\b', '${d}-${m}') => 30-11/72
+            'a1'.matches('a\\b') => false
+            '1_é'.matches('^\\w+$') => true
+            """#)
+    }
+
     @Test func numbersAreExact() {
         expect(
             """

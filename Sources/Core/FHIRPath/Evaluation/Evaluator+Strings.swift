@@ -91,8 +91,12 @@ extension Evaluator {
         guard let regex = try? Regex(text) else {
             throw FHIRPathError.evaluation("invalid regular expression")
         }
-        let configured = regex.matchingSemantics(.unicodeScalar).dotMatchesNewlines()
-            .wordBoundaryKind(.simple)
+        // On scalars, Swift's Regex leaves digits out of words at their boundaries.
+        let hasWords = zip(text.utf8, text.utf8.dropFirst()).contains {
+            $0 == UInt8(ascii: "\\") && "bBwW".utf8.contains($1)
+        }
+        let configured = regex.matchingSemantics(hasWords ? .graphemeCluster : .unicodeScalar)
+            .dotMatchesNewlines().wordBoundaryKind(.simple)
         patterns[text] = configured
         return configured
     }
