@@ -67,7 +67,8 @@ struct FHIRPathCommand: ParsableCommand {
 
     private func read(_ path: String) throws -> FHIRPathNode {
         let bytes = try FileWriting.read(path, bytesMax: JSONLimits.sizeBytesMax)
-        let isXML = ByteOrderMark.dropped(bytes).first { $0 > 0x20 } == UInt8(ascii: "<")
+        // Skips blanks, and the byte order marks of UTF-8 and UTF-16.
+        let isXML = bytes.first { (0x21..<0x80).contains($0) } == UInt8(ascii: "<")
         let hint = "name a file with one FHIR R4 resource in JSON or XML"
         let document: JSONDocument
         do {

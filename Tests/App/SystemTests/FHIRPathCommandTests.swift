@@ -10,9 +10,11 @@ import Testing
             """
         try folder.write(Data(json.utf8), to: "a.json")
         try folder.write(Data(xml.utf8), to: "a.xml")
+        try folder.write(try #require(xml.data(using: .utf16)), to: "utf16.xml")
         try folder.write(Data("{}".utf8), to: "empty.json")
         let cases: [([String], Int32, String)] = [
             (["name.given", "a.json"], 0, "Ada\nB\n"),
+            (["name.given", "utf16.xml"], 0, "Ada\n"),
             (["name", "a.json"], 0, "{\"given\":[\"Ada\",\"B\"]}\n"),
             (["name.given | 1.50 | @2020", "a.xml", "--json"], 0, "[\"Ada\",1.50,\"2020\"]\n"),
             (["-name.given.first().length()", "a.xml", "--json"], 0, "[-3]\n"),
