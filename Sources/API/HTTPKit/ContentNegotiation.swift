@@ -68,9 +68,11 @@ package enum ContentNegotiation {
 
     /// Checks that a body is JSON by its `Content-Type`, as one that was sent as XML is by now.
     package static func requireJSONBody(_ call: Call) throws {
-        guard let field = call.header(.contentType), let type = MediaRange.list(field).first,
-            jsonTypes.contains(type.type), type.isUTF8
-        else {
+        let type = call.header(.contentType).flatMap { MediaRange.list($0).first }
+        if xmlTypes.contains(type?.type ?? ""), !call.body.isAnnounced {
+            throw NodeError(.badRequest, "the body is empty", hint: "send a resource")
+        }
+        guard let type, jsonTypes.contains(type.type), type.isUTF8 else {
             throw NodeError(
                 .unsupportedMediaType, "the body must be JSON in UTF-8, or XML",
                 hint: "send Content-Type: application/fhir+json or application/fhir+xml")
@@ -102,6 +104,12 @@ package struct MediaRange {
     /// Its charset is UTF-8, or not said.
     var isUTF8: Bool { charset == nil || charset == "utf-8" || charset == "utf8" }
 
+    /// FHIR's media types before STU3, which clients still send.
+    private static let formerNames = [
+        "application/json+fhir": "application/fhir+json",
+        "application/xml+fhir": "application/fhir+xml",
+    ]
+
     /// The most entries that are looked at: browsers send some ten.
     private static let entriesMax = 32
 
@@ -124,7 +132,7 @@ package struct MediaRange {
             }
             let weight = value("q=").flatMap { Double($0) } ?? 1
             return MediaRange(
-                type: type, weight: (0...1).contains(weight) ? weight : 1,
+                type: formerNames[type] ?? type, weight: (0...1).contains(weight) ? weight : 1,
                 charset: value("charset="))
         }
     }

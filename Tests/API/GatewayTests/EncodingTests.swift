@@ -69,7 +69,7 @@ import Testing
     @Test(arguments: [
         ("*/*", json), ("application/xml", xml), ("\(xml), */*", xml), ("\(xml), \(json)", json),
         ("\(xml);q=0.9, \(json);q=0.8", xml), ("\(xml);q=0.5, */*;q=0.6", json),
-        ("\(xml);q=0, */*", json),
+        ("\(xml);q=0, */*", json), ("application/xml+fhir", xml),
         ("text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8", json),
     ])
     func acceptChoosesTheFormat(accept: String, type: String) async throws {
@@ -86,8 +86,11 @@ import Testing
                 "GET", "/fhir/Patient?_format=xml", as: TestServer.Credential.none),
             try await post("/fhir/Patient?_format=xml", Self.resource("Patient", "\n<age/>")),
             try await post("/fhir/Patient?_format=xml", Self.resource("Patient", "<name/>")),
+            try await post("/fhir/Patient?_format=xml", []),
+            try await get("/fhir/Patient/absent?_format=", ("accept", Self.xml)),
+            try await get("/fhir/Patient/$unknown?_format=xml"),
         ]
-        #expect(answers.map(\.status) == [404, 401, 400, 422])
+        #expect(answers.map(\.status) == [404, 401, 400, 422, 400, 404, 404])
         for answer in answers { #expect(try tree(answer).name == "OperationOutcome") }
         #expect(answers[2].text.contains("line 2: Patient has no element `age`"))
         #expect(try await get("/fhir/Patient?_format=ttl").status == 406)
@@ -97,8 +100,9 @@ import Testing
         let long = Self.resource("Patient", String(repeating: "<!-- kept -->", count: 200))
         let binary = Self.resource("Binary", "<contentType value='a/b'/><data value='aGk='/>")
         let cases: [(type: String, sent: [UInt8], stored: [UInt8])] = [
-            (Self.xml, long, long), ("application/xml", binary, binary),
+            (Self.xml, long, long), ("application/xml", long, long),
             ("application/fhir+ndjson", long, long), (Self.xml, binary, Array("hi".utf8)),
+            ("application/xml", binary, Array("hi".utf8)),
         ]
         for (type, sent, stored) in cases {
             for isGzip in [false, true] {

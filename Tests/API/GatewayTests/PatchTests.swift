@@ -26,6 +26,8 @@ import Testing
             ("application/merge-patch+json", #"{"gender":"male"}"#, "male"),
             ("application/json", Self.parameters, "other"),
             ("application/json", "[\(Self.female)]", "female"),
+            ("application/json+fhir", Self.parameters, "other"),
+            ("application/fhir+json", "[\(Self.female)]", "female"),
             ("application/json; charset=utf-8", #"{"gender":"unknown"}"#, "unknown"),
         ].enumerated() {
             let answer = try await server.send(

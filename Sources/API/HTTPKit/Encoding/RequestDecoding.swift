@@ -14,6 +14,8 @@ struct RequestDecoding {
     private let xml: MediaRange?
     /// Whether the body is a file unless it proves to be a Binary resource.
     private let isUpload: Bool
+    /// Whether a fault in the resource is the answer, and no failure of the request.
+    private let isValidation: Bool
 
     /// `nil` for a request that needs no decoding.
     ///
@@ -36,12 +38,13 @@ struct RequestDecoding {
         guard isDecodable else { return nil }
         let type = call.header(.contentType).flatMap { MediaRange.list($0).first }
         isUpload = target.isBinary && call.head.method != .patch && !target.path.contains("$")
+        isValidation = ["/$validate", "/%24validate"].contains { target.path.hasSuffix($0) }
         // A file that might not fit in memory is streamed without a look at its content.
         let fits = isGzip || call.body.announcedBytes ?? .max <= GatewayLimits.jsonBodyBytesMax
+        // Plain XML that its author stamped as a file stays one.
+        let isFile = type?.type != ContentNegotiation.fhirXML && call.header(.cairnStamp) != nil
         let isXML =
-            isUpload
-            ? fits && type?.type == ContentNegotiation.fhirXML
-            : ContentNegotiation.xmlTypes.contains(type?.type ?? "")
+            ContentNegotiation.xmlTypes.contains(type?.type ?? "") && (!isUpload || fits && !isFile)
         guard isGzip || isXML else { return nil }
         xml = isXML ? type : nil
         self.call = call
@@ -54,9 +57,17 @@ struct RequestDecoding {
         return try await call.body.collect(limitBytes: limit, expansion: expansion) { sent in
             var decoded = call
             var bytes = isGzip ? try Gzip.decompress(sent, limitBytes: limit) : sent
-            if let json = try json(of: bytes) {
-                bytes = json
-                decoded.head.headerFields[.contentType] = Response.fhirJSON
+            do {
+                if let json = try json(of: bytes) {
+                    bytes = json
+                    decoded.head.headerFields[.contentType] = Response.fhirJSON
+                }
+            } catch let error as XMLError {
+                let issues = [Issue(.structure, error.description)]
+                if isValidation {
+                    return Response.json(OperationOutcome.json(issues), isFHIR: true)
+                }
+                throw NodeError(.badRequest, error.description, issues: issues)
             }
             decoded.head.headerFields[.contentLength] = String(bytes.count)
             for name in [HTTPField.Name.contentEncoding, .transferEncoding, .expect] {
@@ -79,11 +90,6 @@ struct RequestDecoding {
                 .unsupportedMediaType, "Cairn-Stamp signs the stored JSON, so it cannot sign XML",
                 hint: "send the resource as application/fhir+json")
         }
-        do {
-            return try FHIRXML.json(fromXML: bytes, charset: xml.charset)
-        } catch let error as XMLError {
-            throw NodeError(
-                .badRequest, error.description, issues: [Issue(.structure, error.description)])
-        }
+        return try FHIRXML.json(fromXML: bytes, charset: xml.charset)
     }
 }

@@ -24,7 +24,7 @@ package struct ResponseEncoding: Sendable {
         let pairs = (target.query ?? "").split(separator: "&")
             .filter { $0.hasPrefix("_format=") || $0.hasPrefix("_pretty=") }
             .flatMap { (try? QueryString.pairs(String($0))) ?? [] }
-        let format = format ?? pairs.last { $0.name == "_format" }?.value
+        let format = format ?? pairs.last { $0.name == "_format" && !$0.value.isEmpty }?.value
         isXML = ContentNegotiation.format(format, accept: head.headerFields[.accept]) == .xml
         isPretty = pairs.last { $0.name == "_pretty" }?.value == "true"
         acceptsGzip = ContentNegotiation.acceptsGzip(head.headerFields[.acceptEncoding])

@@ -23,7 +23,9 @@ package struct ResourcePatch: Sendable {
         switch mediaType {
         case JSONPatch.mediaType: format = try Self.jsonPatch(try Self.parse(body))
         case JSONMergePatch.mediaType: format = .merge(try Self.parse(body))
-        case "application/fhir+json": format = try Self(resource: try Self.parse(body)).format
+        case "application/fhir+json":
+            let root = try Self.parse(body)
+            format = try root.kind == .array ? Self.jsonPatch(root) : Self(resource: root).format
         case "application/json":
             let root = try Self.parse(body)
             if root.kind != .object {
