@@ -45,6 +45,29 @@ import Testing
         ])
     }
 
+    @Test(arguments: [
+        (#""name":[{"id":"a","text":"x"},{"id":"a","text":"y"}]"#, "same id"),
+        (#""identifier":[{"system":"mrn"}]"#, "absolute URI"),
+        (#""identifier":[{"system":"urn:oid:1.x"}]"#, "urn:oid:"),
+        (#""identifier":[{"system":"urn:uuid:1"}]"#, "UUID"),
+        (#""extension":[{"url":"a","valueString":"x"}]"#, "must be absolute"),
+        (#""generalPractitioner":[{"type":"Practitioner","reference":"Organization/1"}]"#, "type"),
+        (
+            #""extension":[{"url":"a:b","valueQuantity":"#
+                + #"{"system":"http://unitsofmeasure.org","code":"mmHg"}}]"#, "UCUM"
+        ),
+    ])
+    func rulesInProseAreChecked(members: String, words: String) async throws {
+        let patient = #"{"resourceType":"Patient",\#(members)}"#
+        let bundle =
+            #"{"resourceType":"Bundle","type":"collection","entry":[{"resource":\#(patient)},"#
+            + #"{"fullUrl":"p","resource":{"resourceType":"Patient"}}]}"#
+        let found = try await SharedServer.server.invoke("Bundle/$validate", bundle).items("issue")
+            .compactMap { $0["diagnostics"]?.string }.filter { !$0.contains("dom-6") }
+        try #require(found.count == 2, "\(found)")
+        #expect(found[0].contains("fullUrl") && found[1].contains(words), "\(found)")
+    }
+
     /// Cases on which `$validate` and HL7's validator disagree, and why.
     private static let exceptions: [String: String] = [
         "bundle-id-collection.json": "a wrong display: codes are not checked against terminology",
@@ -55,7 +78,6 @@ import Testing
         "pat-security-bad-string.json": "invalid only with that validator's option security-checks",
         "message.xml": "that validator refuses narrative links to URNs",
         "bad-bundle-reference-type.xml": "that validator matches Type/id with a urn:uuid entry",
-        "bundle-id-search-3.json": "search results are not compared with their self link",
         "list-bad-reference.xml":
             "a relative reference that is not Type/id is refused, as in writes",
     ]
@@ -76,8 +98,7 @@ import Testing
                 "POST", "/fhir/\(type)/$validate?_format=json",
                 headers: [("content-type", "application/fhir+" + (isXML ? "xml" : "json"))],
                 body: body)
-            // XML that has no JSON form is refused before the operation sees it.
-            #expect(answer.status == 200 || isXML && answer.status == 400, "\(file)")
+            #expect(answer.status == 200, "\(file)")
             let errors = Self.errors(try JSONDocument(parsing: answer.body).root)
             let agrees = errors.isEmpty == (vector["errors"]?.numberText == "0")
             #expect(agrees == (Self.exceptions[file] == nil), "\(file): \(errors.prefix(3))")

@@ -16,8 +16,7 @@ enum BaseValidation {
         issues += Invariants.check(resource, nowMs: nowMs).filter {
             $0.code != .invariant || !reported.contains($0.diagnostics.split(separator: " ").last)
         }
-        issues += DatatypeRules.issues(of: resource)
-        if type == "Bundle" { issues += BundleRules.issues(of: resource) }
+        issues += ProseRules.issues(of: resource)
         let claimed = resource["meta"]?.items("profile") ?? []
         if claimed.contains(where: { $0.string != profile(of: type) }) {
             issues.append(

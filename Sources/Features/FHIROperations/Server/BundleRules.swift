@@ -3,20 +3,32 @@ import FHIRAPI
 
 /// Rules for Bundles that R4 states in prose and not as invariants.
 enum BundleRules {
-    static func issues(of bundle: JSONView) -> [Issue] {
+    static func issues(of bundle: JSONView, at path: String) -> [Issue] {
         let entries = bundle.items("entry")
-        var issues: [Issue] = []
-        for (index, entry) in entries.enumerated() {
-            guard let resource = entry["resource"], let name = name(in: entry),
-                name.type != resource["resourceType"]?.string || name.id != resource["id"]?.string
-            else { continue }
+        var issues = entries.enumerated().compactMap { index, entry in
+            fault(of: entry).map { Issue(.invalid, at: "\(path).entry[\(index)]", $0) }
+        }
+        if bundle["type"]?.string == "document", !isComplete(entries) {
             issues.append(
                 Issue(
-                    .invalid, at: "Bundle.entry[\(index)].fullUrl",
-                    "A RESTful fullUrl must end with the type and id of its resource"))
+                    .notFound, at: "\(path).entry[0].resource",
+                    "A reference of the Composition does not resolve to an entry of the document"))
         }
-        if bundle["type"]?.string == "document" { issues += unresolved(in: entries) }
-        return Array(issues.prefix(ResourceValidator.issuesMax))
+        return issues
+    }
+
+    private static func fault(of entry: JSONView) -> String? {
+        if entry["fullUrl"]?.string?.contains(":") == false {
+            return "A fullUrl must be an absolute URI"
+        }
+        guard let resource = entry["resource"] else { return nil }
+        if let name = name(in: entry),
+            name.type != resource["resourceType"]?.string || name.id != resource["id"]?.string
+        {
+            return "A RESTful fullUrl must end with the type and id of its resource"
+        }
+        let isResult = ["match", "include"].contains(entry["search"]?["mode"]?.string)
+        return isResult && resource["id"] == nil ? "A search result must have an id" : nil
     }
 
     /// The parts of an entry's fullUrl, where that is the URL of a resource on a FHIR server.
@@ -29,11 +41,11 @@ enum BundleRules {
     }
 
     /// A document must contain what its Composition refers to.
-    private static func unresolved(in entries: [JSONView]) -> [Issue] {
-        guard let first = entries.first, let composition = first["resource"] else { return [] }
+    private static func isComplete(_ entries: [JSONView]) -> Bool {
+        guard let first = entries.first, let composition = first["resource"] else { return true }
         let urls = Set(entries.compactMap { $0["fullUrl"]?.string })
         let base = name(in: first)?.base
-        let isComplete = ReferenceFinder.references(in: composition).allSatisfy { reference in
+        return ReferenceFinder.references(in: composition).allSatisfy { reference in
             guard reference.kind == .reference else { return true }
             switch reference.target {
             case .relative(let type, let id, _):
@@ -44,7 +56,5 @@ enum BundleRules {
             default: return true
             }
         }
-        let text = "A reference of the Composition does not resolve to an entry of the document"
-        return isComplete ? [] : [Issue(.notFound, at: "Bundle.entry[0].resource", text)]
     }
 }
