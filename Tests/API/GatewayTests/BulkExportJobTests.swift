@@ -73,7 +73,7 @@ import Testing
                 let job = try stage.start()
                 try await eventually { job.expiresMs != nil }
                 stage.ahead.turn(toMinutes: 24 * 60 - 1)
-                try await Task.sleep(for: ExportLimits.sweepInterval * 1.2)
+                node.exports.removeExpired()
                 #expect(stage.has(job) && FileSystem.exists("\(stage.folder)/\(job.id)"))
                 stage.ahead.turn(toMinutes: 24 * 60)
                 try await eventually { !FileSystem.exists("\(stage.folder)/\(job.id)") }

@@ -133,12 +133,14 @@ extension ExportService: BackgroundWorker {
 
     private func sweep() async {
         while !Task.isCancelled {
-            let nowMs = access.clock()
-            for job in state.withLock({ $0.jobs }) where job.expiresMs ?? .max <= nowMs {
-                remove(job)
-            }
+            removeExpired()
             try? await Task.sleep(for: ExportLimits.sweepInterval)
         }
+    }
+
+    func removeExpired() {
+        let nowMs = access.clock()
+        for job in state.withLock({ $0.jobs }) where job.expiresMs ?? .max <= nowMs { remove(job) }
     }
 }
 
