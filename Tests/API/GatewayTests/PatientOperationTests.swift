@@ -56,6 +56,11 @@ import Testing
         "requester":{"reference":"Practitioner/doctor"}}
         """#,
         #"{"resourceType":"Device","id":"pacer","patient":{"reference":"Patient/ann"}}"#,
+        // Filed under its beneficiary, and in the subscriber's compartment too.
+        #"""
+        {"resourceType":"Coverage","id":"plan","status":"active","payor":[{"display":"Fund"}],
+        "beneficiary":{"reference":"Patient/bob"},"subscriber":{"reference":"Patient/ann"}}
+        """#,
         condition("asthma", "active"), condition("flu", "resolved"),
         observation("a1", ["a"], "2020-01-01"), observation("a3", ["alias"], "2022-01-01"),
         observation("a2", ["a", "alias"], "2021-01-01"),
@@ -64,7 +69,7 @@ import Testing
     ]
 
     private static let everything =
-        "ann asthma flu pacer order a1 a2 a3 b1 b2 pill trust ward doctor"
+        "ann asthma flu plan pacer order a1 a2 a3 b1 b2 pill trust ward doctor"
 
     @Test func operationsSelectWhatIsAskedAndVisible() async throws {
         try await TestServer.with { server in
@@ -109,7 +114,7 @@ import Testing
             ("", Self.everything), ("_since=2001-01-01T00:00:00+01:00", Self.everything),
             ("_since=2999-01-01T00:00:00Z", ""),
             ("_type=Condition,Device&_type=Practitioner", "asthma flu pacer doctor"),
-            ("start=2021&end=2021-01-01", "ann asthma pacer a2 trust ward"),
+            ("start=2021&end=2021-01-01", "ann asthma plan pacer a2 trust ward"),
         ] {
             for count in [1, 5, 5_000] {
                 let all = try await pages(
@@ -196,6 +201,7 @@ import Testing
         let patient = try await server.node.records.read(type: "Patient", id: "ann")
         try server.node.access.rules.put(
             [rule], from: source, about: try #require(patient.sidecar.patient))
+        try await server.object(.init(.people([nurse])), patient: "bob")
         for path in [
             "Patient/ann/$everything", "Patient/ann/$summary", "Observation/$lastn?patient=ann",
         ] {
@@ -203,7 +209,8 @@ import Testing
             let answer = try await server.invoke(path, as: .wallet(key))
             #expect(try server.node.access.newestPlace().receipts > before, "\(path)")
             // What only a hidden record refers to, or supersedes, does not tell of it either.
-            #expect(Set(answer.entryIDs).isDisjoint(with: ["a3", "order", "pill", "doctor"]))
+            #expect(
+                Set(answer.entryIDs).isDisjoint(with: ["a3", "order", "pill", "doctor", "plan"]))
             #expect(answer.entryIDs.contains("a2") && !answer.source.contains("Aspirin"), "\(path)")
         }
     }

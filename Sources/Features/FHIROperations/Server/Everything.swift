@@ -7,8 +7,8 @@ import LedgerCore
 import NodeSupport
 import RecordStore
 
-/// One page of `Patient/{id}/$everything`: the Patient, the records about them, and then the shared
-/// resources that those refer to. Each comes once over all pages.
+/// One page of `Patient/{id}/$everything`: the Patient, the records about them or in their
+/// compartment, and then the shared resources that those refer to. Each comes once over all pages.
 struct Everything {
     /// Types that belong to no patient and are included where a record refers to them.
     static let sharedTypes: Set<String> = [
@@ -83,12 +83,13 @@ struct Everything {
         if isDue(patient.row, .patient) { try add(patient, .patient, to: &page) }
         var found: [FoundRecord] = []
         let needsShared = !types.isDisjoint(with: Everything.sharedTypes)
+        let listed = needsShared ? Set(FHIRDefinitions.shared.resourceTypes) : types
         if let subject = stored.sidecar.patient {
-            for type in needsShared ? FHIRDefinitions.shared.resourceTypes : types.sorted() {
-                found += try reader.list(type, about: subject)
-            }
+            for type in listed.sorted() { found += try reader.list(type, about: subject) }
         }
-        found.removeAll { $0.row.record == patient.row.record }
+        found += try reader.list(listed, inCompartmentOf: patient.row.fhirID)
+        var seen: Set = [patient.row.record]
+        found = found.filter { seen.insert($0.row.record).inserted }
         try await fill(&page, .records, from: found)
         if needsShared, !page.hasMore {
             let shared = try await shared(by: found, beside: [patient] + page.set.records)
