@@ -97,6 +97,7 @@ package struct SearchParameters: Sendable {
         return custom[type].map { standard + $0 } ?? standard
     }
 
+    /// Nil where the type has none of this name.
     package func parameter(_ code: String, of type: String) -> SearchParameter? {
         parameters(of: type).first { $0.code == code }
     }

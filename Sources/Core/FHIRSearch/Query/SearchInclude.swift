@@ -18,6 +18,7 @@ package struct SearchInclude: Sendable, Hashable {
         /// Whether it may name them by their canonical URLs.
         package let hasCanonicals: Bool
 
+        /// Whether it may name a type.
         package func leads(to type: String) -> Bool { targets.isEmpty || targets.contains(type) }
     }
 

@@ -50,10 +50,12 @@ extension IndexClause {
 extension TokenMatch {
     fileprivate func matches(_ value: SearchValue) -> Bool {
         guard case .token(let system, let code) = value else { return false }
+        // The index compares bytes, whereas `==` takes Ö and O with a diaeresis for the same.
+        func isCode(_ wanted: String) -> Bool { code.utf8.elementsEqual(wanted.utf8) }
         return switch self {
-        case .exact(let wantedSystem, let wanted): system == wantedSystem && code == wanted
-        case .anySystem(let wanted): code == wanted
-        case .noSystem(let wanted): system == nil && code == wanted
+        case .exact(let wantedSystem, let wanted): system == wantedSystem && isCode(wanted)
+        case .anySystem(let wanted): isCode(wanted)
+        case .noSystem(let wanted): system == nil && isCode(wanted)
         case .system(let wanted): system == wanted
         case .prefix(let start): code.utf8.starts(with: start.utf8)
         }
