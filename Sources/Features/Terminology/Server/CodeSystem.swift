@@ -101,6 +101,9 @@ struct CodeSystem {
     /// A code and all that it subsumes.
     func descendants(of code: String) -> Set<String> { closure(code, children) }
 
+    /// A code and all that subsume it.
+    func ancestors(of code: String) -> Set<String> { closure(code, parents) }
+
     private func closure(_ code: String, _ edges: [String: [String]]) -> Set<String> {
         var pending = [self[code]?.code ?? code]
         var reached = Set<String>()

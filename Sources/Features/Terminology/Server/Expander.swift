@@ -27,9 +27,11 @@ final class Expander {
     /// Concepts looked at for one request, which bounds its time and memory.
     static let stepsMax = 1_000_000
 
-    private let request: TerminologyRequest
+    private let library: TerminologyLibrary
     /// When validating, the code in question: other code systems then need not be here.
     private let sought: Coding?
+    /// Whether abstract and deprecated codes are members, too.
+    private let listsAll: Bool
     private var steps = 0
     private var expanded: [String: [Member]] = [:]
     /// The code systems that were used.
@@ -37,9 +39,10 @@ final class Expander {
     /// Whether one of them has more codes than its resource lists.
     private(set) var isUnclosed = false
 
-    init(_ request: TerminologyRequest, seeking sought: Coding? = nil) {
-        self.request = request
+    init(_ library: TerminologyLibrary, seeking sought: Coding? = nil, listsAll: Bool = false) {
+        self.library = library
         self.sought = sought
+        self.listsAll = listsAll || sought != nil
     }
 
     /// - Parameters:
@@ -81,7 +84,7 @@ final class Expander {
                 // HL7's published expansions leave these out. They are still valid codes.
                 let isOmitted =
                     concept.isAbstract && isWholeSystem || concept.isDeprecated && inactive != true
-                if isOmitted, !isEnumerated, sought == nil { continue }
+                if isOmitted, !isEnumerated, !listsAll { continue }
                 if taken.insert(member.key).inserted { members.append(member) }
             }
         }
@@ -113,7 +116,7 @@ final class Expander {
         let listed = rule.items("concept").compactMap(Concept.init)
         let filters = rule.items("filter")
         try spend(listed.count + 1)
-        guard let system = try await request.codeSystem(canonical), system.hasContent else {
+        guard let system = try await library.codeSystem(canonical), system.hasContent else {
             guard !listed.isEmpty, filters.isEmpty else {
                 throw NodeError.terminology(
                     .notFound, "the value set needs the concepts of CodeSystem \(canonical)")
@@ -168,7 +171,7 @@ final class Expander {
                 "#\($0["id"]?.string ?? "")" == reference
             }
         } else {
-            valueSet = try await request.find("ValueSet", Canonical(reference))
+            valueSet = try await library.find("ValueSet", Canonical(reference))
         }
         guard let valueSet else {
             throw NodeError.terminology(.notFound, "the value set needs ValueSet \(reference)")

@@ -18,7 +18,7 @@ extension TerminologyRequest {
         var undecided: NodeError?
         for coding in codings {
             do {
-                let members = try await Expander(self, seeking: coding).members(of: valueSet)
+                let members = try await Expander(library, seeking: coding).members(of: valueSet)
                 guard members.count <= 1 else {
                     throw NodeError.missing(
                         "system, because several of the value set have the code")
@@ -41,7 +41,7 @@ extension TerminologyRequest {
             "CodeSystem", inline: "codeSystem", try canonical("url", version: "version")
         ).map(CodeSystem.init)
         for wanted in codings.compactMap(\.canonical) where named == nil {
-            let system = try await codeSystem(wanted)
+            let system = try await library.codeSystem(wanted)
             if codings.contains(where: { $0.system == wanted.url && system?[$0.code] != nil }) {
                 named = system
             }

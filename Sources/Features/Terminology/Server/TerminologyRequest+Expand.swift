@@ -40,7 +40,7 @@ extension TerminologyRequest {
             JSONObject.parameter("count", "valueInteger", count),
         ]
         let valueSet = try await valueSet()
-        let expander = Expander(self)
+        let expander = Expander(library)
         let members = try filtered(try await expander.members(of: valueSet))
         let page = members.dropFirst(offset ?? 0).prefix(count ?? .max)
         guard page.count <= Self.expansionCodesMax else {

@@ -18,12 +18,12 @@ extension TerminologyRequest {
             guard translation.codings.allSatisfy({ $0.system != nil }) else {
                 throw NodeError.missing("system where no concept map is named")
             }
-            try await forEach("ConceptMap") { map in
+            try await library.forEach("ConceptMap") { map in
                 if translation.fits(map) { try translation.apply(map) }
             }
         }
         while let other = translation.nextOtherMap() {
-            if let map = try await find("ConceptMap", Canonical(other)) {
+            if let map = try await library.find("ConceptMap", Canonical(other)) {
                 try translation.apply(map)
             } else {
                 translation.remarks.insert("ConceptMap \(other) for unmapped codes is not stored")

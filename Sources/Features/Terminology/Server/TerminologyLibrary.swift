@@ -1,0 +1,87 @@
+import AccessPolicy
+import FHIR
+import NodeSupport
+import RecordStore
+
+/// The terminology resources that one request may read, by their canonicals.
+final class TerminologyLibrary {
+    private let reader: RecordReader
+    private let cache: CanonicalCache
+    private let supplied: () throws -> [JSONView]
+    private var catalogs: [String: [(canonical: Canonical, found: FoundRecord)]] = [:]
+    private var codeSystems: [Canonical: CodeSystem?] = [:]
+
+    /// - Parameter supplied: resources that came with the request; they win over stored ones.
+    init(_ reader: RecordReader, supplied: @escaping () throws -> [JSONView] = { [] }) {
+        self.reader = reader
+        self.supplied = supplied
+        cache = reader.access.services[CanonicalCache.self]
+    }
+
+    /// The resource with a canonical; of several the highest version, then the last updated.
+    func find(_ type: String, _ wanted: Canonical) async throws -> JSONView? {
+        if let given = try given(type).first(where: { Canonical(of: $0).satisfies(wanted) }) {
+            return given
+        }
+        let best = try await catalog(type).filter { $0.canonical.satisfies(wanted) }
+            .sorted { $0.found.row.lastUpdatedMs > $1.found.row.lastUpdatedMs }
+            .max { $0.canonical.precedes($1.canonical) }
+        var resource: JSONView?
+        try await open(best.map { [$0.found] } ?? []) { resource = $0 }
+        return resource
+    }
+
+    func codeSystem(_ wanted: Canonical) async throws -> CodeSystem? {
+        if let known = codeSystems[wanted] { return known }
+        let system = try await find("CodeSystem", wanted).map(CodeSystem.init)
+        codeSystems[wanted] = .some(system)
+        return system
+    }
+
+    /// Visits the resources of a type; of each canonical URL only the highest version.
+    func forEach(_ type: String, _ visit: (JSONView) throws -> Void) async throws {
+        try given(type).forEach(visit)
+        let all = try await catalog(type)
+        let byURL = Dictionary(grouping: all.map(\.canonical), by: \.url)
+        let current = all.filter { canonical, _ in
+            canonical.url.isEmpty
+                || !byURL[canonical.url, default: []].contains(where: canonical.precedes)
+        }
+        try await open(current.map(\.found), visit)
+    }
+
+    private func given(_ type: String) throws -> [JSONView] {
+        try supplied().filter { $0["resourceType"]?.string == type }
+    }
+
+    private func catalog(
+        _ type: String
+    ) async throws -> [(canonical: Canonical, found: FoundRecord)] {
+        if let known = catalogs[type] { return known }
+        let listed = try reader.list(type)
+        var canonicals: [VersionRow: Canonical] = [:]
+        for found in listed { canonicals[found.row] = cache[found.row] }
+        try await reader.scan(listed.filter { canonicals[$0.row] == nil }) { stored in
+            let canonical = Canonical(of: try Self.parse(stored))
+            canonicals[stored.row] = canonical
+            cache.keep(canonical, of: stored.row)
+            return true
+        }
+        let catalog = listed.compactMap { found in
+            canonicals[found.row].map { (canonical: $0, found: found) }
+        }
+        catalogs[type] = catalog
+        return catalog
+    }
+
+    private func open(_ found: [FoundRecord], _ visit: (JSONView) throws -> Void) async throws {
+        try await reader.scan(found) { stored in
+            try visit(try Self.parse(stored))
+            return true
+        }
+    }
+
+    static func parse(_ stored: StoredVersion) throws -> JSONView {
+        try JSONDocument(parsing: try stored.served()).root
+    }
+}
