@@ -7,6 +7,7 @@ import NodeSupport
 package enum TerminologyFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
         context.services.add(CanonicalCache())
+        context.services.add(StoredCodeSets())
     }
 }
 

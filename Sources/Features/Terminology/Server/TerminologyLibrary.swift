@@ -31,6 +31,15 @@ final class TerminologyLibrary {
         return resource
     }
 
+    /// The resource with an id; `nil` alike where it is unknown, deleted or hidden.
+    func find(_ type: String, id: String) async throws -> JSONView? {
+        var resource: JSONView?
+        try await open(try reader.referenced(type: type, id: id).map { [$0] } ?? []) {
+            resource = $0
+        }
+        return resource
+    }
+
     func codeSystem(_ wanted: Canonical) async throws -> CodeSystem? {
         if let known = codeSystems[wanted] { return known }
         let system = try await find("CodeSystem", wanted).map(CodeSystem.init)
