@@ -34,13 +34,13 @@ struct NodeService: Service {
                 "records are lost and missing from searches; cairn verify lists them",
                 metadata: ["versions": "\(node.lostVersions)"])
         }
-        if !node.hasCurrentIndex {
+        if (try? node.records.index.hasAllMarks) == false {
             logger.warning(
                 """
                 the search index is from an earlier version: encounters grant other members no \
                 access, and emergency sets lack advance directives
                 """,
-                metadata: ["hint": "stop the node, and remove index/index.sqlite"])
+                metadata: ["hint": "this ends with reindexing; see GET /fhir/$reindex"])
         }
         node.openEmergencySets(EscrowWiring.connect(node))
         do {
@@ -95,6 +95,7 @@ struct NodeService: Service {
         var providers = BackendStatusLogger(logger: logger)
         var scrub = ScrubStatusLogger(logger: logger)
         var mail = MailStatusLogger(logger: logger)
+        var reindex = ReindexStatusLogger(logger: logger)
         while !Task.isCancelled {
             if let status = node.follower?.status {
                 let now = (connected: status.isConnected, problem: status.problem)
@@ -133,6 +134,7 @@ struct NodeService: Service {
             providers.tell(node)
             scrub.tell(node)
             mail.tell(node)
+            reindex.tell(node)
             if !isHalted, let halted = node.engine.halted, halted.code == .halted {
                 isHalted = true
                 logger.critical(

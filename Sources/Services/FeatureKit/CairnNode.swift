@@ -250,9 +250,6 @@ package final class CairnNode: Sendable {
     /// Fragments that reads found missing or damaged and made again, since the start.
     package var mendedFragments: Int { vault.mendedFragments }
 
-    /// Whether this version of the program made the query index.
-    package var hasCurrentIndex: Bool { (try? index.isCurrent) ?? true }
-
     /// Versions that the ledger has and no search finds: nothing, or too little, is left of them.
     package var lostVersions: Int { index.lost.count }
 

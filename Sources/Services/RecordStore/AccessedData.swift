@@ -42,6 +42,15 @@ package struct AccessedData: Hashable, Sendable {
         return bytes + (share?.bytes ?? [])
     }
 
+    /// Whether a row of the index says the same.
+    ///
+    /// - Parameter withTime: `false` for a row of an earlier version, which read fewer dates.
+    package func isStored(as bytes: [UInt8], withTime: Bool) -> Bool {
+        var stored = AccessedData(record: record, type: type, subject: subject, bytes: bytes)
+        if !withTime { stored?.dataMs = dataMs }
+        return stored?.bytes == self.bytes
+    }
+
     /// Reads a row of the index back; `nil` where the bytes are not what `bytes` gives.
     init?(record: Identifier, type: String, subject: Identifier?, bytes: [UInt8]) {
         guard bytes.count == 16 || bytes.count == 16 + Digest.size else { return nil }

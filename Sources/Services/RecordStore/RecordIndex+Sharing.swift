@@ -51,6 +51,6 @@ extension RecordIndex {
                 PublishedVersion(version: $0.version, transaction: $0.transaction),
                 height: $0.height)
         }
-        try ask { try $0.add(versions) }
+        try write(copies.map(\.version), as: versions) { try $0.add($1) }
     }
 }

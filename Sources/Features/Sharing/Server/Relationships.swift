@@ -66,7 +66,7 @@ final class Relationships: Sendable {
             try ContractVersions.isActive(
                 Contracts.Name.basis.rawValue, Contracts.version, ledger.overlay),
             // Earlier programs did not note who has left, or declined, nor whose a role is.
-            try records.index.isCurrent
+            try records.index.hasAllMarks
         else { return }
         let news = records.committer.indexer.changes.takeTreated()
         var all: [Identifier: UInt64]

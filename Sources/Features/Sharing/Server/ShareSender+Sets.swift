@@ -29,7 +29,7 @@ extension ShareSender {
     ) async throws -> (set: WireEmergencySet, identifiers: [String])? {
         // An index that an earlier program made does not know which prescriptions go on: the newest
         // are better than none.
-        let isKnown = try records.index.isCurrent
+        let isKnown = try records.index.hasAllMarks
         let rows = try ShareSender.essentials.flatMap { essential in
             let isMarked = isKnown || !essential.type.hasPrefix("Medication")
             let marks = isMarked ? essential.clauses : []

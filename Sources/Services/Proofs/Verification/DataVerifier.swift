@@ -88,7 +88,9 @@ package struct DataVerifier: Sendable {
                 restored: ReceiptFolder(path: directory.erasures).readRestored()
                     .union(lost.locators))
             try erased.run(inspector, &report)
-            var versions = VersionCheck(expected: erased.living, contributors: contributors)
+            let index = IndexCheck(directory, identity)
+            var versions = VersionCheck(
+                expected: erased.living, contributors: contributors, parameters: index.parameters)
             try await inspector.inspectVersions(Set(erased.living.keys)) { locator, result in
                 versions.check(locator, result, &report)
             }
@@ -98,12 +100,8 @@ package struct DataVerifier: Sendable {
                 .count { replay.versions[$0.locator] == nil }
             report.versions = erased.living.count
             report.records = Set(erased.living.values.map(\.record)).count
-            try IndexCheck(
-                directory: directory.index, storageRootKey: identity.keys.storageRoot,
-                earlierRootKeys: identity.keys.earlierStorageRoots,
-                secrets: directory.indexKey, versions: versions.seen,
-                erasing: erased.underWay.union(copies.map(\.record))
-            ).run(&report)
+            index.run(
+                versions.seen, erasing: erased.underWay.union(copies.map(\.record)), &report)
         } catch {
             report.damage("catalogue", directory.catalogue, "\(error)")
         }

@@ -1,25 +1,37 @@
-import Crypto
+import FHIRSearch
+import Identity
 import LedgerCore
+import LedgerRuntime
+import NodeSupport
 import RecordStore
 import SearchIndex
-import struct LedgerCore.Digest
 
 /// Compares the query index, row by row, with what the committed versions lead to.
 struct IndexCheck {
-    let directory: String
-    let storageRootKey: SymmetricKey
-    let earlierRootKeys: [SymmetricKey]
-    let secrets: String
-    let versions: [Identifier: [CheckedVersion]]
-    /// Records of which rows may be there or not.
-    let erasing: Set<Identifier>
+    private let directory: String
+    private let opened: Result<(copy: IndexCopy, state: ReindexState), any Error>
 
-    func run(_ report: inout VerificationReport) throws {
-        let copy: IndexCopy
+    init(_ directory: DataDirectory, _ identity: NodeIdentity) {
+        self.directory = directory.index
+        opened = Result {
+            let copy = try Index.open(
+                readOnlyCopy: directory.index, storageRootKey: identity.keys.storageRoot,
+                earlierRootKeys: identity.keys.earlierStorageRoots, secrets: directory.indexKey)
+            return (copy, try ReindexState(copy.index))
+        }
+    }
+
+    /// Those by which the index says that all records are indexed.
+    var parameters: SearchParameters { (try? opened.get())?.state.indexedParameters ?? .standard }
+
+    /// - Parameter erasing: records of which rows may be there or not.
+    func run(
+        _ versions: [Identifier: [CheckedVersion]], erasing: Set<Identifier>,
+        _ report: inout VerificationReport
+    ) {
+        let (copy, state): (IndexCopy, ReindexState)
         do {
-            copy = try Index.open(
-                readOnlyCopy: directory, storageRootKey: storageRootKey,
-                earlierRootKeys: earlierRootKeys, secrets: secrets)
+            (copy, state) = try opened.get()
         } catch IndexError.clear {
             report.warn("index", directory, IndexError.clear.description)
             return
@@ -38,15 +50,8 @@ struct IndexCheck {
                 return
             }
             checkHeight(applied, &report)
-            let isCurrent = try copy.index.isCurrent
-            if !isCurrent {
-                report.warn(
-                    "index", directory,
-                    "an earlier Cairn version built the index, so its search rows were not "
-                        + "compared; to rebuild it, stop the node and remove "
-                        + "\(Index.fileName) there"
-                )
-            }
+            let indexed = Set(state.indexed.map(\.entryName))
+            var outdated = 0
             var missing = Set(
                 versions.filter { $0.value.contains { $0.committed.height <= applied } }.keys)
             let orphans = try copy.index.forEachRecord { record in
@@ -55,8 +60,10 @@ struct IndexCheck {
                 let expected = versions[record.row.record]?
                     .filter { $0.committed.height <= applied }
                     .sorted { $0.row.version < $1.row.version }
+                let isMarked = record.entries.contains { $0.parameter == OutdatedMark.parameter }
+                if isMarked { outdated += 1 }
                 if let problem = IndexCheck.compare(
-                    record, expected ?? [], isCurrent: isCurrent)
+                    record, expected ?? [], isCurrent: state.upgrade == nil && !isMarked, indexed)
                 {
                     report.damage("index", "record \(record.row.record)", problem)
                 }
@@ -64,11 +71,27 @@ struct IndexCheck {
             for record in missing.sorted() {
                 report.damage("index", "record \(record)", "the record is missing from the index")
             }
+            tell(state, outdated: outdated, &report)
             if orphans > 0 {
                 report.damage("index", directory, "\(orphans) search rows belong to no resource")
             }
         } catch {
             report.damage("index", directory, "\(error)")
+        }
+    }
+
+    /// Says which entries were not compared with the records.
+    private func tell(_ state: ReindexState, outdated: Int, _ report: inout VerificationReport) {
+        if state.upgrade != nil {
+            report.warn(
+                "index", directory,
+                "an earlier Cairn version wrote the index, so its search rows were not compared; "
+                    + "the node reindexes its records while it runs")
+        } else if outdated > 0 || !state.jobs.isEmpty {
+            report.warn(
+                "index", directory,
+                "the search rows of \(state.jobs.count) custom parameters and \(outdated) records "
+                    + "were not compared; the node reindexes them while it runs")
         }
     }
 
@@ -100,9 +123,12 @@ struct IndexCheck {
 
     /// What is wrong with a record's rows; `nil` where nothing is.
     ///
-    /// - Parameter isCurrent: whether search rows say what this program reads out of the content.
+    /// - Parameters:
+    ///   - isCurrent: whether search rows say what this program reads out of the content.
+    ///   - indexed: entry names of the custom parameters that searches use.
     private static func compare(
-        _ record: IndexedRecord, _ expected: [CheckedVersion], isCurrent: Bool
+        _ record: IndexedRecord, _ expected: [CheckedVersion], isCurrent: Bool,
+        _ indexed: Set<String>
     ) -> String? {
         guard let first = expected.first, let newest = expected.last else {
             return "the record is in the index but not on the chain"
@@ -114,7 +140,7 @@ struct IndexCheck {
             record.row.version == UInt64(row.version), record.row.locator == row.locator,
             record.row.isDeleted == row.deleted, record.row.lastUpdatedMs == row.lastUpdatedMs,
             newest.isOverlooked || record.row.subject == newest.patient,
-            record.row.access == newest.access,
+            newest.access.isStored(as: record.row.access, withTime: isCurrent),
             record.row.createdHeight == expected.first?.committed.height
         else { return "the index row differs from the newest version" }
         guard record.versions.count == expected.count else {
@@ -130,8 +156,12 @@ struct IndexCheck {
                 found.fhirId == record.row.fhirId, found.isDeleted == wanted.row.deleted
             else { return "the index row of version \(wanted.row.version) differs from the chain" }
         }
+        let used = record.packedEntries.filter { entry in
+            !entry.parameter.hasPrefix(CustomParameter.entryPrefix)
+                || indexed.contains(String(entry.parameter.prefix { $0 != ":" }))
+        }
         guard Set(record.packedEntries.compactMap(\.row)) == Set(record.entries),
-            digest(record.packedEntries) == newest.entries || !isCurrent
+            digest(used) == newest.entries || !isCurrent
         else { return "the search rows differ from the record's content" }
         return nil
     }

@@ -1,4 +1,5 @@
 import FHIR
+import FHIRSearch
 import LedgerCore
 import RecordStore
 import Vault
@@ -10,8 +11,13 @@ struct VersionCheck {
     private(set) var seen: [Identifier: [CheckedVersion]] = [:]
 
     private let contributors: [any IndexContributor.Type]
+    private let parameters: SearchParameters
 
-    init(expected: [Identifier: CommittedVersion], contributors: [any IndexContributor.Type]) {
+    init(
+        expected: [Identifier: CommittedVersion], contributors: [any IndexContributor.Type],
+        parameters: SearchParameters
+    ) {
+        self.parameters = parameters
         self.expected = expected
         self.contributors = contributors
     }
@@ -36,7 +42,8 @@ struct VersionCheck {
             }
             let content = version.content ?? []
             let indexed = try IndexedVersion(
-                sidecar: sidecar, content: content, locator: locator, contributors: contributors)
+                sidecar: sidecar, content: content, locator: locator, contributors: contributors,
+                parameters: parameters)
             let overlooked = try sidecar.overlookedPatient(in: content)
             seen[committed.record, default: []].append(
                 CheckedVersion(
@@ -65,7 +72,7 @@ struct CheckedVersion {
     let patient: Identifier?
     /// Whether the index alone says whom it is about.
     let isOverlooked: Bool
-    let access: [UInt8]
+    let access: AccessedData
     /// Digest over what searches find it by: kept instead of the entries, which are many.
     let entries: Digest
 
@@ -74,7 +81,7 @@ struct CheckedVersion {
         self.isOverlooked = isOverlooked
         row = indexed.row
         patient = indexed.patient
-        access = indexed.access.bytes
+        access = indexed.access
         entries = IndexCheck.digest(indexed.entries)
     }
 }

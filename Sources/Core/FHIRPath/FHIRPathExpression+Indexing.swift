@@ -1,0 +1,25 @@
+extension FHIRPathExpression {
+    /// The first function in it that needs a clock or a regular expression. It fails where results
+    /// must follow from the resource alone and in bounded time, as in an index.
+    package var unindexableFunction: String? { syntax.unindexableFunction }
+}
+
+extension Syntax {
+    fileprivate var unindexableFunction: String? {
+        let parts: [Syntax?]
+        switch form {
+        case .call(_, .model(let name), _) where [.now, .today, .timeOfDay].contains(name):
+            return name.rawValue
+        case .call(_, .text(let name), _)
+        where [.matches, .matchesFull, .replaceMatches].contains(name):
+            return name.rawValue
+        case .call(let input, _, let arguments): parts = [input] + arguments
+        case .member(let input, _), .typeOperation(let input, _, _): parts = [input]
+        case .indexer(let left, let right), .binary(_, let left, let right): parts = [left, right]
+        case .unary(_, let operand): parts = [operand]
+        case .union(let branches): parts = branches
+        case .literal, .this, .index, .total, .constant, .typeFilter: parts = []
+        }
+        return parts.compactMap { $0?.unindexableFunction }.first
+    }
+}

@@ -1,0 +1,148 @@
+import Foundation
+import GRDB
+package import LedgerCore
+
+/// A resource with its position in the order of creation.
+package struct PositionedRow: Sendable {
+    package let position: Int64
+    package let row: IndexRow
+}
+
+/// What was computed anew for a resource's newest version.
+package struct ReindexedRow: Sendable {
+    /// As it was before the version was read.
+    package let row: IndexRow
+    package var entries: [SearchEntry]
+    package var subject: Identifier?
+    package var access: [UInt8]
+
+    /// Subject and access data stay unless they are set.
+    package init(_ row: IndexRow, entries: [SearchEntry]) {
+        self.row = row
+        self.entries = entries
+        subject = row.subject
+        access = row.access
+    }
+}
+
+/// Replacing the search entries of existing resources while the index is in use.
+extension Index {
+    /// The version of the entries that this program writes.
+    package static var reading: Int64 { IndexSchema.reading }
+
+    /// The version that all entries have at least; 0 from before it was recorded.
+    package var storedReading: Int64 {
+        get throws { try number("SELECT value FROM meta WHERE key = 'reading'") }
+    }
+
+    /// The position of the newest resource; 0 in an empty index.
+    package var lastPosition: Int64 { get throws { try number("SELECT max(id) FROM resources") } }
+
+    private func number(_ sql: String) throws -> Int64 {
+        try look { try Int64.fetchOne($0, sql: sql) ?? 0 }
+    }
+
+    /// The first resources in a range of positions, deleted ones too.
+    ///
+    /// - Parameter types: `nil` for all.
+    package func rows(
+        at positions: ClosedRange<Int64>, types: Set<String>?, limit: Int
+    ) throws -> [PositionedRow] {
+        try read { db in
+            try positioned(
+                "NOT INDEXED WHERE r.id BETWEEN ? AND ? AND r.type IN (\(numbers(of: types, db)))",
+                [positions.lowerBound, positions.upperBound], limit: limit, db)
+        }
+    }
+
+    /// The first resources after a position that have a token without a system.
+    package func rows(
+        withToken code: String, of parameter: String, types: Set<String>?, after position: Int64,
+        limit: Int
+    ) throws -> [PositionedRow] {
+        try read { db in
+            let tokens = try tokens(of: parameter, types: types, db)
+            return try positioned(
+                "WHERE r.id IN (SELECT resource \(tokens) AND code = ? AND resource > ?)",
+                [code, position], limit: limit, db)
+        }
+    }
+
+    /// How many resources have a token without a system.
+    package func count(withToken code: String, of parameter: String) throws -> Int {
+        try read { db in
+            let tokens = try tokens(of: parameter, types: nil, db)
+            return try Int.fetchOne(
+                db, sql: "SELECT count(*) \(tokens) AND code = ?", arguments: [code]) ?? 0
+        }
+    }
+
+    /// All tokens without a system of one parameter, in the order of their resources' creation.
+    package func tokens(of parameter: String, type: String) throws -> [String] {
+        try read { db in
+            try String.fetchAll(
+                db,
+                sql: "SELECT code \(tokens(of: parameter, types: [type], db)) ORDER BY resource")
+        }
+    }
+
+    /// Replaces entries and stores the caller's progress in one transaction. A resource that was
+    /// written or erased since its row was read is left alone.
+    ///
+    /// - Parameter completesReading: whether all entries are of `Index.reading` after this.
+    package func reindex(
+        _ rows: [ReindexedRow], meta: (key: String, value: [UInt8]), completesReading: Bool = false
+    ) throws {
+        guard let writer else {
+            throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")
+        }
+        try IndexError.naming {
+            try writer.write { db in
+                let newest = try db.cachedStatement(sql: IndexRow.select + "WHERE r.record = ?")
+                let unchanged = try rows.filter { reindexed in
+                    let row = reindexed.row
+                    return try Row.fetchOne(newest, arguments: [Data(row.record.bytes)])
+                        .map { try IndexRow($0, type: row.type) } == row
+                }
+                var writer = try IndexWriter(db, names)
+                try writer.replace(unchanged)
+                let set = "INSERT OR REPLACE INTO meta (key, value) VALUES (?, ?)"
+                try db.execute(sql: set, arguments: ["app." + meta.key, Data(meta.value)])
+                if completesReading {
+                    try db.execute(sql: set, arguments: ["reading", IndexSchema.reading])
+                }
+            }
+        }
+    }
+
+    private func positioned(
+        _ condition: String, _ arguments: StatementArguments, limit: Int, _ db: Database
+    ) throws -> [PositionedRow] {
+        try Row.fetchAll(
+            db, sql: IndexRow.select + condition + " ORDER BY r.id LIMIT \(limit)",
+            arguments: arguments
+        ).map { row in
+            let type = try names.text(.type, row[IndexRow.typeColumn], db) ?? ""
+            return PositionedRow(
+                position: row[IndexRow.idColumn], row: try IndexRow(row, type: type))
+        }
+    }
+
+    private func tokens(of parameter: String, types: Set<String>?, _ db: Database) throws -> String
+    {
+        let parameter = try names.number(.parameter, parameter, db) ?? IndexNames.none
+        return """
+            FROM tokens WHERE type IN (\(try numbers(of: types, db)))
+                AND parameter = \(parameter) AND system = \(IndexNames.none)
+            """
+    }
+
+    /// The right side of an SQL `IN`.
+    private func numbers(of types: Set<String>?, _ db: Database) throws -> String {
+        guard let types else {
+            return "SELECT id FROM names WHERE kind = \(IndexNames.Kind.type.rawValue)"
+        }
+        return try types.compactMap { try names.number(.type, $0, db) }.map { String($0) }
+            .joined(separator: ", ")
+    }
+}

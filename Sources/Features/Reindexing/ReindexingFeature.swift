@@ -1,0 +1,31 @@
+import FHIRAPI
+package import FeatureKit
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import NodeSupport
+import RecordStore
+
+/// Online reindexing: after an upgrade, and for custom SearchParameters.
+package enum ReindexingFeature: NodeFeature {
+    package static func open(_ context: NodeContext) throws {
+        // Recovery may have stopped between a SearchParameter's block and its activation.
+        try context.records.index.loadCustomParameters()
+        context.services.add(Reindexer(context.records))
+    }
+}
+
+extension ReindexingFeature: EndpointProvider {
+    package static let endpoints: [Endpoint] = [
+        Endpoint(
+            .get, "/fhir/$reindex", name: "reindexStatus", permission: Permissions.operations,
+            documentation: APIOperation(
+                summary: "The progress of reindexing, and the state of custom search parameters.",
+                answers: [(200, [("application/fhir+json", APISchema.named("Resource"))])],
+                problems: [406], form: .outcome)
+        ) { handlers, _ in
+            Response.json(try handlers.node.reindexStatus.parameters.bytes, isFHIR: true)
+        }
+    ]
+}

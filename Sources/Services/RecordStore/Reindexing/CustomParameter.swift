@@ -1,0 +1,80 @@
+import FHIR
+import FHIRPath
+package import FHIRSearch
+import LedgerCore
+
+/// A search parameter that a SearchParameter resource of this member defines.
+package struct CustomParameter: Codable, Equatable, Sendable {
+    package let code: String
+    /// As the resource has it; `Resource` and `DomainResource` stand for many types.
+    package let base: [String]
+    let kind: String
+    let expression: String
+    let targets: [String]
+    let url: String?
+    /// What its entries are called in the index. It follows from all that determines them, so the
+    /// entries of an earlier definition never match.
+    package let entryName: String
+
+    /// How every entry name begins. No code of R4 and no mark does.
+    package static let entryPrefix = "custom/"
+
+    init(_ resource: JSONView) {
+        func texts(_ name: String) -> [String] {
+            Set(resource[name]?.elements.compactMap(\.string) ?? []).sorted()
+        }
+        code = resource["code"]?.string ?? ""
+        (base, targets) = (texts("base"), texts("target"))
+        kind = resource["type"]?.string ?? ""
+        expression = resource["expression"]?.string ?? ""
+        url = resource["url"]?.string
+        let parts = [code, kind, base.joined(separator: " "), targets.joined(separator: " ")]
+        let digest = Digest.sha256(Array((parts + [expression]).joined(separator: "\n").utf8))
+        entryName = CustomParameter.entryPrefix + digest.description.prefix(32)
+    }
+
+    /// The resource types that it applies to.
+    var types: Set<String> {
+        let all = Set(FHIRDefinitions.shared.resourceTypes)
+        if base.contains("Resource") { return all }
+        let named = all.intersection(base)
+        guard base.contains("DomainResource") else { return named }
+        return all.subtracting(["Binary", "Bundle", "Parameters"]).union(named)
+    }
+}
+
+extension ReindexState {
+    /// The custom parameters by which all records are indexed.
+    package var indexed: [CustomParameter] { custom.filter { job(for: $0) == nil } }
+
+    /// Those of R4 and `indexed`.
+    package var indexedParameters: SearchParameters {
+        var state = self
+        state.custom = indexed
+        return state.parameters()
+    }
+
+    /// What to index and search with in this state.
+    func parameters(inactive: [InactiveParameter] = []) -> SearchParameters {
+        var parameters = SearchParameters.standard
+        parameters.isComplete = upgrade == nil
+        for custom in custom {
+            // Where an upgrade refuses what was accepted before, loading the definitions says so.
+            guard let kind = SearchKind(rawValue: custom.kind),
+                let expression = try? FHIRPathExpression(custom.expression)
+            else { continue }
+            let parameter = SearchParameter(
+                code: custom.code, kind: kind, expression: expression, entryName: custom.entryName,
+                targets: custom.targets, url: custom.url)
+            for type in custom.types {
+                parameters.add(parameter, to: type, isIndexed: job(for: custom) == nil)
+            }
+        }
+        for refused in inactive {
+            for type in refused.types {
+                parameters.refuse(refused.code, of: type, because: refused.reason)
+            }
+        }
+        return parameters
+    }
+}
