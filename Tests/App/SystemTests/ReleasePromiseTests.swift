@@ -35,6 +35,7 @@ struct ReleasePromiseTests {
         for (server, records) in members {
             let client = try await server.client()
             try await expectRecords(records, at: client)
+            try await expectReindexing(of: records, at: client)
             #expect(try await client.get("/fhir/\(expected.erased)").status == 410)
             let body = Data(Sample.patient(family: "Later").utf8)
             let written = try await client.send("POST", "/fhir/Patient", body)
@@ -88,6 +89,22 @@ struct ReleasePromiseTests {
         #expect(Set(surface.routes).subtracting(routes) == [])
         _ = try await server.stop()
         withExtendedLifetime(fixture) {}
+    }
+
+    /// The release did not index `status`. The clinic has copies beside its own records.
+    private func expectReindexing(of records: [String: String], at client: HTTPClient) async throws
+    {
+        try await Network.eventually("reindexing ends") {
+            let status = try await client.get("/fhir/$reindex").text
+            return (status.contains("completed"), status)
+        }
+        let all = try await client.get("/fhir/Observation?_count=1000").object
+        let entries = try #require(all["entry"] as? [[String: Any]])
+        let final = entries.count {
+            ($0["resource"] as? [String: Any])?["status"] as? String == "final"
+        }
+        #expect(final >= records.keys.count { $0.hasPrefix("Observation/") })
+        #expect(try await client.count("Observation?status=final") == final)
     }
 
     /// Reads every record and compares its digest, which is defined by Python's JSON encoding.

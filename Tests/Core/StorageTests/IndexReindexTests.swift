@@ -1,0 +1,38 @@
+import LedgerCore
+import Testing
+
+@testable import SearchIndex
+
+@Suite struct IndexReindexTests {
+    @Test func whatWasWrittenSinceARowWasReadWins() throws {
+        let folder = TestFolder()
+        let index = try Index.open(in: folder)
+        var fixture = IndexFixture(seed: 7)
+        func named(_ name: String) -> [SearchEntry] { [SearchEntry("name", .string(name))] }
+        var batch = IndexBatch(appliedHeight: 1)
+        batch.versions = (0..<5).map { _ in fixture.version(of: nil) }
+        try index.apply(batch)
+        let read = try index.rows(at: 1...index.lastPosition, types: nil, limit: 10).map(\.row)
+        #expect(read.map(\.record) == batch.versions.map(\.record))
+
+        var (updated, deleted, relabelled) = (
+            batch.versions[1], batch.versions[2], batch.versions[3]
+        )
+        (updated.version, updated.method, updated.entries) = (2, .update, named("updated"))
+        (deleted.version, deleted.method, deleted.entries) = (2, .delete, [])
+        (relabelled.access, relabelled.entries) = ([9], named("relabelled"))
+        try index.add([updated, deleted, relabelled])
+        try index.erase([read[4].record])
+        try index.reindex(
+            read.map { ReindexedRow($0, entries: named("reindexed")) }, meta: ("progress", [1]))
+
+        #expect(
+            try read.map { try index.entries($0.record) }
+                == [named("reindexed"), named("updated"), [], named("relabelled"), []])
+        #expect(try index.resource(record: relabelled.record)?.access == [9])
+        #expect(try index.meta("progress") == [1])
+        let orphans = try index.forEachRecord { #expect($0.entries == $0.packedEntries) }
+        #expect(orphans == 0)
+        try index.close()
+    }
+}
