@@ -129,6 +129,7 @@ let features = [
     Feature("Directory", [.tests]),
     Feature("Erasure", [.tests]),
     Feature("FHIROperations", uses: ["FHIRPath"]),
+    Feature("Reindexing"),
     Feature("Releases", [.contract, .assets, .tests]),
     Feature("Terminology"),
     Feature("BreakGlass", [.assets, .tests]),

@@ -11,6 +11,7 @@ import KeyEscrow
 package import LedgerRuntime
 package import NodeSupport
 import Notifications
+import Reindexing
 import Releases
 import Sharing
 import Terminology
@@ -19,6 +20,7 @@ import Terminology
 package enum StandardFeatures {
     /// In the order in which they open. A feature comes after those whose services it uses.
     package static let all: [any Feature.Type] = [
+        ReindexingFeature.self,
         ErasureFeature.self,
         DirectoryFeature.self,
         ConsentFeature.self,

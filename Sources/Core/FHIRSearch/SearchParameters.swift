@@ -73,6 +73,8 @@ package struct SearchParameters: Sendable {
     /// `false` while the index holds only what releases up to 0.4.0 read out of records.
     package var isComplete = true
     private var custom: [String: [SearchParameter]] = [:]
+    /// By type and code, why a stored definition has no effect.
+    private(set) var refusals: [String: [String: String]] = [:]
 
     private static let definitions: [String: [SearchParameter]] = {
         let tables = SearchTables.shared
@@ -90,6 +92,14 @@ package struct SearchParameters: Sendable {
         parameter.isIndexed = isIndexed
         custom[type, default: []].append(parameter)
     }
+
+    /// Gives the reason that a search by a code is told, unless a parameter has that code.
+    package mutating func refuse(_ code: String, of type: String, because reason: String) {
+        refusals[type, default: [:]][code] = reason
+    }
+
+    /// Those that were added to a type.
+    package func customParameters(of type: String) -> [SearchParameter] { custom[type] ?? [] }
 
     /// All of a type, without `_text`, `_content`, `_list` and `_has`, which have no values.
     package func parameters(of type: String) -> [SearchParameter] {

@@ -40,6 +40,22 @@ struct IndexWriter {
         try set("applied_height", Int64(clamping: batch.appliedHeight))
     }
 
+    /// Gives resources other entries for the versions that they have.
+    mutating func replace(_ rows: [ReindexedRow]) throws {
+        for row in rows {
+            guard let stored = try stored(row.row.record) else { continue }
+            let entries = try pack(row.entries)
+            try run(
+                "UPDATE resources SET subject = ?, access = ?, entries = ? WHERE id = ?",
+                [
+                    row.subject.map { Data($0.bytes) }, Data(row.access),
+                    Data(PackedEntry.join(entries.map(\.bytes))), stored.id,
+                ])
+            try replaceRows(of: stored, with: entries)
+        }
+        for system in leftSystems { try removeUnused(system) }
+    }
+
     /// Searches without a system seek in each one that is listed.
     private func removeUnused(_ system: SIMD3<Int64>) throws {
         let key = "type = ? AND parameter = ? AND system = ?"

@@ -17,7 +17,7 @@ extension RecordReader {
     ) throws -> [VersionRow] {
         var query = IndexQuery(type: type, clauses: try clauses(patient), limit: limit + 1)
         // An index that an earlier program made does not know them.
-        if onlyActive, try records.index.isCurrent { query.clauses.append(EssentialMark.present) }
+        if onlyActive, try records.index.hasAllMarks { query.clauses.append(EssentialMark.present) }
         let found = try records.index.rows(query, in: scope)
         guard found.count > limit else { return try noted(found) }
         return try newest(ofPatient: patient, type: type, atMost: limit).reversed()

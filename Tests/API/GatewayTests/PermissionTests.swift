@@ -126,6 +126,7 @@ import Testing
         ("POST /fhir/Observation/$lastn", "pcr"),
         ("GET /fhir/{type}/{id}/$validate", "pcr"),
         ("POST /fhir/{type}/{id}/$validate", "pcr"),
+        ("GET /fhir/$reindex", "au"),
         ("GET /fhir/ValueSet/$expand", "pcr"),
         ("POST /fhir/ValueSet/$expand", "pcr"),
         ("GET /fhir/ValueSet/{id}/$expand", "pcr"),

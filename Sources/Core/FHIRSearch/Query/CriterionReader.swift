@@ -35,6 +35,9 @@ struct CriterionReader: Sendable {
         _ code: String, of type: String, name: String
     ) throws(SearchError) -> SearchParameter {
         guard let parameter = known.parameter(code, of: type) else {
+            if let reason = known.refusals[type]?[code] {
+                throw SearchError(.unknownParameter, name, reason)
+            }
             let codes = known.parameters(of: type).map(\.code).joined(separator: ", ")
             throw SearchError(
                 .unknownParameter, name, "not supported for \(type), which supports \(codes)")

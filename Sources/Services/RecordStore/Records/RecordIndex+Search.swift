@@ -19,9 +19,8 @@ extension RecordIndex {
         do {
             return try parse(parameters)
         } catch let error as SearchError {
-            throw NodeError(
-                error.reason == .notIndexed ? .unavailable : .badRequest, error.diagnostics,
-                issues: [error.issue])
+            guard error.reason != .notIndexed else { throw notIndexed(error) }
+            throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
         } catch let failure as QueryString.Failure {
             throw NodeError(.badRequest, failure.description)
         }

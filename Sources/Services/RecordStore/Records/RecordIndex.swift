@@ -5,7 +5,6 @@ import Identity
 package import LedgerCore
 package import NodeSupport
 package import SearchIndex
-import Synchronization
 package import struct LedgerCore.Digest
 
 /// The query index as the node uses it: rows of versions.
@@ -17,13 +16,10 @@ package final class RecordIndex: Sendable {
     /// What the ledger has and no index can.
     package let lost: LostVersions
     package let contributors: [any IndexContributor.Type]
-    private let knownParameters = Mutex(SearchParameters.standard)
+    let tracker: ReindexTracker
 
     /// What versions are indexed by, and searches may name.
-    package var parameters: SearchParameters {
-        get { knownParameters.withLock { $0 } }
-        set { knownParameters.withLock { $0 = newValue } }
-    }
+    package var parameters: SearchParameters { tracker.parameters }
 
     /// Opens it, made if absent.
     package init(
@@ -39,6 +35,7 @@ package final class RecordIndex: Sendable {
                 earlierRootKeys: identity.keys.earlierStorageRoots, secrets: directory.indexKey,
                 planning: planning)
         }
+        tracker = ReindexTracker(try RecordIndex.telling { [index] in try ReindexState(index) })
     }
 
     package func ask<Result>(_ body: (SearchIndex.Index) throws -> Result) throws -> Result {
@@ -75,9 +72,6 @@ package final class RecordIndex: Sendable {
 
     /// The height up to which every block is in the index.
     package var appliedHeight: UInt64? { get throws { try ask { try $0.appliedHeight } } }
-
-    /// Whether this version of the program made all of it.
-    package var isCurrent: Bool { get throws { try ask { try $0.isCurrent } } }
 
     /// Gives the space of the write-ahead log back whenever writes pause, until it is cancelled.
     package func tend() async {
@@ -139,7 +133,10 @@ package final class RecordIndex: Sendable {
     }
 
     /// Forgets records and everything that searches found them by.
-    package func erase(_ records: [Identifier]) throws { try ask { try $0.erase(records) } }
+    package func erase(_ records: [Identifier]) throws {
+        try ask { try $0.erase(records) }
+        try loadCustomParameters()
+    }
 
     /// All records of a patient, or those of a type, deleted ones too.
     package func records(ofSubject subject: Identifier, type: String? = nil) throws -> [VersionRow]
@@ -187,7 +184,10 @@ package final class RecordIndex: Sendable {
                 batch.versions.append(row(published, height: block.height))
             }
         }
-        try ask { try $0.apply(batch) }
+        try write(blocks.flatMap(\.versions).map(\.version), as: batch.versions) { index, rows in
+            batch.versions = rows
+            try index.apply(batch)
+        }
     }
 
     func row(_ published: PublishedVersion, height: UInt64) -> IndexableVersion {

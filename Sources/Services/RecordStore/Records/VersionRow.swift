@@ -42,6 +42,8 @@ package struct IndexedVersion: Sendable {
     package var access: AccessedData
     /// `Sidecar.awaited`.
     let awaited: [String]
+    /// Those by which `entries` were made.
+    let parameters: SearchParameters
 
     /// Reads from content and sidecar what the index holds of a version; also how the index is
     /// rebuilt.
@@ -60,6 +62,7 @@ package struct IndexedVersion: Sendable {
         access.sensitivity = sidecar.sensitivity
         access.judgedIn = sidecar.judgedIn
         awaited = sidecar.awaited
+        self.parameters = parameters
         let contributed = { [row] (resource: JSONView?) in
             contributors.flatMap {
                 $0.indexEntries(of: resource, row, isCopy: sidecar.origin != nil)
@@ -80,7 +83,7 @@ package struct IndexedVersion: Sendable {
             + people
         let more =
             FileMark.author(of: sidecar) + FileMark.names(in: served, sidecar)
-            + EssentialMark.entries(of: served)
+            + EssentialMark.entries(of: served) + ParameterDefinition.entries(of: served, sidecar)
         entries =
             SearchIndexer.entries(of: served, parameters: parameters) + marks + more
             + ContextMark.entries(of: served, sidecar) + SealedMark.entries(of: served)
