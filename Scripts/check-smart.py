@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Signs real applications in at a node, and has them read and write. Run by Scripts/check-smart.sh,
-which installs them.
+"""Signs real applications in at a node, and has them read, search and write. Run by
+Scripts/check-smart.sh, which installs them.
 
 usage: Scripts/check-smart.py CAIRN DATA URL
 """
@@ -23,7 +23,7 @@ from fhirclient.models.basic import Basic
 from fhirclient.models.codeableconcept import CodeableConcept
 from fhirclient.models.observation import Observation
 from fhirclient.models.patient import Patient
-from fhirclient.server import FHIRPermissionDeniedException
+from fhirclient.server import FHIRPermissionDeniedException, FHIRServer
 from fhirpy import SyncFHIRClient
 
 from browser import Browser, driver
@@ -172,12 +172,62 @@ def by_its_own_key(observation):
     check(not client.resources("Observation").fetch(), "and nothing of another type")
 
 
+def fhirclient_searches(token: str, patient: str, weights: list[str]) -> None:
+    """fhirclient follows next links, and resolves references from what a page includes."""
+    server = FHIRServer(None, f"{URL}/fhir")
+    server.session.headers["Authorization"] = f"Bearer {token}"
+    search = Observation.where({"subject": {"$type": "Patient", "family": "Brisanta"},
+                                "_sort": "-date", "_count": "2"}).include("subject")
+    pages = [[entry.resource.id for entry in page.entry] for page in search.perform_iter(server)]
+    newest = weights[::-1]
+    check(pages == [newest[first:first + 2] + [patient] for first in (0, 2, 4)],
+          "fhirclient pages through a sorted chain, and each page includes the patient")
+    search = Patient.where({"_id": patient}).include("subject", Observation, reverse=True)
+    check({one.id for one in search.perform_resources_iter(server)} == {patient, *weights},
+          "fhirclient includes in reverse")
+
+
+def fhirpy_searches_and_patches(token: str, patient: str, weights: list[str]) -> None:
+    """fhirpy does the same, and patches, which fhirclient has no call for."""
+    client = SyncFHIRClient(f"{URL}/fhir", authorization=f"Bearer {token}")
+    heavy = client.resources("Observation").search(patient__Patient__family="Brisanta",
+                                                   value_quantity__gt=70)
+    check([one.id for one in heavy.sort("date").limit(2).fetch_all()] == weights[1:],
+          "fhirpy pages through a sorted chain")
+    check(heavy.count() == 4, "fhirpy counts")
+    page = heavy.sort("date").limit(1).include("Observation", "subject").fetch_raw()
+    check([entry.resource.id for entry in page.entry] == [weights[1], patient], "fhirpy includes")
+    owners = client.resources("Patient").has("Observation", "patient", date="2024-01-05")
+    page = owners.revinclude("Observation", "subject").fetch_raw()
+    check({entry.resource.id for entry in page.entry} == {patient, *weights},
+          "fhirpy chains and includes in reverse")
+    owners.get().patch(gender="female")
+    check(client.resources("Patient").search(gender="female", family="Olmedo").get().id == patient,
+          "fhirpy patches")
+    client.resources("Observation").search(date="2024-01-01").patch(status="amended")
+    check(client.resources("Observation").search(status="amended").get().id == weights[0],
+          "fhirpy patches by a search")
+
+
+def searching() -> None:
+    """Both libraries search among one patient's five weights, which rise day by day."""
+    patient = store("Patient", name=[{"family": "Olmedo Brisanta"}])
+    weights = [store("Observation", status="final", code={"text": "weight"},
+                     subject={"reference": f"Patient/{patient}"},
+                     effectiveDateTime=f"2024-01-0{day + 1}", valueQuantity={"value": 70 + day})
+               for day in range(5)]
+    token = cairn("token")
+    fhirclient_searches(token, patient, weights)
+    fhirpy_searches_and_patches(token, patient, weights)
+
+
 def main():
     own, other = store("Patient"), store("Patient")
     observation = store("Observation", status="final", code={"text": "x"},
                         subject={"reference": f"Patient/{own}"})
     by_its_own_key(observation)
     through_the_browser(own, other)
+    searching()
 
 
 if __name__ == "__main__":

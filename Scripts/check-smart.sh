@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Lets real applications sign in at a running node of this machine: SMART's Python client (fhirclient) by
 # a browser and by its own key, and fhirpy. They must read what they were let, and nothing else.
+# Then both page, sort, chain and include, and fhirpy patches.
 #
 # usage: Scripts/check-smart.sh --prepare
 #        Scripts/check-smart.sh CAIRN DATA URL
