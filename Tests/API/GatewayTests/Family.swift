@@ -78,7 +78,9 @@ struct Family {
         {"resourceType":"Patient","id":"child","name":[{"family":"Leaf","given":["Ada"]}]}
 
         {"resourceType":"Patient","id":"parent","name":[{"family":"Leaf","given":["Quentin"]}],
-        "birthDate":"1985-11-02","identifier":[{"system":"urn:mrn","value":"Q-1"}]}
+        "birthDate":"1985-11-02","identifier":[{"system":"urn:mrn","value":"Q-1"}],
+        "managingOrganization":{"reference":"Organization/clinic"},"text":{"status":"generated",
+        "div":"<div xmlns='http://www.w3.org/1999/xhtml'>Quentin Leaf</div>"}}
 
         {"resourceType":"Observation","id":"child-sugar","status":"final",
         "code":{"coding":[{"system":"http://loinc.org","code":"4548-4"}]},
@@ -87,7 +89,7 @@ struct Family {
         {"resourceType":"Observation","id":"parent-sugar","status":"final",
         "code":{"coding":[{"system":"http://loinc.org","code":"4548-4"}]},
         "subject":{"reference":"Patient/parent"},"focus":[{"reference":"Patient/child"}],
-        "effectiveDateTime":"2021-06-11"}
+        "effectiveDateTime":"2021-06-11","valueQuantity":{"value":9.1}}
 
         {"resourceType":"Observation","id":"child-family","status":"final",
         "code":{"coding":[{"system":"http://loinc.org","code":"8670-2"}]},
@@ -98,6 +100,9 @@ struct Family {
 
         {"resourceType":"Task","id":"parent-task","status":"requested","intent":"order",
         "for":{"reference":"Patient/parent"}}
+
+        {"resourceType":"List","id":"parent-list","status":"current","mode":"working",
+        "subject":{"reference":"Patient/parent"},"entry":[{"item":{"reference":"Patient/child"}}]}
 
         {"resourceType":"Device","id":"parent-pump","patient":{"reference":"Patient/parent"}}
 
@@ -143,17 +148,39 @@ struct Probes {
     /// answer than who may not.
     private(set) var all: [(url: String, findsHidden: Bool)] = []
 
-    /// Ways of others' servers to more than one record: refused to everybody as yet. Whatever is
-    /// answered one day must answer the same with hidden records as without.
-    private static let notYet = [
-        "Patient?_has:Observation:patient:code=4548-4", "Patient/child/$everything",
-        "Patient/parent/$everything", "Observation?patient.birthdate=1985-11-02",
-        "Observation?subject:Patient.name=leaf", "Observation?_include=Observation:subject",
-        "Patient?_revinclude=Observation:focus", "Observation?_elements=code",
+    /// Searches that reach a hidden record through another one, count it, or sort by it.
+    private static let indirect = [
+        "Patient/child/$everything", "Patient/parent/$everything",
+        // Chains that end at a hidden record, or pass through one.
+        "Observation?focus:Patient.birthdate=1985-11-02", "Coverage?payor:Patient.given=quentin",
+        "Observation?focus:Patient.gender:not=male",
+        "Observation?focus:Patient.gender:missing=true",
+        "Coverage?payor.identifier=Q-1&_summary=count", "Observation?subject:Patient.name=leaf",
+        "Coverage?payor:Patient._has:Condition:patient:code:text=hiv",
+        "Patient?_has:Condition:patient:code=86406008",
+        "Patient?_id=child&_has:Observation:focus:code=4548-4",
+        "Patient?_has:Condition:subject:_id=child-virus&_total=accurate&_count=0",
+        "Patient?_has:Coverage:beneficiary:payor:Patient.given=quentin",
+        "Observation?_id=child-weight&patient._has:Condition:patient:recorded-date=2020",
+        "Patient?_id=child&_list=parent-list",
+        // Includes, also of what is visible behind something hidden.
+        "Observation?_id=child-family&_include=Observation:focus", "Coverage?_include=*",
+        "Patient?_id=child&_revinclude=Observation:focus", "Patient?_id=child&_revinclude=*",
+        "Organization?_id=clinic&_revinclude=Patient:organization",
+        "Coverage?_include=Coverage:payor&_include:iterate=Patient:organization",
+        "Patient?_id=child&_revinclude=Condition:patient&_elements=id",
+        "Observation?_sort=-date,code&_count=2", "Patient?_sort=-given&_count=1",
+        "Condition?patient=child&_sort=recorded-date&_total=accurate",
+        "Observation?code=4548-4&_total=estimate&_count=1", "Observation?_elements=code",
+        "Patient/child/Condition", "Patient/child/*", "Patient/child/*?_summary=count",
+        "Patient/parent/Observation", "Patient/parent/*", "Practitioner/somebody/CareTeam",
+        "?_type=Condition,Observation&patient=child", "?_id=parent,clinic", "?_content=quentin",
+        "Condition?_content=hiv", "Condition?_content=NOT%20asthma", "Patient?_text=quentin",
+        "Observation?code-value-quantity=4548-4$gt8", "Observation?value-quantity=gt8",
     ]
 
     init(_ entries: [Family.Entry]) throws {
-        all = Probes.notYet.map { ($0, false) }
+        all = Probes.indirect.map { ($0, true) }
         var seen = Set<String>()
         func add(_ url: String, _ findsHidden: Bool) {
             if seen.insert(url).inserted { all.append((url, findsHidden)) }

@@ -135,6 +135,7 @@ struct InferenceStage: Sendable {
 
     private static let pages = [
         "?_count=1", "?_count=1&_sort=_lastUpdated", "?_count=1&_sort=-_lastUpdated",
+        "?_count=1&_sort=code,-date&_include=Observation:focus",
     ]
 
     /// What the nurse is answered otherwise by one server than by the other: each question with
