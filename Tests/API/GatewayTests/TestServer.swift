@@ -8,6 +8,7 @@ import LedgerCore
 import LedgerRuntime
 import Logging
 import NodeSupport
+import SearchIndex
 import ServiceLifecycle
 import Synchronization
 import Testing
@@ -40,9 +41,10 @@ struct TestServer: Sendable {
     ///
     /// - Parameters:
     ///   - kept: the node's folder, which stays; `nil`: one that is removed.
+    ///   - planning: the thresholds by which the index chooses its query plans.
     ///   - prepare: fills the node's folder before it is opened.
     static func withStop<Result>(
-        in kept: URL? = nil,
+        in kept: URL? = nil, planning: IndexPlanning = IndexPlanning(),
         prepare: (DataDirectory) async throws -> Void = { _ in },
         _ body: (TestServer, _ stop: @Sendable @escaping () -> Void) async throws -> Result
     ) async throws -> Result {
@@ -55,6 +57,7 @@ struct TestServer: Sendable {
         var configuration = NodeConfiguration(directory: directory, reserveBytes: 1 << 20)
         // Reads make no blocks, so that tests see whether something was written.
         configuration.accessCommitMs = nil
+        configuration.indexPlanning = planning
         let node = try await CairnNode.open(configuration, clock: clock)
         let wallet = try WalletFile.read(directory.administratorWallet).unlock(passphrase: nil)
         let (ports, found) = AsyncStream<Int>.makeStream()
