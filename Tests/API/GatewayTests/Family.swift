@@ -1,6 +1,7 @@
 import FHIR
 import FHIRSearch
 import Foundation
+import SearchIndex
 import TestSupport
 
 /// Records of two people who turn up in each other's: one of them is hidden from a nurse. Modelled
@@ -178,6 +179,7 @@ struct Probes {
         "?_type=Condition,Observation&patient=child", "?_id=parent,clinic", "?_content=quentin",
         "Condition?_content=hiv", "Condition?_content=NOT%20asthma", "Patient?_text=quentin",
         "Observation?code-value-quantity=4548-4$gt8", "Observation?value-quantity=gt8",
+        "Patient?phonetic=kwentin,quenton",
     ]
 
     init(_ entries: [Family.Entry]) throws {
@@ -193,17 +195,25 @@ struct Probes {
                 "?_lastUpdated=ge2000-01-01", "?_id=\(parts[1])", "?_count=0",
             ] { add(parts[0] + query, true) }
             add("\(parts[0])?unheard-of=1", false)
+            add("\(parts[0])?_cursor=unusable", false)
             add("\(parts[0])/_history", true)
             for path in ["", "/_history", "/_history/1"] { add(entry.reference + path, true) }
             add(entry.reference + "/_history/9", false)
             let root = try JSONDocument(parsing: Array(entry.json.utf8)).root
             for found in SearchIndexer.entries(of: root) {
+                // Other entries serve modifiers, which `indirect` asks by.
+                guard let known = SearchParameters.standard.parameter(found.parameter, of: parts[0])
+                else { continue }
                 let parameter = "\(parts[0])?_count=3&\(found.parameter)"
-                for (modifier, value, findsHidden) in Probes.values(found.value) {
+                let isPlain =
+                    [.token, .string, .date, .reference].contains(known.kind)
+                    && known.code != "phonetic"
+                for (modifier, value, findsHidden) in isPlain ? Probes.values(found.value) : [] {
                     add("\(parameter)\(modifier)=\(value)", findsHidden)
                 }
                 add("\(parameter):missing=false", true)
                 add("\(parameter):missing=true", false)
+                add("\(parameter):missing=false&_cursor=unusable", false)
             }
         }
     }
@@ -220,10 +230,10 @@ struct Probes {
                 ("", whole, true), (":exact", whole, true),
                 (":contains", escaped(String(text.suffix(2))), true),
             ]
-        case .date(let low, _):
+        case .date(let low, _, _):
             return low == .min ? [] : [("", "ge" + FHIRTime.date(low), true)]
-        case .reference(let type, let id): return [("", "\(type)/\(id)", true)]
-        case .referenceURL: return []
+        case .reference(let type?, let id): return [("", "\(type)/\(id)", true)]
+        case .reference, .text, .group: return []
         }
     }
 

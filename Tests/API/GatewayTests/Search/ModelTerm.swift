@@ -147,7 +147,10 @@ extension Dice {
             case "le": return low <= asked
             case "sa": return low > asked
             case "eb": return high < asked
-            case "ap": return low * 10 <= asked * 11 && high * 10 >= asked * 9
+            case "ap":
+                // A tenth of the value, and never less than its precision.
+                let reach = max(asked / 10, half * own)
+                return low <= asked + reach && high >= asked - reach
             default: return isEqual
             }
         }

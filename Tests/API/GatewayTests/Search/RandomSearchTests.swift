@@ -15,13 +15,14 @@ import struct LedgerCore.Digest
 @Suite struct RandomSearchTests {
     /// Thresholds under which a small index takes the plans of a large one.
     enum Thresholds: CaseIterable {
-        case standard, walking, abandonedWalks
+        case standard, walking, abandonedWalks, nothingCollected
 
         var planning: IndexPlanning {
             var planning = IndexPlanning()
             guard self != .standard else { return planning }
             (planning.fewRows, planning.manyRows) = (1, 3)
             if self == .abandonedWalks { planning.walkMax = 2 }
+            if self == .nothingCollected { (planning.walkMax, planning.collectMax) = (2, 4) }
             return planning
         }
     }

@@ -70,6 +70,7 @@ import Testing
         "?_type=Patient,Observation&family=leaf",
         "Patient?organization.partof.partof.partof.partof.name=group",
         "Organization?" + String(repeating: "_has:Organization:partof:", count: 5) + "name=group",
+        "Patient?_revinclude=*" + String(repeating: ",*", count: 1_000),
         "Patient?_content=" + String(repeating: "(", count: 1_000) + "leaf",
     ])
     func whatCannotBeAnsweredIsRefused(_ search: String) async throws {
@@ -126,15 +127,19 @@ import Testing
         let server = try await loaded()
         let json = #"{"resourceType":"Patient","name":[{"family":"Leaf"}]}"#
         for (condition, status) in [
-            ("family=leaf", 200), ("organization.name=group", 200),
-            ("_has:Observation:patient:status=final,amended", 412),
+            ("family=leaf", 200), ("organization=group&gender:missing=true", 200),
+            ("family=leaf,stone", 412),
+            // A condition is also tested on what is not stored yet, so it follows no reference.
+            ("organization.name=group", 400),
+            // Without a criterion it would match everything.
+            ("_elements=id", 400), ("_include=Patient:link", 400), ("_contained=false", 400),
         ] {
             let answer = try await server.send(
                 "POST", "/fhir/Patient", json: json, headers: [("if-none-exist", condition)])
             #expect(answer.status == status, "\(condition): \(answer.text)")
         }
         let patched = try await server.patch(
-            "Observation?value-quantity=70&patient.family=leaf",
+            "Observation?value-quantity=70&status=final",
             #"{"op":"replace","path":"/status","value":"corrected"}"#)
         #expect(patched.json["id"] as? String == "weight", "\(patched.text)")
         // A conditional reference finds what the same transaction creates.

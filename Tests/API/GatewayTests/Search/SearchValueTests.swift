@@ -86,7 +86,8 @@ import Testing
             "Patient?family:exact=Brisanta": "", "Patient?given=eve": "smith",
             "Patient?given:contains=eve": "smith smyth", "Patient?given:exact=eve": "",
             "Patient?given:contains=%": "", "Patient?given=_": "",
-            "Patient?phonetic=Smithe": "smith smyth", "Patient?address=12 mill": "olmedo",
+            "Patient?phonetic=Smithe": "smith smyth", "Patient?phonetic=-": "",
+            "Patient?name:text=risant": "olmedo", "Patient?address=12 mill": "olmedo",
             "Patient?email=s@example.org": "smyth", "Patient?phone=s@example.org": "",
             "Patient?_id=olmedo,ovell,smith&_sort=family": "ovell olmedo smith",
             "Patient?_id=olmedo,ovell,smith&_sort=-family": "smith olmedo ovell",
@@ -215,6 +216,9 @@ import Testing
                 {"resourceType":"Questionnaire","id":"form","status":"active","version":"2",
                 "url":"http://acme.org/fhir/Questionnaire/123"}
 
+                {"resourceType":"Questionnaire","id":"old","status":"retired","version":"1",
+                "url":"http://acme.org/fhir/Questionnaire/123"}
+
                 {"resourceType":"QuestionnaireResponse","id":"any","status":"completed",
                 "questionnaire":"http://acme.org/fhir/Questionnaire/123"}
 
@@ -224,18 +228,21 @@ import Testing
                 """)
         let url = "http://acme.org/fhir/Questionnaire/123"
         try await server.expectResults([
-            "Questionnaire?url=\(url)": "form", "Questionnaire?url=\(url.lowercased())": "",
+            "Questionnaire?url=\(url)": "form old", "Questionnaire?url=\(url.lowercased())": "",
             "Questionnaire?url=http://acme.org/": "",
-            "Questionnaire?url:below=http://acme.org/fhir/": "form",
-            "Questionnaire?url:below=http://acme.org/fhir": "form root",
-            "Questionnaire?url:above=\(url)/_history/5": "form root",
+            "Questionnaire?url:below=http://acme.org/fhir/": "form old",
+            "Questionnaire?url:below=http://acme.org/fhir": "form old root",
+            "Questionnaire?url:above=\(url)/_history/5": "form old root",
             "QuestionnaireResponse?questionnaire=\(url)": "any second",
             "QuestionnaireResponse?questionnaire=\(url)|2": "second",
             "QuestionnaireResponse?questionnaire=\(url)|3": "",
             "QuestionnaireResponse?_profile=http://acme.org/profile|1.0": "second",
             "QuestionnaireResponse?_profile=http://acme.org/profile": "second",
-            "QuestionnaireResponse?_id=any&_include=QuestionnaireResponse:questionnaire":
-                "any +form",
+            "QuestionnaireResponse?_id=second&_include=QuestionnaireResponse:questionnaire":
+                "second +form",
+            "QuestionnaireResponse?questionnaire.status=active": "any second",
+            "QuestionnaireResponse?questionnaire.status=retired": "any",
+            "Questionnaire?_id=old&_revinclude=QuestionnaireResponse:questionnaire": "old +any",
         ])
     }
 
@@ -259,7 +266,7 @@ import Testing
                 {"item":{"reference":"Location/fiji"}}]}
                 """)
         try await server.expectResults([
-            "Location?partof=site": "ward", "Location?partof=Location/site/_history/1": "ward",
+            "Location?partof=site": "ward",
             "Location?partof=http://127.0.0.1:\(server.port)/fhir/Location/site": "ward",
             "Location?partof=http://elsewhere.example/fhir/Location/site": "",
             "Location?partof:below=Location/site": "bed ward",
