@@ -152,7 +152,6 @@ struct Probes {
 
     /// Searches that reach a hidden record through another one, count it, or sort by it.
     private static let indirect = [
-        "Patient/child/$everything", "Patient/parent/$everything",
         // Chains that end at a hidden record, or pass through one.
         "Observation?focus:Patient.birthdate=1985-11-02", "Coverage?payor:Patient.given=quentin",
         "Observation?focus:Patient.gender:not=male",
@@ -174,9 +173,6 @@ struct Probes {
         "Observation?_sort=-date,code&_count=2", "Patient?_sort=-given&_count=1",
         "Condition?patient=child&_sort=recorded-date&_total=accurate",
         "Observation?code=4548-4&_total=estimate&_count=1", "Observation?_elements=code",
-        "Patient/child/Condition", "Patient/child/*", "Patient/child/*?_summary=count",
-        "Patient/parent/Observation", "Patient/parent/*", "Practitioner/somebody/CareTeam",
-        "?_type=Condition,Observation&patient=child", "?_id=parent,clinic", "?_content=quentin",
         "Condition?_content=hiv", "Condition?_content=NOT%20asthma", "Patient?_text=quentin",
         "Observation?code-value-quantity=4548-4$gt8", "Observation?value-quantity=gt8",
         "Patient?phonetic=kwentin,quenton",

@@ -36,9 +36,9 @@ struct Question: Sendable {
         self.body = body
     }
 
-    /// All ways to records but searches (`Probes`), in the order in which they are asked: what
-    /// would destroy something if it were not hidden comes last.
-    static let all: [Question] = reads + operations + silent + writes
+    /// All ways to records but searches of one type (`Probes`), in the order in which they are
+    /// asked: what would destroy something if it were not hidden comes last.
+    static let all: [Question] = reads + operations + wideSearches + silent + writes
 
     /// A record of somebody of whom the nurse may know nothing.
     private static let sugar = "Observation/parent-sugar"
@@ -60,6 +60,19 @@ struct Question: Sendable {
         "Patient/child/$summary", "Observation/$lastn?patient=parent",
         "Observation/$lastn?patient=child,parent", "\(sugar)/$validate",
     ].flatMap { [Question("GET", "/fhir/\($0)"), Question("POST", "/fhir/\($0)")] }
+
+    /// Searches of compartments and of the system, each by GET and by POST.
+    private static let wideSearches: [Question] = [
+        ("/Patient/child/Condition", "_sort=recorded-date"), ("/Patient/child/*", "_count=100"),
+        ("/Patient/child/*", "_summary=count"), ("/Patient/parent/Observation", "_count=1"),
+        ("/Patient/parent/*", "_total=accurate"), ("/Practitioner/somebody/CareTeam", "_count=1"),
+        ("", "_type=Condition,Observation&patient=child"), ("", "_id=parent,clinic"),
+        ("", "_content=quentin"), ("", "_id=clinic&_revinclude=Patient:organization"),
+    ].flatMap { (path: String, query: String) in
+        var form = Question("POST", "/fhir\(path.replacing("/*", with: ""))/_search", body: query)
+        form.type = "application/x-www-form-urlencoded"
+        return [Question("GET", "/fhir\(path)?\(query)"), form]
+    }
 
     private static let paths: [String] = [
         "/fhir/\(sugar)", "/fhir/Binary", "/fhir/Binary/parent-scan",

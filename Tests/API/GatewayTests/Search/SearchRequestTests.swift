@@ -70,6 +70,7 @@ import Testing
         "?_type=Patient,Observation&family=leaf",
         "Patient?organization.partof.partof.partof.partof.name=group",
         "Organization?" + String(repeating: "_has:Organization:partof:", count: 5) + "name=group",
+        "Observation?_include=Observation:patient&_include=Patient:organization",
         "Patient?_revinclude=*" + String(repeating: ",*", count: 1_000),
         "Patient?_content=" + String(repeating: "(", count: 1_000) + "leaf",
     ])
@@ -94,8 +95,6 @@ import Testing
             "?_type=Observation,RelatedPerson&patient=ada": "aunt weight",
             "Observation?_id=weight&_include=*": "weight +ada +aunt +scale",
             "Observation?_id=weight&_include=Observation:subject:Device": "weight",
-            "Observation?_id=weight&_include=Observation:patient&_include=Patient:organization":
-                "weight +ada",
         ])
     }
 

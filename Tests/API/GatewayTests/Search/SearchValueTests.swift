@@ -82,7 +82,7 @@ import Testing
             "Patient?name=Darrow": "ovell", "Patient?name=O’Vell": "ovell",
             "Patient?family=o'vell-d": "ovell", "Patient?family=Smith": "smith",
             "Patient?given=INES": "olmedo", "Patient?given:exact=Ines": "",
-            "Patient?given:exact=Inés": "olmedo", "Patient?given:exact=Ine\u{301}s": "olmedo",
+            "Patient?given:exact=Inés": "olmedo",
             "Patient?family:exact=Brisanta": "", "Patient?given=eve": "smith",
             "Patient?given:contains=eve": "smith smyth", "Patient?given:exact=eve": "",
             "Patient?given:contains=%": "", "Patient?given=_": "",

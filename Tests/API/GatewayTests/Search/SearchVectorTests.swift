@@ -45,7 +45,8 @@ import Testing
             let code = try #require(definition["code"]?.string)
             guard !["_query", "_filter"].contains(code) else { continue }
             let value = code == "_id" ? "a" : sample(definition)
-            for base in definition.items("base").compactMap(\.string) {
+            // Subscriptions are not records: their own route lists them, outside the index.
+            for base in definition.items("base").compactMap(\.string) where base != "Subscription" {
                 let types = base.hasSuffix("Resource") ? ["Patient", "Medication", "Task"] : [base]
                 searches += types.map { "\($0)?\(code)=\(value)" }
             }
