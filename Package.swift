@@ -186,7 +186,7 @@ let services: [Target] = [
     target(
         .services, "NodeSupport",
         ["FHIR", "Identity", "Ordering", "S3Backend", "StandardContracts"]),
-    target(.services, "LedgerRuntime", ["ChainStore", "NodeSupport"]),
+    target(.services, "LedgerRuntime", ["ChainStore", "NodeSupport", "SearchIndex"]),
     target(.services, "Replication", ["LedgerRuntime"]),
     target(.services, "RecordStore", ["FHIRSearch", "Replication", "VaultSharing"]),
     target(.services, "AccessAudit", ["RecordStore"]),

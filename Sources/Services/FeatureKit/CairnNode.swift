@@ -131,7 +131,8 @@ package final class CairnNode: Sendable {
         vault = try CairnNode.vault(storage, configuration, identity)
         hosted = try CairnNode.hosted(configuration)
         index = try RecordIndex(
-            directory, identity, contributors: features.all((any IndexContributor.Type).self))
+            directory, identity, contributors: features.all((any IndexContributor.Type).self),
+            planning: configuration.indexPlanning)
         tokens = try ProvidersFile.allowedTokenHolder(directory, among: storage).map {
             [index] in TokenIndex($0, index, clock: clock)
         }

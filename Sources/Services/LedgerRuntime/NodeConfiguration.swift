@@ -1,5 +1,6 @@
 package import LedgerCore
 package import NodeSupport
+package import SearchIndex
 
 /// What a node is told at its start. Everything else is in its data directory.
 package struct NodeConfiguration: Sendable {
@@ -34,6 +35,8 @@ package struct NodeConfiguration: Sendable {
     package var accessCommitMs: UInt64? = 1_000
     /// How nodes are reached that keep fragments for this one.
     package var fragmentPeers: FragmentPeers?
+    /// The thresholds by which the index chooses its query plans.
+    package var indexPlanning = IndexPlanning()
 
     package init(
         directory: DataDirectory, founding: FoundingPlan = FoundingPlan(),

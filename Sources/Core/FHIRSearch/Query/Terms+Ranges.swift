@@ -81,7 +81,7 @@ extension Terms {
         }
     }
 
-    /// `near=latitude|longitude|distance|unit`: the square around the circle.
+    /// `near=latitude|longitude|distance|unit`.
     func positions(_ entry: String) throws(SearchError) -> [IndexClause] {
         try fields.map { parts throws(SearchError) in
             let parts = parts + Array(repeating: "", count: max(0, 4 - parts.count))
@@ -94,19 +94,31 @@ extension Terms {
             else {
                 throw malformed("expected latitude|longitude|distance|unit, such as 52.5|13.4|5|km")
             }
-            let north = unit.canonical(distance) / 1_000 / Self.kilometresPerDegree
-            let east = abs(latitude) + north >= 90 ? 360 : north / cos(latitude * .pi / 180)
-            func within(_ reach: Double, of middle: Double) -> DateMatch {
-                DateMatch(.equal, lowMs: (middle - reach).ordinal, highMs: (middle + reach).ordinal)
-            }
-            let square = IndexClause.all([
-                .date(parameter: "latitude", anyOf: [within(north, of: latitude)]),
-                .date(
-                    parameter: "longitude",
-                    anyOf: [-360, 0, 360].map { within(east, of: longitude + $0) }),
-            ])
-            return .group(parameter: entry, square)
+            let degrees = min(180, unit.canonical(distance) / 1_000 / Self.kilometresPerDegree)
+            return .group(parameter: entry, Self.circle(latitude, longitude, radius: degrees))
         }
+    }
+
+    /// Bands of latitude that cover a circle, all in degrees, each as wide as the haversine formula
+    /// allows within it. They reach at most 3 % beyond the radius.
+    private static func circle(_ latitude: Double, _ longitude: Double, radius: Double) -> IndexClause {
+        func haversine(_ degrees: Double) -> Double { pow(sin(degrees * .pi / 360), 2) }
+        func cosine(_ degrees: Double) -> Double { cos(min(abs(degrees), 90) * .pi / 180) }
+        func between(_ low: Double, _ high: Double) -> DateMatch {
+            DateMatch(.equal, lowMs: low.ordinal, highMs: high.ordinal)
+        }
+        let bands = (-32..<32).map { band in
+            let (south, north) = (radius * Double(band) / 32, radius * Double(band + 1) / 32)
+            let rest = haversine(radius) - min(haversine(south), haversine(north))
+            let scale = cosine(latitude) * min(cosine(latitude + south), cosine(latitude + north))
+            let east = asin(min(1, max(0, rest / scale)).squareRoot()) * 360 / .pi
+            let longitudes = [-360.0, 0, 360].map { between(longitude + $0 - east, longitude + $0 + east) }
+            return IndexClause.all([
+                .date(parameter: "latitude", anyOf: [between(latitude + south, latitude + north)]),
+                .date(parameter: "longitude", anyOf: longitudes),
+            ])
+        }
+        return .any(bands)
     }
 
     /// What a number in a search covers: equality goes by its precision, order by its exact value.

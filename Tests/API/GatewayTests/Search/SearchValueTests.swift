@@ -279,12 +279,9 @@ import Testing
             "Location?_id=ward&_include=*&_revinclude=*": "ward +bed +site",
             "Location?near=52.52|13.4|1|km": "site", "Location?near=52.52|13.4|1.2|km": "site ward",
             "Location?near=52.52|13.4|1|[mi_i]": "site ward",
-            "Location?near=-16.8|-179.99|5|km": "fiji",
+            "Location?near=-16.8|-179.99|5|km": "fiji", "Location?near=52.512|13.387|1|km": "",
             "Location?_list=round": "bed fiji", "Location?_list=absent": "",
         ])
-        await withKnownIssue("near searches the square around the circle") {
-            try await server.expectResults(["Location?near=52.512|13.387|1|km": ""])
-        }
     }
 
     @Test func textIsFoundByItsWords() async throws {
