@@ -1,22 +1,36 @@
 import AccessPolicy
-import HTTPKit
+package import FHIR
+package import HTTPKit
 import Hummingbird
+import NodeSupport
 
 /// GET of a resource, and of one version of it.
 extension Handlers {
     func read(_ call: Call) async throws -> Response {
         try call.body.requireNone()
-        try call.fhirParameters().requireOnly([])
+        let subset = try call.fhirParameters().subsetOfRead()
         let stored = try await reader(call).read(
             type: try call.resourceType(), id: try call.resourceID())
-        return try ResourceResponse.version(stored, call)
+        return try ResourceResponse.version(stored, call, subset: subset)
     }
 
     func vread(_ call: Call) async throws -> Response {
         try call.body.requireNone()
-        try call.fhirParameters().requireOnly([])
+        let subset = try call.fhirParameters().subsetOfRead()
         let stored = try await reader(call).read(
             type: try call.resourceType(), id: try call.resourceID(), version: call.argument(2))
-        return try ResourceResponse.version(stored, call)
+        return try ResourceResponse.version(stored, call, subset: subset)
+    }
+}
+
+extension FHIRParameters {
+    /// What `_summary` and `_elements` ask for. Refuses any other parameter.
+    package func subsetOfRead() throws -> ResourceSubset? {
+        try requireOnly(ResourceSubset.parameterNames)
+        do {
+            return try ResourceSubset.requested(by: rest)
+        } catch {
+            throw NodeError(.badRequest, error.diagnostics, issues: [error])
+        }
     }
 }

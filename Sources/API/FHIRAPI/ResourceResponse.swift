@@ -1,5 +1,5 @@
 import Contracts
-import FHIR
+package import FHIR
 import HTTPKit
 import HTTPTypes
 import Hummingbird
@@ -28,25 +28,32 @@ package enum ResourceResponse {
         return response
     }
 
-    static func version(_ stored: StoredVersion, _ call: Call) throws -> Response {
-        marked(try answer(stored, call), stored.sidecar)
+    static func version(
+        _ stored: StoredVersion, _ call: Call, subset: ResourceSubset? = nil
+    ) throws -> Response {
+        marked(try answer(stored.row, call) { try json(stored, subset: subset) }, stored.sidecar)
     }
 
-    private static func answer(_ stored: StoredVersion, _ call: Call) throws -> Response {
-        let headers = headers(stored.row)
-        if Conditions.isUnchanged(stored.row, call) {
+    /// The JSON of a version, or 304 where the client has that version.
+    static func answer(
+        _ row: VersionRow, _ call: Call, json: () throws -> [UInt8]
+    ) rethrows -> Response {
+        let headers = headers(row)
+        if Conditions.isUnchanged(row, call) {
             return Response.empty(.notModified, headers: headers)
         }
-        return Response.json(try json(stored), isFHIR: true, headers: headers)
+        return Response.json(try json(), isFHIR: true, headers: headers)
     }
 
     /// The resource as FHIR JSON. A raw file shows as a Binary without its data: that comes by
     /// itself.
-    package static func json(_ stored: StoredVersion) throws -> [UInt8] {
-        guard stored.sidecar.form == .fhirJSON else {
-            return BinaryResource.summary(stored.row, stored.sidecar)
-        }
-        return try stored.served()
+    package static func json(
+        _ stored: StoredVersion, subset: ResourceSubset? = nil
+    ) throws -> [UInt8] {
+        let whole =
+            stored.sidecar.form == .fhirJSON
+            ? try stored.served() : BinaryResource.summary(stored.row, stored.sidecar)
+        return try subset?.apply(to: whole) ?? whole
     }
 
     static func location(_ row: VersionRow) -> String {
