@@ -6,7 +6,10 @@ package struct SearchPages {
     let isBundle: Bool
     private var total: String?
     private var entries: [[UInt8]] = []
+    /// Matches, without included resources.
     private var shown = 0
+    /// The URLs of included resources, which several pages may repeat.
+    private var included: Set<String> = []
     /// What the server says of the search itself.
     private var warnings: [String] = []
     /// The first page's.
@@ -27,6 +30,10 @@ package struct SearchPages {
             ownLinks = own.map { Array($0.rawBytes) }
         }
         for entry in bundle["entry"]?.elementsOrSelf.map({ $0 }) ?? [] {
+            let isIncluded = entry["search"]?["mode"]?.isString("include") == true
+            if isIncluded, let url = entry["fullUrl"]?.string, !included.insert(url).inserted {
+                continue
+            }
             if isBundle {
                 entries.append(Array(entry.rawBytes))
             } else if entry["search"]?["mode"]?.isString("outcome") == true {
@@ -34,11 +41,12 @@ package struct SearchPages {
                 for text in issues.compactMap({ $0["diagnostics"]?.string })
                 where !warnings.contains(text) { warnings.append(text) }
             } else if let resource = entry["resource"] {
-                Output.line(ResourceLine.text(resource))
-                shown += 1
+                Output.line((isIncluded ? "  " : "") + ResourceLine.text(resource))
+                if !isIncluded { shown += 1 }
             }
         }
-        if !isBundle, bundle["entry"] == nil, let total, total != "0" {
+        let isCount = own.contains { $0["url"]?.string?.firstRange(of: "_summary=count") != nil }
+        if !isBundle, bundle["entry"] == nil, let total, total != "0" || isCount {
             Output.line("\(total) found")
         }
     }

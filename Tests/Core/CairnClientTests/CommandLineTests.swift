@@ -242,8 +242,10 @@ extension String {
     }
 
     @Test func whatASearchLeavesOutIsSaid() throws {
-        let first =
-            #"{"link":[{"relation":"next","url":"u"}],"total":9,"entry":[{"resource":{"id":"1"}}]}"#
+        let first = """
+            {"link":[{"relation":"next","url":"u"}],"total":9,"entry":[{"resource":{"id":"1"}},
+            {"resource":{"id":"2"},"search":{"mode":"include"}}]}
+            """
         var pages = SearchPages(isBundle: false)
         pages.add(try JSONDocument(parsing: first).root)
         #expect(pages.note == "1 of 9 shown; --all shows the rest")
