@@ -6,6 +6,25 @@ import Testing
 
 /// Whom records can be given to, over HTTP.
 @Suite(.serialized, .sharedServer) struct DirectoryRouteTests {
+    @Test func includesIterateAndElementsApplyToMatches() async throws {
+        let server = try SharedServer.server
+        let nurse = try await server.enrol(WalletKey.generate(), roles: [.nurse])
+        let found = try await server.send(
+            "GET",
+            "/directory/Practitioner?_id=\(nurse)&_revinclude=PractitionerRole:practitioner"
+                + "&_include:iterate=*&_elements=id&unknown=1",
+            headers: [("prefer", "handling=lenient")])
+        let resources = found.bundleEntries.compactMap { $0["resource"] as? [String: Any] }
+        #expect(
+            resources.map { $0["resourceType"] as? String } == [
+                "Practitioner", "PractitionerRole", "Organization", "Endpoint",
+            ], "\(found.text)")
+        #expect(resources.map { $0["identifier"] != nil } == [false, true, true, true])
+        #expect(!found.text.contains("unknown=1"))
+        let text = try await server.send("GET", "/directory/Practitioner/\(nurse)?_summary=text")
+        #expect(text.json.keys.sorted() == ["id", "meta", "resourceType"])
+    }
+
     @Test func patientsFindWhoWorksHereAndNoPatients() async throws {
         let server = try SharedServer.server
         let (own, nurse) = (WalletKey.generate(), WalletKey.generate())
@@ -45,7 +64,7 @@ import Testing
             "GET", "/directory/Organization?_sort=_id&_lastUpdated=ge\(time)", as: .wallet(own))
         #expect(places.json["total"] as? Int != 0 && since.json["total"] as? Int == 0)
         for (path, status) in [
-            ("Practitioner/\(patient)", 404), ("Patient", 404), ("Organization?_sort=name", 400),
+            ("Practitioner/\(patient)", 404), ("Patient", 404), ("Organization?_sort=none", 400),
             ("Organization?_lastUpdated=soon", 400), ("Organization?_sort=_id&_sort=_id", 400),
             ("Organization/x?name=y", 400),
             ("Practitioner?_include=Organization:endpoint", 400), ("Endpoint?a.name=x", 400),

@@ -14,6 +14,18 @@ extension ApplicationTests {
         return .token(try #require(answer.json["access_token"] as? String, "\(answer.text)"))
     }
 
+    @Test(arguments: [("", 1), (" user/Endpoint.read", 2)])
+    func directorySearchesReachOnlyTypesInTheScope(more: String, entries: Int) async throws {
+        let stage = try await Stage.make()
+        let token = try await token(stage, "launch user/Organization.read" + more)
+        let found = try await stage.server.send(
+            "GET", "/directory/Organization?_include=*", as: token)
+        #expect(found.bundleEntries.count == entries, "\(found.text)")
+        let chained = try await stage.server.send(
+            "GET", "/directory/Organization?endpoint.status=active", as: token)
+        #expect(chained.json["total"] as? Int == entries - 1, "\(chained.text)")
+    }
+
     /// A patch reads and updates, and a condition searches.
     @Test(arguments: [
         ("u", 404, 403), ("rs", 403, 403), ("ru", 200, 403), ("rus", 200, 200),

@@ -37,6 +37,29 @@ import Testing
         #expect(xml.text.contains("<gender ") && !xml.text.contains("birthDate"), "\(xml.text)")
     }
 
+    @Test(arguments: [
+        ("_elements=gender", [["gender"], ["address", "name"]]),
+        ("_summary=true", [["birthDate", "gender", "managingOrganization"], ["name"]]),
+    ])
+    func elementsApplyToMatchesAndSummariesAlsoToIncludes(
+        parameter: String, expected: [[String]]
+    ) async throws {
+        let server = try SharedServer.server
+        try await server.put("Organization/o", #","name":"O","address":[{"city":"C"}]"#)
+        try await server.put(
+            "Patient/found",
+            Self.patient + #","managingOrganization":{"reference":"Organization/o"}"#)
+        let path = "Patient?_id=found&_include=Patient:organization&\(parameter)"
+        let batch = try await server.bundle("batch", [("GET \(path)", nil)])
+        for bundle in [
+            try await server.send("GET", "/fhir/\(path)").json,
+            batch.bundleEntries.first?["resource"] as? [String: Any] ?? [:],
+        ] {
+            let entries = bundle["entry"] as? [[String: Any]] ?? []
+            #expect(entries.map { members($0["resource"]) } == expected)
+        }
+    }
+
     @Test func theSummaryOfABinaryHasNoData() async throws {
         let server = try SharedServer.server
         try await server.put("Binary/resource", #","contentType":"text/plain","data":"AQ==""#)

@@ -35,9 +35,7 @@ struct CareTeamTests {
         address: String = "https://hospital.example/fhir"
     ) async throws -> CareDirectory.Page {
         try await hospital.node.access.careDirectory.search(
-            try LinkedQuery(
-                type: type, parameters: try QueryString.pairs(query), links: CareDirectory.links),
-            address: address)
+            try SearchQuery(type: type, parameters: try QueryString.pairs(query)), address: address)
     }
 
     /// What the directory has of a type.
@@ -370,6 +368,12 @@ struct CareTeamTests {
             ("Organization", "name:exact=Nowhere", []),
             ("Organization", "type=member&_id=\(member)", ["\(member)"]),
             ("Organization", "partof.name=x", []),
+            ("Practitioner", "_has:PractitionerRole:practitioner:role=nurse", nurses),
+            ("Endpoint", "organization._has:PractitionerRole:organization:role=nurse", ["\(node)"]),
+            ("Endpoint", "organization._has:PractitionerRole:organization:role=none", []),
+            ("Practitioner", "_id=\(other),\(named)&_sort=family", ["\(named)", "\(other)"]),
+            ("Practitioner", "_id=\(other),\(named)&_sort=-family", ["\(named)", "\(other)"]),
+            ("PractitionerRole", "role=nurse&_sort=active,-_id", nurses.reversed()),
             ("Organization", "endpoint.payload-type=any&_id=\(member)", ["\(member)"]),
             ("Endpoint", "organization=\(member)&status=active", ["\(node)"]),
             ("Endpoint", "payload-type=any&organization=\(member)", ["\(node)"]),
@@ -377,15 +381,10 @@ struct CareTeamTests {
         for (type, query, expected) in cases {
             #expect(try await found(type, query, at: hospital) == expected, "\(type)?\(query)")
         }
-        let page = try await hospital.node.access.careDirectory.search(
-            try LinkedQuery(
-                type: "PractitionerRole", parameters: [("_count", "1")], links: []), address: "")
+        let page = try await page("PractitionerRole", "_count=1", at: hospital)
         let next = try #require(page.nextCursor)
         let rest = try await found("PractitionerRole", "", at: hospital).filter { $0 > next }
-        let second = try await hospital.node.access.careDirectory.search(
-            try LinkedQuery(
-                type: "PractitionerRole", parameters: [("_cursor", next)], links: []),
-            address: "")
+        let second = try await Self.page("PractitionerRole", "_cursor=\(next)", at: hospital)
         #expect(second.entries.map(\.id) == rest && !rest.isEmpty)
     }
 }

@@ -43,6 +43,11 @@ package enum ResourceSubset: Sendable, Equatable {
         }
     }
 
+    /// The same for a resource in a searchset: `_elements` applies to matches only.
+    package init?(summary: String?, elements: [String]?, mode: BundleWriter.SearchMode) {
+        self.init(summary: summary, elements: mode == .match ? elements : nil)
+    }
+
     /// The subset that the decoded query of a read asks for; `nil` for the whole resource.
     /// Other parameters, and empty ones, are ignored.
     package static func requested(

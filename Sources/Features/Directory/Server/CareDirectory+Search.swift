@@ -8,52 +8,26 @@ import SearchIndex
 import Synchronization
 
 extension CareDirectory {
-    /// References between its entries, which searches can follow.
-    package static let links = [
-        LinkedQuery.Link("CareTeam", "participant", to: "Practitioner"),
-        LinkedQuery.Link("Endpoint", "organization", to: "Organization"),
-        LinkedQuery.Link("Organization", "endpoint", to: "Endpoint"),
-        LinkedQuery.Link("Organization", "partof", to: "Organization"),
-        LinkedQuery.Link("PractitionerRole", "organization", to: "Organization"),
-        LinkedQuery.Link("PractitionerRole", "practitioner", to: "Practitioner"),
-    ]
-
     /// An entry with what it is found by.
     struct Indexed: Sendable {
         let entry: Entry
         let values: [SearchEntry]
-        /// Since when it says what it says, as FHIR writes it.
-        private let changed: String
 
+        /// - Parameter changedMs: since when it says what it says.
         init(_ entry: DirectoryWriter, changedMs: UInt64) throws {
             let timeMs = Int64(clamping: changedMs)
-            changed = Instant.format(timeMs)
-            self.entry = entry.finish(changed: changed)
-            let id = SearchEntry(
-                "_id", .token(system: nil, code: self.entry.id))
-            let time = SearchEntry(
-                "_lastUpdated", .date(lowMs: timeMs, highMs: timeMs))
-            values =
-                SearchIndexer.entries(of: try JSONDocument(parsing: self.entry.json).root)
-                + [id, time]
+            self.entry = entry.finish(changed: Instant.format(timeMs))
+            values = SearchIndexer.entries(
+                of: try JSONDocument(parsing: self.entry.json).root, id: self.entry.id,
+                timeMs: timeMs)
         }
 
-        /// The ids to which a link leads.
-        func ids(by link: LinkedQuery.Link) -> Set<String> {
-            Set(
-                values.compactMap { found in
-                    guard found.parameter == link.parameter,
-                        case .reference(link.target?, let id) = found.value
-                    else { return nil }
-                    return id
-                })
-        }
-
-        /// Where it stands in an answer: texts that are in its order, each there once.
-        func place(in order: LinkedQuery.Order?) -> String {
-            switch order {
-            case nil, .id: entry.id
-            case .oldestFirst, .newestFirst: changed + entry.id
+        /// What a reference parameter names, as `Type/id`.
+        func references(_ parameter: String) -> [String] {
+            values.compactMap { found in
+                guard found.parameter == parameter, case .reference(let type?, let id) = found.value
+                else { return nil }
+                return "\(type)/\(id)"
             }
         }
     }
@@ -106,48 +80,29 @@ extension CareDirectory {
         return (made, listings.times.answerMs)
     }
 
-    /// Finds what matches.
+    /// Finds what matches. Entries that sort alike are in the order of their ids.
     ///
-    /// - Parameter address: the FHIR base of this node, as who asks reaches it.
-    package func search(_ asked: LinkedQuery, address: String) async throws -> Page {
-        let query = asked.query
+    /// - Parameters:
+    ///   - address: the FHIR base of this node, as who asks reaches it.
+    ///   - readable: the types that chains and includes may reach.
+    package func search(
+        _ query: SearchQuery, address: String, readable: [String] = CareDirectory.types
+    ) async throws -> Page {
         // The answer's time is that of the first look: what changes meanwhile comes after it.
         let (all, timeMs) = try await indexed(query.type, address)
-        var found = all.filter { one in query.matches(one.values) }
-        // Each kind once, however many conditions there are.
-        var targets: [String: [Indexed]] = [:]
-        for type in Set(asked.chained.map(\.link.target)) {
-            targets[type] = try await indexed(type, address).entries
+        var search = DirectorySearch(loaded: [query.type: all], readable: readable) {
+            try await indexed($0, address).entries
         }
-        for (link, criterion) in asked.chained {
-            let ids = Set(
-                (targets[link.target] ?? []).filter { criterion.clause.holds(for: $0.values) }
-                    .map(\.entry.id))
-            found.removeAll { $0.ids(by: link).isDisjoint(with: ids) }
-        }
-        let rest = CareDirectory.sorted(found, asked.order, after: query.cursor)
+        let found = try await search.matches(query.type, .all(query.criteria.map(\.clause)))
+        let rest =
+            found.map { (place: Hex.encode(query.sort.key(of: $0.values)) + $0.entry.id, one: $0) }
+            .filter { $0.place > query.cursor ?? "" }
+            .sorted { $0.place < $1.place }
         let shown = rest.prefix(query.isCountOnly ? 0 : query.count)
-        var included = [Entry]()
-        for link in asked.included {
-            let ids = Set(shown.flatMap { $0.one.ids(by: link) })
-            included += try await indexed(link.target, address).entries.map(\.entry)
-                .filter { ids.contains($0.id) }
-        }
+        let included = try await search.included(query.includes, with: shown.map(\.one))
         return Page(
-            entries: shown.map(\.one.entry), included: included,
-            total: query.total == "none" ? nil : found.count,
+            entries: shown.map(\.one.entry), included: included.map(\.entry),
+            total: query.total == "none" && !query.isCountOnly ? nil : found.count,
             nextCursor: shown.count < rest.count ? shown.last?.place : nil, timeMs: timeMs)
-    }
-
-    /// What follows a place, each with its own.
-    private static func sorted(
-        _ found: [Indexed], _ order: LinkedQuery.Order?, after cursor: String?
-    ) -> [(place: String, one: Indexed)] {
-        let isDown = order == .newestFirst
-        return found.map { (place: $0.place(in: order), one: $0) }
-            .filter { entry in
-                cursor.map { isDown ? entry.place < $0 : entry.place > $0 } ?? true
-            }
-            .sorted { isDown ? $0.place > $1.place : $0.place < $1.place }
     }
 }

@@ -20,12 +20,14 @@ package struct CareDirectory: Sendable {
         package let type: String
         package let id: String
         package let json: [UInt8]
+
+        var reference: String { "\(type)/\(id)" }
     }
 
     /// What a search found, in the order asked for.
     package struct Page: Sendable {
         package let entries: [Entry]
-        /// What these refer to, where that was asked for.
+        /// What `_include` and `_revinclude` add.
         package let included: [Entry]
         /// `nil` where it was not wanted.
         package let total: Int?

@@ -3,12 +3,14 @@ import HTTPKit
 
 extension APIOperation {
     static var directory: APIOperation {
-        one(
+        var operation = one(
             "Members, their nodes, people and care teams as FHIR resources "
                 + "(docs/guides/network.md).",
             "application/fhir+json",
             APISchema.named("Resource"),
             problems: [404, 406], form: .outcome)
+        operation.query = Parameter.searchResults
+        return operation
     }
 
     static var directoryForm: APIOperation {
@@ -16,9 +18,11 @@ extension APIOperation {
     }
 
     static var directoryEntry: APIOperation {
-        one(
+        var operation = one(
             "One entry of the directory.", "application/fhir+json",
             APISchema.named("Resource"),
             problems: [404, 406], form: .outcome)
+        operation.query = Parameter.subset
+        return operation
     }
 }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import FHIR
 import FHIRAPI
 import FHIRSearch
@@ -23,15 +24,13 @@ extension Handlers {
 
     /// GET /directory/{type}/{id}
     func directoryEntry(_ call: Call) async throws -> Response {
-        guard try call.fhirParameters().rest.isEmpty else {
-            throw NodeError(.badRequest, "reading a directory entry takes no parameters")
-        }
-        let page = try await findInDirectory(call, [("_id", try call.resourceID())])
+        let subset = try call.fhirParameters().subsetOfRead()
+        let page = try await findInDirectory(call, [("_id", try call.resourceID())]).page
         guard let entry = page.entries.first else {
             throw NodeError(
                 .notFound, "the directory has no \(try call.resourceType()) with this id")
         }
-        return Response.json(entry.json, isFHIR: true)
+        return Response.json(try subset?.apply(to: entry.json) ?? entry.json, isFHIR: true)
     }
 
     /// GET /directory/{type}, and POST /directory/{type}/_search
@@ -41,9 +40,10 @@ extension Handlers {
             parameters = FHIRParameters(try QueryString.pairs(query))
         } catch { throw NodeError(.badRequest, error.description) }
         try ContentNegotiation.requireJSON(call, format: parameters.format)
-        let page = try await findInDirectory(call, parameters.rest)
+        let (search, page) = try await findInDirectory(call, parameters.rest)
         let base = call.origin + "/directory"
-        let links = SearchLinks(base: "\(base)/\(try call.resourceType())", query: query)
+        let links = SearchLinks(
+            base: "\(base)/\(search.type)", query: query, without: search.ignored)
         var writer = BundleWriter(
             .searchset, lastUpdatedMs: Int64(clamping: page.timeMs), total: page.total,
             selfLink: links.own, nextLink: page.nextCursor.map(links.next),
@@ -52,49 +52,58 @@ extension Handlers {
             (page.entries, .match), (page.included, .include),
         ]
         for (entries, mode) in parts {
+            let subset = ResourceSubset(
+                summary: search.summary, elements: search.elements, mode: mode)
             for entry in entries {
                 writer.append(
                     BundleWriter.Entry(
-                        fullUrl: "\(base)/\(entry.type)/\(entry.id)", resource: entry.json,
-                        searchMode: mode))
+                        fullUrl: "\(base)/\(entry.reference)",
+                        resource: try subset?.apply(to: entry.json) ?? entry.json, searchMode: mode)
+                )
             }
         }
         return Response.json(writer.finish(), isFHIR: true)
     }
 
     private func findInDirectory(
-        _ call: Call, _ parameters: [(name: String, value: String)]
-    ) async throws -> CareDirectory.Page {
+        _ call: Call, _ parameters: SearchQuery.Pairs
+    ) async throws -> (query: SearchQuery, page: CareDirectory.Page) {
         let type = try call.resourceType()
         guard CareDirectory.types.contains(type) else {
             throw NodeError(
                 .notFound, "the directory has no resources of type \(type)",
                 hint: "supported types: " + CareDirectory.types.joined(separator: ", "))
         }
-        if let scope = try call.requireCaller().scope, try !scope.allows(type, .reading) {
+        let scope = try call.requireCaller().scope
+        let readable = try CareDirectory.types.filter { try scope?.allows($0, .reading) ?? true }
+        guard readable.contains(type) else {
             throw NodeError(
                 .forbidden, "the application may not read the directory's \(type)",
                 hint: "request a scope that covers this type, such as system/\(type).read")
         }
-        let query: LinkedQuery
+        var query: SearchQuery
         do throws(SearchError) {
-            query = try LinkedQuery(
-                type: type, parameters: parameters, links: CareDirectory.links,
-                base: ServerBase(call.origin + "/directory"))
+            query = try SearchQuery(
+                type: type, parameters: SearchQuery.withoutEmpty(parameters),
+                base: ServerBase(call.origin + "/directory"),
+                isLenient: call.preferences.contains("handling=lenient"))
         } catch {
             throw NodeError(.badRequest, error.diagnostics, issues: [error.issue])
         }
-        return try await node.access.careDirectory.search(query, address: call.fhirBase)
+        if !query.codeSets.isEmpty { query = try await reader(call).resolved([query])[0] }
+        let page = try await node.access.careDirectory.search(
+            query, address: call.fhirBase, readable: readable)
+        return (query, page)
     }
 
     /// GET /directory/metadata: what can be asked of it, which clients look at first.
     private func directoryCapabilities(_ call: Call) throws -> Response {
-        try call.fhirParameters().requireOnly(["mode", "_summary", "_elements"])
-        return Response.json(
+        try capabilityResponse(call) {
             CapabilityStatement.json(
-                directory: CareDirectory.types, includes: CareDirectory.links.map(\.name),
+                directory: CareDirectory.types,
+                search: SearchParameters.standard.capabilities(of: CareDirectory.types),
                 baseURL: call.origin + "/directory", softwareVersion: configuration.version,
-                dateMs: Int64(clamping: startedMs)),
-            isFHIR: true)
+                dateMs: Int64(clamping: startedMs))
+        }
     }
 }
