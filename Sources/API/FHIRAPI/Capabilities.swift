@@ -1,24 +1,36 @@
 import FHIR
+import FHIRSearch
 import FeatureKit
-import HTTPKit
+package import HTTPKit
 import HTTPTypes
-import Hummingbird
+package import Hummingbird
 package import NodeSupport
+import RecordStore
 
 /// GET metadata, for anyone.
 extension Handlers {
     func capabilities(_ call: Call) throws -> Response {
         try call.body.requireNone()
-        let parameters = try call.fhirParameters()
-        // Clients ask for a part of it to learn the version of FHIR. All of it tells them, too.
-        try parameters.requireOnly(["mode", "_summary", "_elements"])
-        return Response.json(
+        return try capabilityResponse(call) {
             CapabilityStatement.json(
                 baseURL: call.fhirBase, softwareVersion: configuration.version,
-                dateMs: Int64(clamping: startedMs), routes: restRoutes, formats: ["json", "xml"],
+                dateMs: Int64(clamping: startedMs), routes: restRoutes,
+                search: node.records.index.parameters.capabilities(
+                    of: FHIRDefinitions.shared.resourceTypes.filter { $0 != "Subscription" }),
+                formats: ["json", "xml"],
                 signIn: authenticator.address.base(call.head).map { "\($0)/oauth" },
-                topics: node.features.all((any TopicProvider.Type).self).flatMap { $0.topics }),
-            isFHIR: true)
+                topics: node.features.all((any TopicProvider.Type).self).flatMap { $0.topics })
+        }
+    }
+
+    /// A CapabilityStatement, or the part of it that was asked for. An invalid `_summary` is
+    /// ignored.
+    package func capabilityResponse(_ call: Call, _ statement: () -> [UInt8]) throws -> Response {
+        let parameters = try call.fhirParameters()
+        try parameters.requireOnly(ResourceSubset.parameterNames.union(["mode"]))
+        let subset = try? ResourceSubset.requested(by: parameters.rest)
+        let whole = statement()
+        return Response.json(try subset?.apply(to: whole) ?? whole, isFHIR: true)
     }
 
     private var restRoutes: RESTRoutes {

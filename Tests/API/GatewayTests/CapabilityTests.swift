@@ -1,4 +1,6 @@
 import FHIR
+import FHIRPath
+import FHIRSearch
 import Foundation
 import Testing
 
@@ -19,7 +21,7 @@ import Testing
             func resource(_ type: String) -> JSONView? {
                 rest["resource"]?.elements.first { $0["type"]?.string == type }
             }
-            #expect(codes(rest) == ["transaction", "batch", "history-system"])
+            #expect(codes(rest) == ["transaction", "batch", "history-system", "search-system"])
             #expect(codes(resource("Subscription")) == ["create", "read", "delete", "search-type"])
             #expect(
                 codes(resource("Patient")) == [
@@ -28,7 +30,43 @@ import Testing
                 ])
             #expect(resource("Patient")?["conditionalUpdate"]?.bool == true)
             #expect(resource("Patient")?["conditionalDelete"]?.string == "single")
+
+            func texts(_ list: JSONView?, _ name: String? = nil) -> [String] {
+                list?.elements.compactMap { item in (name.flatMap { item[$0] } ?? item).string }
+                    ?? []
+            }
+            let parameters = resource("Patient")?["searchParam"]
+            #expect(Set(texts(parameters, "name")).isSuperset(of: ["_id", "family", "phonetic"]))
+            #expect(
+                texts(parameters, "definition")
+                    .contains("http://hl7.org/fhir/SearchParameter/individual-family"))
+            #expect(Set(texts(rest["searchParam"], "name")).isSuperset(of: ["_tag", "_content"]))
+            let includes = texts(resource("Patient")?["searchInclude"])
+            let reverse = Set(texts(resource("Patient")?["searchRevInclude"]))
+            #expect(includes.contains("Patient:organization"))
+            #expect(reverse.isSuperset(of: ["Observation:subject", "Provenance:target"]))
+            #expect(texts(rest["compartment"]).count == 5)
+            #expect(texts(rest["compartment"]).last?.hasSuffix("/relatedPerson") == true)
+            #expect(body.count < 600_000)
+            let part = try await server.send("GET", "/fhir/metadata?_elements=fhirVersion")
+            #expect(part.json["fhirVersion"] != nil && part.json["rest"] == nil)
         }
+    }
+
+    @Test(arguments: [true, false])
+    func itListsACustomParameterOnceItIsIndexed(isIndexed: Bool) throws {
+        var known = SearchParameters.standard
+        known.add(
+            SearchParameter(
+                code: "eyes", kind: .token,
+                expression: try FHIRPathExpression("extension('urn:e')"),
+                entryName: "custom/eyes", url: "urn:eyes"),
+            to: "Patient", isIndexed: isIndexed)
+        let json = CapabilityStatement.json(
+            baseURL: "http://x/fhir", softwareVersion: "1", dateMs: 0, routes: RESTRoutes([]),
+            search: known.capabilities(of: ["Patient"]))
+        let entry = #"{"name":"eyes","definition":"urn:eyes","type":"token"}"#
+        #expect(String(decoding: json, as: UTF8.self).contains(entry) == isIndexed)
     }
 
     @Test func itListsEachOperationOnceWithItsDefinition() throws {

@@ -78,7 +78,8 @@ import Testing
         let binary = try #require(resources.elements.first { $0["type"]?.string == "Binary" })
         #expect(binary["documentation"]?.string?.contains("If-None-Exist") == true)
         let rest = root["rest"]?.elements.first { _ in true }
-        #expect(rest?["documentation"]?.string?.contains("a day in UTC") == true)
+        #expect(
+            rest?["documentation"]?.string?.contains("the day as the resource wrote it") == true)
         let security = rest?["security"]
         #expect(security?["cors"]?.bool == true)
         #expect(security?["service"] == nil && security?["extension"] == nil)
@@ -98,14 +99,6 @@ import Testing
             service?.elements.first { _ in true }?["coding"]?.elements.first { _ in true }?["code"]?
                 .string == "SMART-on-FHIR")
         #expect(security?["description"]?.string?.contains("bearer token") == true)
-        let observation = try #require(
-            resources.elements.first { $0["type"]?.string == "Observation" })
-        let names = observation["searchParam"]?.elements.compactMap { $0["name"]?.string }
-        #expect(
-            names == [
-                "_id", "_lastUpdated", "category", "code", "date", "identifier", "patient",
-                "subject",
-            ])
     }
 
     /// Clients of HL7's backport look there for what they can be told of.

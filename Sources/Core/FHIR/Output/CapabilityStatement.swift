@@ -9,15 +9,16 @@ package enum CapabilityStatement {
     ///   - topics: of which subscriptions tell.
     package static func json(
         baseURL: String, softwareVersion: String, dateMs: Int64, routes: RESTRoutes,
-        formats: [String] = ["json"], signIn: String? = nil, topics: [String] = []
+        search: SearchCapabilities = SearchCapabilities(), formats: [String] = ["json"],
+        signIn: String? = nil, topics: [String] = []
     ) -> [UInt8] {
         document(baseURL, softwareVersion, dateMs, formats, patches: routes.has("PATCH *", on: "*"))
-        { writeRest(routes, signIn: signIn, topics, to: &$0) }
+        { writeRest(routes, search, signIn: signIn, topics, to: &$0) }
     }
 
     /// The same for a directory at `baseURL`, in which these types are read and searched.
     package static func json(
-        directory types: [String], includes: [String], baseURL: String,
+        directory types: [String], search: SearchCapabilities, baseURL: String,
         softwareVersion: String, dateMs: Int64
     ) -> [UInt8] {
         document(baseURL, softwareVersion, dateMs, ["json"], patches: false) { writer in
@@ -29,12 +30,11 @@ package enum CapabilityStatement {
                 writer.beginObject()
                 writer.member("type", type)
                 write(interactions: ["read", "search-type"], to: &writer)
-                let included = includes.filter { $0.hasPrefix(type + ":") }
-                if !included.isEmpty { strings("searchInclude", included, in: &writer) }
-                writeParameters(of: type, to: &writer)
+                search.write(type: type, to: &writer)
                 writer.endObject()
             }
             writer.endArray()
+            search.writeCommon(to: &writer)
             writer.endObject()
         }
     }
@@ -43,7 +43,7 @@ package enum CapabilityStatement {
         _ baseURL: String, _ softwareVersion: String, _ dateMs: Int64, _ formats: [String],
         patches: Bool, _ writeRest: (inout JSONWriter) -> Void
     ) -> [UInt8] {
-        var writer = JSONWriter(capacityBytes: 256 << 10)
+        var writer = JSONWriter(capacityBytes: 512 << 10)
         writer.beginObject()
         writer.member("resourceType", "CapabilityStatement")
         writer.member("status", "active")
@@ -74,7 +74,8 @@ package enum CapabilityStatement {
     }
 
     private static func writeRest(
-        _ routes: RESTRoutes, signIn: String?, _ topics: [String], to writer: inout JSONWriter
+        _ routes: RESTRoutes, _ search: SearchCapabilities, signIn: String?, _ topics: [String],
+        to writer: inout JSONWriter
     ) {
         writer.beginObject()
         writer.member("mode", "server")
@@ -92,12 +93,20 @@ package enum CapabilityStatement {
             if type == "Subscription" {
                 writeSubscription(routes, topics, to: &writer)
             } else {
-                write(type, routes, to: &writer)
+                write(type, routes, search, to: &writer)
             }
         }
         writer.endArray()
         write(interactions: routes.interactions(on: nil), to: &writer)
+        search.writeCommon(to: &writer)
         write(operations: routes.operations(on: nil), to: &writer)
+        let compartments = SearchTables.shared.compartments.keys.sorted()
+            .filter { routes.has("GET * *", on: $0) }
+            .map {
+                "http://hl7.org/fhir/CompartmentDefinition/" + $0.prefix(1).lowercased()
+                    + $0.dropFirst()
+            }
+        if !compartments.isEmpty { strings("compartment", compartments, in: &writer) }
         writer.endObject()
     }
 
@@ -138,14 +147,13 @@ package enum CapabilityStatement {
     }
 
     private static let searching =
-        "Searches, by GET or by POST to _search, take the parameters listed for each type, with "
-        + "the modifiers :missing, :exact and :contains (string), :not (token) and :[type] "
-        + "(reference); _count up to 1000, _total, _sort by _lastUpdated, "
-        + "_summary=count, and next links for paging. A larger _count is capped, a parameter "
-        + "without a value is ignored, and any other parameter is refused. A day "
-        + "without a time zone is a day in UTC; for a local one, say when it begins and ends, with "
-        + "the zone: date=ge2024-03-03T00:00%2B01:00&date=lt2024-03-04T00:00%2B01:00. Entries of a "
-        + "transaction or batch may be any interaction, but not an operation."
+        "Searches, by GET or by POST to _search, take the listed parameters with their modifiers "
+        + "and prefixes, chains, _has, _list, _include and _revinclude (also with :iterate, and by "
+        + "references to any type), _sort, _count, _total, _summary and _elements. A parameter "
+        + "without a value is ignored; an unknown one is refused, except with Prefer: "
+        + "handling=lenient. A date without a time means the day as the resource wrote it. Entries "
+        + "of a transaction or batch may be any interaction on a type or an instance, but not an "
+        + "operation."
 
     private static let security =
         "Every request needs a bearer token (by SMART App Launch, or from POST /api/v1/tokens) or "
@@ -182,7 +190,10 @@ package enum CapabilityStatement {
         writer.endObject()
     }
 
-    private static func write(_ type: String, _ routes: RESTRoutes, to writer: inout JSONWriter) {
+    private static func write(
+        _ type: String, _ routes: RESTRoutes, _ search: SearchCapabilities,
+        to writer: inout JSONWriter
+    ) {
         writer.beginObject()
         writer.member("type", type)
         writer.member("profile", "http://hl7.org/fhir/StructureDefinition/" + type)
@@ -200,7 +211,7 @@ package enum CapabilityStatement {
         flag("conditionalCreate", routes.has("POST", on: type), in: &writer)
         writer.member("conditionalRead", "full-support")
         writeConditions(of: type, routes, to: &writer)
-        writeParameters(of: type, to: &writer)
+        search.write(type: type, to: &writer)
         write(operations: routes.operations(on: type), to: &writer)
         writer.endObject()
     }
@@ -239,26 +250,6 @@ package enum CapabilityStatement {
         writer.endArray()
     }
 
-    private static func writeParameters(of type: String, to writer: inout JSONWriter) {
-        writer.key("searchParam")
-        writer.beginArray()
-        write(parameter: "_id", kind: "token", to: &writer)
-        write(parameter: "_lastUpdated", kind: "date", to: &writer)
-        for parameter in SearchTables.shared.parameters(of: type) {
-            write(parameter: parameter.code, kind: parameter.kind.rawValue, to: &writer)
-        }
-        writer.endArray()
-    }
-
-    private static func write(
-        parameter name: String, kind: String, to writer: inout JSONWriter
-    ) {
-        writer.beginObject()
-        writer.member("name", name)
-        writer.member("type", kind)
-        writer.endObject()
-    }
-
     private static func flag(_ name: String, _ value: Bool, in writer: inout JSONWriter) {
         writer.key(name)
         writer.boolean(value)
@@ -273,7 +264,7 @@ package enum CapabilityStatement {
         writer.endObject()
     }
 
-    private static func strings(
+    static func strings(
         _ name: String, _ values: [String], in writer: inout JSONWriter
     ) {
         writer.key(name)

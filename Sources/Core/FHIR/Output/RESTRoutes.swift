@@ -68,6 +68,7 @@ package struct RESTRoutes: Sendable {
         let guides = "http://hl7.org/fhir/uv/"
         switch (owner, name) {
         case ("", "export"): return guides + "bulkdata/OperationDefinition/export"
+        case ("", "reindex"): return "urn:cairn:operation:reindex"
         case (_, "export"):
             return guides + "bulkdata/OperationDefinition/\(owner.lowercased())-export"
         case (_, "summary"): return guides + "ips/OperationDefinition/summary"

@@ -3,7 +3,8 @@ import SearchIndex
 
 /// Searches of several types: one query for each, whose pages the index merges.
 extension SearchQuery {
-    /// The resources that belong with one Patient, Encounter, Practitioner, RelatedPerson or Device.
+    /// The resources that belong with one Patient, Encounter, Practitioner, RelatedPerson or
+    /// Device.
     package struct Compartment: Sendable {
         let type: String
         let id: String

@@ -1,0 +1,83 @@
+/// The search parameters and includes in a CapabilityStatement.
+package struct SearchCapabilities: Sendable {
+    /// One `searchParam`.
+    package struct Parameter: Sendable {
+        let name: String
+        let kind: SearchKind
+        let definition: String?
+        let targets: [String]
+
+        /// - Parameters:
+        ///   - definition: the canonical URL of its SearchParameter.
+        ///   - targets: the types that a reference may name; empty for any.
+        package init(name: String, kind: SearchKind, definition: String?, targets: [String] = []) {
+            (self.name, self.kind) = (name, kind)
+            (self.definition, self.targets) = (definition, targets)
+        }
+    }
+
+    /// Every type has these, so they are listed once, for the server. `_id` and `_lastUpdated` are
+    /// also listed with each type, where clients look for them.
+    private static let commonNames = ["_profile", "_security", "_source", "_tag"]
+    /// References to any type would fill each `searchRevInclude`, and are left to its `*`. US Core
+    /// asks for this one by name.
+    private static let provenance = "Provenance:target"
+
+    private let parameters: [String: [Parameter]]
+    private let hasFullText: Bool
+    private var reverseIncludes: [String: [String]] = [:]
+
+    /// - Parameters:
+    ///   - parameters: by the resource types that can be searched.
+    ///   - hasFullText: whether `_text` and `_content` work.
+    package init(parameters: [String: [Parameter]] = [:], hasFullText: Bool = false) {
+        (self.parameters, self.hasFullText) = (parameters, hasFullText)
+        for (source, list) in parameters.sorted(by: { $0.key < $1.key }) {
+            for parameter in list where parameter.kind == .reference {
+                let name = "\(source):\(parameter.name)"
+                let targets = name == Self.provenance ? Array(parameters.keys) : parameter.targets
+                for target in targets { reverseIncludes[target, default: []].append(name) }
+            }
+        }
+    }
+
+    /// The members of one `rest.resource`.
+    func write(type: String, to writer: inout JSONWriter) {
+        guard let own = parameters[type] else { return }
+        let includes = own.filter { $0.kind == .reference }.map { "\(type):\($0.name)" }
+        if !includes.isEmpty {
+            CapabilityStatement.strings("searchInclude", ["*"] + includes, in: &writer)
+        }
+        CapabilityStatement.strings(
+            "searchRevInclude", ["*"] + reverseIncludes[type, default: []], in: &writer)
+        write(own.filter { !Self.commonNames.contains($0.name) }, to: &writer)
+    }
+
+    /// `rest.searchParam`: what all types have.
+    func writeCommon(to writer: inout JSONWriter) {
+        let names = ["_id", "_lastUpdated"] + Self.commonNames
+        var common = parameters.values.first?.filter { names.contains($0.name) } ?? []
+        if hasFullText {
+            let base = "http://hl7.org/fhir/SearchParameter/"
+            common += [
+                Parameter(name: "_text", kind: .string, definition: base + "DomainResource-text"),
+                Parameter(name: "_content", kind: .string, definition: base + "Resource-content"),
+            ]
+        }
+        write(common, to: &writer)
+    }
+
+    private func write(_ parameters: [Parameter], to writer: inout JSONWriter) {
+        guard !parameters.isEmpty else { return }
+        writer.key("searchParam")
+        writer.beginArray()
+        for parameter in parameters {
+            writer.beginObject()
+            writer.member("name", parameter.name)
+            if let definition = parameter.definition { writer.member("definition", definition) }
+            writer.member("type", parameter.kind.rawValue)
+            writer.endObject()
+        }
+        writer.endArray()
+    }
+}
