@@ -130,6 +130,11 @@ enum ResourceLine {
         for name in ["period", "effectivePeriod", "performedPeriod", "billablePeriod"] {
             if let date = resource[name]?["start"]?.string { return String(date.prefix(10)) }
         }
+        // `_elements` may have left the date out, and this one would be taken for it.
+        let isSubset = resource["meta"]?["tag"]?.elements.contains {
+            $0["code"]?.string == "SUBSETTED"
+        }
+        guard isSubset != true || resource["resourceType"]?.string == "Binary" else { return nil }
         return resource["meta"]?["lastUpdated"]?.string.map { String($0.prefix(10)) }
     }
 

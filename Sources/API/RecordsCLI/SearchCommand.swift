@@ -21,7 +21,7 @@ struct SearchCommand: AsyncParsableCommand {
                           cairn search 'Encounter?date=ge2024-03-03T00:00%2B01:00'
                           cairn search 'Encounter?patient.name=Fisher&_include=Encounter:patient'
                           cairn search 'Patient/7f3a/*?_sort=-_lastUpdated'
-                          cairn search '?_type=Condition,Procedure&_content=fracture'
+                          cairn search '?_type=Condition,Procedure&_content=knee'
                           cairn search --json 'Patient?_summary=count'
                         """))
 

@@ -25,7 +25,20 @@ struct DemoReport {
             lines.append("  \(person.name), \(person.title) at \(person.member.name)")
             lines.append("  \(person.link)")
         }
-        return lines + ["", "Ctrl-C stops both. For new links, start it again."]
+        return lines + searches + ["", "Ctrl-C stops both. For new links, start it again."]
+    }
+
+    /// Commands to paste, which find something in the sample.
+    private var searches: [String] {
+        guard let member = members.first?.member else { return [] }
+        let wallet = layout.wallet(member).replacing("'", with: #"'\''"#)
+        return [
+            "", "Or search \(member.name)'s records in a second terminal:", "",
+            "  export CAIRN_SERVER=\(layout.url(member)) CAIRN_WALLET='\(wallet)'",
+            "  cairn search 'Patient?_has:Condition:patient:code:text=pneumonia&_sort=birthdate'",
+            "  cairn search 'Encounter?patient.name=Castellanos&_sort=-date&_count=5"
+                + "&_include=Encounter:patient'",
+        ]
     }
 
     /// For a script: one object on one line.
