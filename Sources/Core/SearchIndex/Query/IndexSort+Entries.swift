@@ -8,7 +8,9 @@ extension IndexSort {
             switch self {
             case .creation: []
             case .lastUpdatedAscending: [SortKey(.lastUpdated)]
-            case .lastUpdatedDescending: [SortKey(.lastUpdated, isDescending: true)]
+            // The exact reverse of the ascending order, ties too.
+            case .lastUpdatedDescending:
+                [SortKey(.lastUpdated, isDescending: true), SortKey(.fhirId, isDescending: true)]
             case .keys(let keys): keys
             }
         return keys.flatMap { $0.bytes(of: entries) }
