@@ -1,4 +1,5 @@
 import AccessPolicy
+import FHIR
 package import HTTPKit
 import HTTPTypes
 package import Hummingbird
@@ -24,8 +25,16 @@ extension Handlers {
     /// The answer with a file's bytes.
     package func binary(_ file: StoredFile, _ call: Call) async throws -> Response {
         let parameters = FHIRParameters(try call.parameters())
-        try parameters.requireOnly([])
         let reader = try reader(call)
+        if let subset = try parameters.subsetOfRead(), !subset.keepsBinaryData {
+            guard file.sidecar.form.isFile else {
+                let stored = try await reader.opened(file.row)
+                return try ResourceResponse.version(stored, call, subset: subset)
+            }
+            return ResourceResponse.answer(file.row, call) {
+                BinaryResource.summary(file.row, file.sidecar)
+            }
+        }
         guard file.sidecar.form.isFile else {
             return try json(try await reader.opened(file.row), call)
         }

@@ -44,10 +44,10 @@ struct BundleAnswer {
     private func entry(_ outcome: Records.EntryOutcome) async throws -> BundleWriter.Entry {
         switch outcome {
         case .written(let outcome): return try await written(outcome)
-        case .read(let stored):
+        case .read(let stored, let subset):
             return BundleWriter.Entry(
                 fullUrl: "\(base)/\(stored.row.reference)",
-                resource: try ResourceResponse.json(stored),
+                resource: try ResourceResponse.json(stored, subset: subset),
                 response: .init(
                     status: "200 OK", etag: stored.row.etag,
                     lastModifiedMs: stored.row.lastUpdatedMs))

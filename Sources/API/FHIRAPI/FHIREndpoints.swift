@@ -132,7 +132,8 @@ package enum FHIREndpoints: EndpointProvider {
         ) { try await $0.history($1, type: try $1.resourceType()) },
         Endpoint(
             .get, "/fhir", name: "searchSystem", permission: .roles(Permissions.readers),
-            traits: reading, documentation: .search("Searches resources of several types.")
+            traits: reading,
+            documentation: .search("Searches resources of several types.", takesTypes: true)
         ) {
             try $1.body.requireNone()
             return try await $0.searchSystem($1, query: $1.query ?? "")
@@ -147,7 +148,8 @@ package enum FHIREndpoints: EndpointProvider {
         Endpoint(
             .get, "/fhir/{type}/{id}/{member}", name: "searchCompartment",
             permission: .roles(Permissions.readers), traits: reading,
-            documentation: .search("Searches one type in a compartment, or with * all.")
+            documentation: .search(
+                "Searches one type in a compartment, or with * all.", takesTypes: true)
         ) {
             try $1.body.requireNone()
             return try await $0.searchCompartment($1, member: $1.argument(2), query: $1.query ?? "")

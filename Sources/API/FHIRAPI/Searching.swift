@@ -145,12 +145,18 @@ enum SearchBundle {
         var writer = BundleWriter(
             .searchset, total: page.total, selfLink: links?.own,
             nextLink: page.nextCursor.flatMap { links?.next($0) }, capacityBytes: 64 << 10)
-        for (place, version) in (page.versions + page.included).enumerated() {
-            writer.append(
-                BundleWriter.Entry(
-                    fullUrl: "\(base)/\(version.row.reference)",
-                    resource: try ResourceResponse.json(version),
-                    searchMode: place < page.versions.count ? .match : .include))
+        let parts: [([StoredVersion], BundleWriter.SearchMode)] = [
+            (page.versions, .match), (page.included, .include),
+        ]
+        for (versions, mode) in parts {
+            let subset = ResourceSubset(summary: page.summary, elements: page.elements, mode: mode)
+            for version in versions {
+                writer.append(
+                    BundleWriter.Entry(
+                        fullUrl: "\(base)/\(version.row.reference)",
+                        resource: try ResourceResponse.json(version, subset: subset),
+                        searchMode: mode))
+            }
         }
         if let withheld = page.withheld {
             let issue = Issue(

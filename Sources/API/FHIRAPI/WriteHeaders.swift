@@ -1,6 +1,6 @@
 import AccessPolicy
 import FHIR
-import HTTPKit
+package import HTTPKit
 import HTTPTypes
 import Hummingbird
 import Identity
@@ -94,7 +94,7 @@ enum Preference {
 
 extension Call {
     /// The entries of `Prefer`, without blanks and quotes.
-    var preferences: [String] {
+    package var preferences: [String] {
         (header(.prefer) ?? "").utf8.split { $0 == UInt8(ascii: ",") || $0 == UInt8(ascii: ";") }
             .map { String(decoding: $0.filter { $0 != 0x20 && $0 != 0x22 }, as: UTF8.self) }
     }

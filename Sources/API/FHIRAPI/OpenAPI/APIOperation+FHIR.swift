@@ -71,7 +71,7 @@ extension APIOperation {
     }
 
     static var capabilities: APIOperation {
-        read("The CapabilityStatement.", problems: [406])
+        read("The CapabilityStatement.", query: Parameter.subset, problems: [406])
     }
 
     static var bundle: APIOperation {
@@ -98,9 +98,10 @@ extension APIOperation {
         write("Creates a resource.", body: [fhir], statuses: [200, 201, 204])
     }
 
-    static func search(_ summary: String) -> APIOperation {
+    static func search(_ summary: String, takesTypes: Bool = false) -> APIOperation {
         APIOperation(
-            summary: summary, query: [format],
+            summary: summary + " /fhir/metadata lists the criteria.",
+            query: [format] + Parameter.searchResults + (takesTypes ? [.types] : []),
             answers: [(200, [(fhir, resource)])], problems: [404, 406, 503], form: .outcome)
     }
 
@@ -113,7 +114,7 @@ extension APIOperation {
     }
 
     static var read: APIOperation {
-        read("One resource.")
+        read("One resource.", query: Parameter.subset)
     }
 
     static var update: APIOperation {
@@ -155,6 +156,6 @@ extension APIOperation {
     }
 
     static var vread: APIOperation {
-        read("One version of a resource.")
+        read("One version of a resource.", query: Parameter.subset)
     }
 }

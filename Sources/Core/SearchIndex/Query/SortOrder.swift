@@ -125,12 +125,12 @@ extension SortKey {
 
     private var mask: UInt8 { isDescending ? 0xFF : 0 }
 
-    fileprivate func bytes(_ number: Int64) -> [UInt8] {
+    func bytes(_ number: Int64) -> [UInt8] {
         let bits = (UInt64(bitPattern: number) ^ 1 << 63).bigEndian
         return withUnsafeBytes(of: bits) { [0] + $0.map { $0 ^ mask } }
     }
 
-    fileprivate func bytes(_ text: some Sequence<UInt8>) -> [UInt8] {
+    func bytes(_ text: some Sequence<UInt8>) -> [UInt8] {
         [0] + (Array(text.prefix(SortOrder.textBytesMax)) + [0]).map { $0 ^ mask }
     }
 

@@ -19,8 +19,8 @@ extension Records {
     /// What became of one entry.
     package enum EntryOutcome: Sendable {
         case written(WriteOutcome)
-        /// GET of a resource.
-        case read(StoredVersion)
+        /// GET of a resource, with the part of it that was asked for.
+        case read(StoredVersion, ResourceSubset?)
         /// With the path and the query that were asked, for the page's links.
         case searched(SearchPage, path: String, query: String)
         case history(HistoryPage, path: String, query: String)

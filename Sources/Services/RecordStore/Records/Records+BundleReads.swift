@@ -86,9 +86,10 @@ extension Records {
     /// An entry that writes nothing: a read, a search, or a deletion of what is not there.
     func answer(to entry: BundleEntry, _ request: WriteRequest) async throws -> EntryOutcome {
         switch entry.request?.interaction {
-        case .read(let type, let id): .read(try await read(type, id, nil, request.reader))
+        case .read(let type, let id):
+            .read(try await read(type, id, nil, request.reader), try entry.subset())
         case .vread(let type, let id, let version):
-            .read(try await read(type, id, version, request.reader))
+            .read(try await read(type, id, version, request.reader), try entry.subset())
         case .historyInstance(let type, let id, let query):
             .history(
                 try await history(type, id, query, request.reader),
