@@ -16,6 +16,7 @@ needed=(
     libjemalloc-dev:include/jemalloc/jemalloc.h
     libqrencode-dev:include/qrencode.h
     zlib1g-dev:include/zlib.h
+    libzstd-dev:include/zstd.h
     libxml2-dev:include/libxml2/libxml/parser.h
     pkg-config:bin/pkg-config
     libp11-kit-dev:include/p11-kit-1/p11-kit/pkcs11.h
@@ -67,7 +68,7 @@ done
 
 command -v apt-get >/dev/null || fail \
     "these libraries are missing and there is no apt-get to install them: ${missing[*]}" \
-    "install your system's packages for SQLite, RocksDB, ISA-L, libgfshare, libqrencode, zlib, libxml2, pkg-config, p11-kit, curl, OpenSSL, Chromium, ZBar, SoftHSM2, Go with golang.org/x/mod, and Python with venv and aiosmtpd, then run make again"
+    "install your system's packages for SQLite, RocksDB, ISA-L, libgfshare, libqrencode, zlib, Zstandard, libxml2, pkg-config, p11-kit, curl, OpenSSL, Chromium, ZBar, SoftHSM2, Go with golang.org/x/mod, and Python with venv and aiosmtpd, then run make again"
 
 as_root=()
 if [ "$(id -u)" -ne 0 ]; then

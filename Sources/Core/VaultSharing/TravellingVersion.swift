@@ -5,7 +5,7 @@ package import LedgerCore
 package import Vault
 
 /// A version's keys on their way between nodes, and what they seal. Sealed bytes travel as they lie
-/// here.
+/// here, except compressed ones: a node of release 0.4.0 could not open these.
 extension Vault {
     /// The version's keys under a ring: the slot as it is kept where it lies in that compartment,
     /// else one that is sealed for this.
@@ -33,15 +33,22 @@ extension Vault {
         }
         let location = located.locations[number]
         let entry = location.content
-        return try await withPack(location.pack) { source in
-            var wire = WireSealedSegment()
-            wire.number = entry.segment
-            wire.plaintextSize = UInt32(entry.plaintextSize)
-            wire.firstChunk = entry.firstChunk
-            wire.final = entry.isFinal
-            wire.sealed = Data(try source.read(entry.range))
-            return wire
+        var wire = WireSealedSegment()
+        wire.number = entry.segment
+        wire.plaintextSize = UInt32(entry.plaintextSize)
+        wire.firstChunk = entry.firstChunk
+        wire.final = entry.isFinal
+        guard let key = try keystore.slot(locator)?.keys.dataKey else {
+            throw VaultError.unknown(locator: locator)
         }
+        wire.sealed = try await withPack(location.pack) { source in
+            // Opened in any case: nothing else checks bytes that are read in place.
+            let sealed = try source.read(entry.range)
+            let content = try entry.open(sealed, dataKey: key)
+            guard entry.compressedSize != nil else { return Data(sealed) }
+            return Data(try Seal.seal(content, locator: locator, dataKey: key))
+        }
+        return wire
     }
 
     /// Seals something that goes with a version, under the version's data key.
@@ -94,12 +101,18 @@ package struct ArrivingVersion: Sendable {
         guard entry.plaintextSize <= Limits.packPlaintextBytes, wire.firstChunk < 1 << 40,
             sealed.count == entry.size
         else { throw VaultError.refused("a segment has a wrong size") }
+        return try entry.open(sealed[...], dataKey: keys.dataKey)
+    }
+}
+
+extension PackEntry {
+    /// The content of a whole segment.
+    fileprivate func open(_ sealed: ArraySlice<UInt8>, dataKey: SymmetricKey) throws -> [UInt8] {
         var content: [UInt8] = []
-        content.reserveCapacity(entry.plaintextSize)
+        content.reserveCapacity(plaintextSize)
         let salt = Array(sealed.prefix(Limits.saltBytes))
         try Seal.openChunks(
-            0..<entry.chunkCount, of: entry,
-            key: Seal.segmentKey(keys.dataKey, salt: salt, locator, wire.number),
+            0..<chunkCount, of: self, key: Seal.segmentKey(dataKey, salt: salt, locator, segment),
             sealed: sealed.dropFirst(Limits.saltBytes), into: &content)
         return content
     }

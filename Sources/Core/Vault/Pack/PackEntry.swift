@@ -20,10 +20,13 @@ package struct PackEntry: Hashable, Sendable {
     package let firstChunk: UInt64
     /// Ends the content of its version. Content of 0 bytes is one final chunk of 0 bytes.
     package let isFinal: Bool
+    /// Bytes of the Zstandard frame that is sealed in place of a whole content of one chunk. The
+    /// wire format tells it by a size below the one that the plaintext would take.
+    package private(set) var compressedSize: Int?
 
     package init(
         locator: Identifier, segment: UInt32, kind: Kind, offset: Int, plaintextSize: Int,
-        firstChunk: UInt64, isFinal: Bool
+        firstChunk: UInt64, isFinal: Bool, compressedSize: Int? = nil
     ) {
         self.locator = locator
         self.segment = segment
@@ -32,16 +35,20 @@ package struct PackEntry: Hashable, Sendable {
         self.plaintextSize = plaintextSize
         self.firstChunk = firstChunk
         self.isFinal = isFinal
+        self.compressedSize = compressedSize
     }
 
     /// Bytes in the pack: salt, ciphertext and tags.
-    package var size: Int { Limits.saltBytes + plaintextSize + chunkCount * Limits.tagBytes }
+    package var size: Int {
+        Limits.saltBytes + (compressedSize ?? plaintextSize) + chunkCount * Limits.tagBytes
+    }
 
     /// The same run, so many bytes further on.
     func moved(by bytes: Int) -> PackEntry {
         PackEntry(
             locator: locator, segment: segment, kind: kind, offset: offset + bytes,
-            plaintextSize: plaintextSize, firstChunk: firstChunk, isFinal: isFinal)
+            plaintextSize: plaintextSize, firstChunk: firstChunk, isFinal: isFinal,
+            compressedSize: compressedSize)
     }
 
     /// Where the run lies in the pack.
@@ -105,6 +112,10 @@ extension PackEntry {
             locator: locator, segment: wire.segment, kind: kind, offset: Int(wire.offset),
             plaintextSize: Int(wire.plaintextSize), firstChunk: wire.firstChunk,
             isFinal: wire.final)
+        let sealedSize = Int(wire.size) - Limits.saltBytes - Limits.tagBytes
+        if isFinal, segment == 0, chunkCount == 1, sealedSize > 0, sealedSize < plaintextSize {
+            compressedSize = sealedSize
+        }
         let sizeMax = kind == .content ? Limits.packPlaintextBytes : Limits.sidecarBytes
         guard plaintextSize <= sizeMax, size == Int(wire.size), firstChunk < 1 << 40 else {
             return nil

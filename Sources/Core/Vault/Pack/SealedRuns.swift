@@ -1,3 +1,4 @@
+import Compression
 import LedgerCore
 
 /// One version's runs, sealed before it is known which pack they come into: whoever puts a version
@@ -17,11 +18,15 @@ struct SealedRuns: Sendable {
         self.entries = entries
     }
 
-    /// Seals a version of at most `contentBytesMax`.
+    /// Seals a version of at most `contentBytesMax`. Content of one chunk is compressed where that
+    /// shortens it; longer content is not, so that its ranges can be read alone.
     init(_ version: VersionToSeal, _ keys: VersionKeys) throws {
+        let isOneChunk = version.content.count <= Limits.chunkBytes
+        let frame = isOneChunk ? RecordCompression.compress(version.content) : nil
         let content = PackEntry(
             locator: version.locator, segment: 0, kind: .content, offset: 0,
-            plaintextSize: version.content.count, firstChunk: 0, isFinal: true)
+            plaintextSize: version.content.count, firstChunk: 0, isFinal: true,
+            compressedSize: frame?.count)
         let sidecar = PackEntry(
             locator: version.locator, segment: 0, kind: .sidecar, offset: content.size,
             plaintextSize: version.sidecar.count, firstChunk: 0, isFinal: false)
@@ -29,12 +34,13 @@ struct SealedRuns: Sendable {
         sealed.reserveCapacity(content.size + sidecar.size)
         var segment = Seal.Segment(
             0, of: version.locator, firstChunk: 0, dataKey: keys.dataKey, into: &sealed)
-        var rest = version.content[...]
+        var rest = (frame ?? version.content)[...]
         repeat {
             let chunk = rest.prefix(Limits.chunkBytes)
             rest = rest.dropFirst(chunk.count)
             try chunk.withUnsafeBytes {
-                try segment.seal($0, isFinal: rest.isEmpty, into: &sealed)
+                try segment.seal(
+                    $0, isFinal: rest.isEmpty, isCompressed: frame != nil, into: &sealed)
             }
         } while !rest.isEmpty
         precondition(sealed.count == sidecar.offset)

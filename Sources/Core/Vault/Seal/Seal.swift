@@ -1,3 +1,4 @@
+import Compression
 package import Crypto
 import FoundationEssentials
 package import LedgerCore
@@ -10,7 +11,7 @@ package import LedgerCore
 /// HKDF-SHA-256(data key, salt, `Domain.segmentKey` ‖ locator ‖ segment number); the nonce is the
 /// chunk's index within the segment (12 bytes, big-endian). A key never meets a nonce twice,
 /// because every segment draws its own salt. The associated data is locator ‖ segment number (4) ‖
-/// chunk index within the version (8) ‖ final (1).
+/// chunk index within the version (8) ‖ flags (1): 1 if final, plus 2 if compressed.
 ///
 /// A sidecar is one blob: salt, ciphertext, tag, under `Domain.sidecarKey` ‖ locator.
 package enum Seal {
@@ -38,15 +39,27 @@ package enum Seal {
 
         /// Appends the next chunk, sealed.
         mutating func seal(
-            _ chunk: UnsafeRawBufferPointer, isFinal: Bool, into pack: inout [UInt8]
+            _ chunk: UnsafeRawBufferPointer, isFinal: Bool, isCompressed: Bool = false,
+            into pack: inout [UInt8]
         ) throws {
             let box = try AES.GCM.seal(
                 chunk, using: key, nonce: nonce(count),
                 authenticating: associatedData(
-                    locator, number, chunk: firstChunk + UInt64(count), isFinal: isFinal))
+                    locator, number, chunk: firstChunk + UInt64(count), isFinal: isFinal,
+                    isCompressed: isCompressed))
             append(box, to: &pack)
             count += 1
         }
+    }
+
+    /// Seals a whole content of one chunk as it is, under a fresh salt.
+    package static func seal(_ content: [UInt8], locator: Identifier, dataKey: SymmetricKey) throws
+        -> [UInt8]
+    {
+        var sealed: [UInt8] = []
+        var segment = Segment(0, of: locator, firstChunk: 0, dataKey: dataKey, into: &sealed)
+        try content.withUnsafeBytes { try segment.seal($0, isFinal: true, into: &sealed) }
+        return sealed
     }
 
     /// Appends the sealed sidecar to `pack`.
@@ -72,16 +85,23 @@ package enum Seal {
         try sealed.withUnsafeBytes { sealed in
             var position = 0
             for index in chunks {
-                let size = entry.plaintextSize(ofChunk: index)
-                let end = position + size + Limits.tagBytes
+                let (size, start) = (entry.plaintextSize(ofChunk: index), output.count)
+                let end = position + (entry.compressedSize ?? size) + Limits.tagBytes
                 guard end <= sealed.count else { throw CryptoKitError.incorrectParameterSize }
                 try open(
                     UnsafeRawBufferPointer(rebasing: sealed[position..<end]), key: key,
                     nonce: nonce(index),
                     associatedData(
                         entry.locator, entry.segment, chunk: entry.firstChunk + UInt64(index),
-                        isFinal: entry.isFinal && index == entry.chunkCount - 1),
+                        isFinal: entry.isFinal && index == entry.chunkCount - 1,
+                        isCompressed: entry.compressedSize != nil),
                     into: &output)
+                if entry.compressedSize != nil {
+                    let content = RecordCompression.decompress(
+                        Array(output[start...]), sizeBytes: size)
+                    output.replaceSubrange(start..., with: content ?? [])
+                    if content == nil { throw CryptoKitError.incorrectParameterSize }
+                }
                 position = end
             }
         }
@@ -126,12 +146,12 @@ package enum Seal {
     }
 
     private static func associatedData(
-        _ locator: Identifier, _ segment: UInt32, chunk: UInt64, isFinal: Bool
+        _ locator: Identifier, _ segment: UInt32, chunk: UInt64, isFinal: Bool, isCompressed: Bool
     ) -> [UInt8] {
         var bytes = locator.bytes
         bytes.append(bigEndian: segment)
         bytes.append(bigEndian: chunk)
-        bytes.append(isFinal ? 1 : 0)
+        bytes.append((isFinal ? 1 : 0) + (isCompressed ? 2 : 0))
         return bytes
     }
 

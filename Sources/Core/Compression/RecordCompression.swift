@@ -1,0 +1,61 @@
+import CZstd
+import Synchronization
+
+/// Compresses one record at a time into a Zstandard frame (RFC 8878). Records share nothing but a
+/// fixed dictionary, so the size of one says nothing about another.
+package enum RecordCompression {
+    /// Level 3 saves another hundredth of a FHIR resource, and takes a fifth longer or more.
+    private static let level: Int32 = 1
+
+    /// The frame of `content`; `nil` unless it is shorter.
+    package static func compress(_ content: [UInt8]) -> [UInt8]? {
+        guard content.count > 1 else { return nil }
+        let frame = output(atMost: content.count - 1) { contexts, buffer in
+            ZSTD_compress_usingDict(
+                contexts.compressing, buffer.baseAddress, content.count - 1, content, content.count,
+                dictionary, dictionary.count, level)
+        }
+        return frame.isEmpty ? nil : frame
+    }
+
+    /// The content of a frame; `nil` unless it has exactly `sizeBytes`. Memory is allocated by that
+    /// number alone, whatever the frame claims.
+    package static func decompress(_ frame: [UInt8], sizeBytes: Int) -> [UInt8]? {
+        let content = output(atMost: sizeBytes) { contexts, buffer in
+            ZSTD_decompress_usingDict(
+                contexts.decompressing, buffer.baseAddress, sizeBytes, frame, frame.count,
+                dictionary, dictionary.count)
+        }
+        return sizeBytes > 0 && content.count == sizeBytes ? content : nil
+    }
+
+    /// The library's working memory, kept for the life of the process: making it queries the
+    /// processor's features, which is slower than a decompression in a virtual machine.
+    private struct Contexts {
+        let compressing = ZSTD_createCCtx()
+        let decompressing = ZSTD_createDCtx()
+    }
+
+    private final class Shared: Sendable {
+        let contexts = Mutex(Contexts())
+    }
+
+    /// Each is held for microseconds, so few are in use at once.
+    private static let pool = (0..<16).map { _ in Shared() }
+
+    /// What a call of the library writes; nothing where it fails or needs more room.
+    private static func output(
+        atMost capacity: Int, _ call: @Sendable (Contexts, UnsafeMutableBufferPointer<UInt8>) -> Int
+    ) -> [UInt8] {
+        @Sendable func run(_ contexts: inout sending Contexts) -> [UInt8] {
+            [UInt8](unsafeUninitializedCapacity: capacity) { [contexts] buffer, count in
+                let size = call(contexts, buffer)
+                count = ZSTD_isError(size) == 0 ? size : 0
+            }
+        }
+        for shared in pool {
+            if let bytes = shared.contexts.withLockIfAvailable({ run(&$0) }) { return bytes }
+        }
+        return pool[0].contexts.withLock { run(&$0) }
+    }
+}

@@ -1,0 +1,2 @@
+/* Zstandard (Debian: libzstd-dev), RFC 8878. */
+#include <zstd.h>
