@@ -14,6 +14,9 @@ final class FragmentWatch: Sendable {
         let record: PackRecord
         /// The fragments on the vault's own disk.
         let files: [String]
+        let data: OwnFragments?
+        /// Looks that found these unchanged, and when the last one was.
+        var looks = (count: 0, last: ContinuousClock.now)
         /// What these looked like when all were last good; `nil` until then.
         var look: Int?
         /// When a mend failed last, and how many did one after the other.
@@ -75,12 +78,22 @@ final class FragmentWatch: Sendable {
         return true
     }
 
+    /// How a pack is read in place, if it can be; `nil` for one that is not watched.
+    func ownFragments(of pack: Identifier) -> OwnFragments?? {
+        state.withLock { $0.packs[pack].map(\.data) }
+    }
+
     /// Called with every read of a pack; `record` is asked for once.
     func look(_ pack: Identifier, record: () throws -> PackRecord) async {
         let watched: Watched
         if let known = state.withLock({ $0.packs[pack] }) {
+            let now = ContinuousClock.now
+            let isBusy = known.looks.count >= Limits.busyLooks
+            if isBusy, now < known.looks.last + Limits.busyPause { return }
             let look = Self.look(of: known)
-            if look != nil, look == known.look || known.look == nil { return }
+            if look != nil, look == known.look || known.look == nil {
+                return state.withLock { $0.packs[pack]?.looks = (known.looks.count + 1, now) }
+            }
             if known.hasFailed(within: Limits.mendRetrySeconds) { return }
             watched = known
         } else if let record = try? record() {
@@ -161,7 +174,8 @@ final class FragmentWatch: Sendable {
 
     private func remember(_ record: PackRecord) -> Watched {
         let files = record.fragments.indices.compactMap { fragments.ownFile(record, $0) }
-        let watched = Watched(record: record.withoutEntries, files: files)
+        let watched = Watched(
+            record: record.withoutEntries, files: files, data: fragments.ownFragments(record))
         state.withLock { state in
             if state.packs.count >= Limits.watchedPacks {
                 state.packs = state.packs.filter { state.lacking.contains($0.key) }

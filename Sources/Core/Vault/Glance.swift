@@ -18,15 +18,9 @@ extension Vault {
         let entry = location.content
         let salt = entry.offset..<entry.offset + Limits.saltBytes
         let chunks = entry.range(ofChunks: Self.chunks(part, of: entry))
-        let patience = max(1, configuration.patience.nearMilliseconds / 1_000)
-        let found = await StorageThreads.run {
-            await Limited.run(seconds: patience) { [fragments] in
-                async let first = fragments.read(record, salt)
-                async let second = fragments.read(record, chunks)
-                return (await first, await second)
-            }
-        }
-        guard let (salted, sealed) = found, let salted, let sealed else { return nil }
+        async let first = read(salt, of: record)
+        async let second = read(chunks, of: record)
+        guard let salted = await first, let sealed = await second else { return nil }
         return try? Self.openPart(
             part, of: entry, keys,
             .parts([salt.lowerBound: salted, chunks.lowerBound: sealed]))
@@ -37,20 +31,5 @@ extension Vault {
             if glanced.count >= Limits.glancedPacks { glanced = [] }
             return glanced.insert(pack).inserted
         }
-    }
-}
-
-extension FragmentStore {
-    /// Bytes of a pack as its data fragments have them, unchecked; `nil` where one does not come.
-    fileprivate func read(_ record: PackRecord, _ range: Range<Int>) async -> [UInt8]? {
-        let size = record.code.shardSize(of: record.size)
-        var bytes: [UInt8] = []
-        for index in range.lowerBound / size...(range.upperBound - 1) / size {
-            let part = range.clamped(to: index * size..<(index + 1) * size)
-            let place = part.lowerBound - index * size..<part.upperBound - index * size
-            guard let piece = await shard(record, index, place) else { return nil }
-            bytes += piece
-        }
-        return bytes
     }
 }

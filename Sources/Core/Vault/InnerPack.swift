@@ -53,7 +53,7 @@ extension Vault {
     }
 
     /// Bytes of a pack out of its fragments, unchecked. A disk that hangs is not waited for.
-    private func read(_ range: Range<Int>, of record: PackRecord) async -> [UInt8]? {
+    func read(_ range: Range<Int>, of record: PackRecord) async -> [UInt8]? {
         let seconds = max(1, configuration.patience.nearMilliseconds / 1_000)
         let found = await StorageThreads.run {
             await Limited.run(seconds: seconds) { [fragments] in
@@ -102,7 +102,7 @@ extension FragmentStore {
     }
 
     /// A range of a shard as its fragment has it, unchecked; `nil` where it does not come.
-    func shard(_ record: PackRecord, _ index: Int, _ range: Range<Int>) async -> [UInt8]? {
+    private func shard(_ record: PackRecord, _ index: Int, _ range: Range<Int>) async -> [UInt8]? {
         let name = record.name(index)
         let (start, end) = (
             Fragment.headerBytes + range.lowerBound, Fragment.headerBytes + range.upperBound

@@ -78,6 +78,10 @@ package enum Limits {
     package static let placeWaitSeconds = 20
     /// Packs whose fragments are watched, at some 2 KiB each; the watch starts afresh beyond it.
     package static let watchedPacks = 8_192
+    /// After so many reads of a pack, its files are looked at only after a pause: that takes a
+    /// system call for each fragment, and the read itself three.
+    static let busyLooks = 64
+    static let busyPause = Duration.milliseconds(50)
     /// Packs whose fragments wait for their first check; further ones wait for their next read.
     package static let waitingChecks = 1_024
     /// Packs that lack fragments after a put and are mended though nobody reads them.

@@ -2,7 +2,7 @@ package import Crypto
 import LedgerCore
 import Synchronization
 
-/// Sealed versions, spread over providers, with a local copy for fast reads.
+/// Sealed versions, spread over providers, with a local copy of what lies on other disks.
 ///
 /// Contract:
 /// - When `put` or `Upload.finish` returns, the version survives a crash and the loss of as many

@@ -64,22 +64,22 @@ extension Vault {
         try checkFreeSpace(isUrgent: isUrgent)
         let packs = try sealPacks(versions)
         let slots = versions.map(\.slot)
-        // Beside the rest: nothing depends on a copy.
-        async let copied: Void = keepCopies(packs)
         async let slotsKept: Void = BlockingPool.run { [keystore] in try keystore.put(slots) }
         var stored: [PackRecord] = []
         do {
-            for pack in packs { stored.append(try await spread(pack, isUrgent: isUrgent)) }
+            for pack in packs {
+                let record = try await spread(pack, isUrgent: isUrgent)
+                stored.append(record)
+                await keepCopy(pack, as: record)
+            }
             try await slotsKept
             try await record(stored)
         } catch {
             try? await slotsKept
-            await copied
             await undo(stored, slots: slots)
-            await dropCopies(packs)
+            for pack in packs { cache.remove(pack.id) }
             throw error
         }
-        await copied
     }
 
     /// Writes a pack's fragments. It counts as under way until `record` or `undo`.
@@ -153,22 +153,11 @@ extension Vault {
         }
     }
 
-    /// Keeps a copy as if it had been used at that time.
-    func keepCopy(_ pack: Pack, usedNanoseconds: Int) async {
+    /// Keeps a copy of a pack that cannot be read in place, as if it had been used then, or now.
+    func keepCopy(_ pack: Pack, as record: PackRecord, usedNanoseconds: Int? = nil) async {
+        guard fragments.ownFragments(record) == nil else { return }
         _ = try? await BlockingPool.run { [cache] in
             cache.put(pack.id, pack.bytes, usedNanoseconds: usedNanoseconds)
-        }
-    }
-
-    func keepCopies(_ packs: [Pack]) async {
-        _ = try? await BlockingPool.run { [cache] in
-            for pack in packs { cache.put(pack.id, pack.bytes) }
-        }
-    }
-
-    private func dropCopies(_ packs: [Pack]) async {
-        _ = try? await BlockingPool.run { [cache] in
-            for pack in packs { cache.remove(pack.id) }
         }
     }
 

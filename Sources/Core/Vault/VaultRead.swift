@@ -1,8 +1,8 @@
 import Crypto
 package import LedgerCore
 
-/// Reading. A read that the cache answers takes microseconds and does not suspend; one that has to
-/// fetch fragments waits for the providers without holding a thread.
+/// Reading. A read from the vault's own disk takes microseconds and does not suspend; one that has
+/// to fetch fragments waits for the providers without holding a thread.
 extension Vault {
     /// A version found: its keys and packs.
     package struct Located: Sendable {
@@ -33,9 +33,7 @@ extension Vault {
         return try await open(located, nil)
     }
 
-    private func open(
-        _ located: Located, _ commitment: Commitment?
-    ) async throws -> OpenedVersion {
+    private func open(_ located: Located, _ commitment: Commitment?) async throws -> OpenedVersion {
         var content: [UInt8] = []
         content.reserveCapacity(located.contentSize)
         var sidecar: [UInt8] = []
@@ -173,8 +171,8 @@ extension Vault {
         return Array(output[skipped..<skipped + part.count])
     }
 
-    /// Runs `body` on a pack: on its cached copy, and where that is absent or `body` throws, on the
-    /// pack rebuilt from fragments, of which a new copy is kept. `body` may run more than once.
+    /// Runs `body` on a pack: on its fragments in place or its cached copy, and where these are
+    /// absent or `body` throws, on the pack rebuilt from fragments. `body` may run more than once.
     package func withPack<Value>(
         _ pack: Identifier, _ body: (PackSource) throws -> Value
     ) async throws -> Value {
@@ -182,16 +180,21 @@ extension Vault {
             return try await withPack(move.pack) { try body(.moved($0, move)) }
         }
         uses.note(pack)
-        if let file = cache.open(pack), let value = try? body(.file(file)) {
-            await watch.look(pack) { try catalogue.record(of: pack) }
+        let watched = watch.ownFragments(of: pack)
+        let record = watched == nil ? try? catalogue.record(of: pack) : nil
+        let own = watched ?? record.flatMap(fragments.ownFragments)
+        func readLocally() -> Value? {
+            if let own, let value = try? body(.fragments(own)) { return value }
+            return cache.open(pack).flatMap { try? body(.file($0)) }
+        }
+        if let value = readLocally() {
+            await watch.look(pack) { try record ?? catalogue.record(of: pack) }
             return value
         }
         do {
             let value = try await StorageThreads.run {
                 try await fetching.withTurn(pack) {
-                    if let file = cache.open(pack), let value = try? body(.file(file)) {
-                        return value
-                    }
+                    if let value = readLocally() { return value }
                     return try await fetch(pack, body)
                 }
             }
@@ -210,9 +213,7 @@ extension Vault {
         return move
     }
 
-    private func fetch<Value>(
-        _ pack: Identifier, _ body: (PackSource) throws -> Value
-    ) async throws -> Value {
+    private func fetch<T>(_ pack: Identifier, _ body: (PackSource) throws -> T) async throws -> T {
         let bytes = try await fetch(pack)
         do { return try body(.memory(bytes)) } catch let error as VaultError { throw error } catch {
             throw VaultError.damaged(
@@ -220,15 +221,18 @@ extension Vault {
         }
     }
 
-    /// Rebuilds a pack from fragments, repairs them and keeps a copy.
+    /// Rebuilds a pack from fragments, repairs them, and keeps a copy unless it can now be read in
+    /// place.
     func fetch(_ pack: Identifier) async throws -> [UInt8] {
         let record = try catalogue.record(of: pack)
         let fetched = try await fragments.fetch(record)
-        try await BlockingPool.run { [cache] in cache.put(pack, fetched.pack) }
         // A read does not wait until a cloud has its fragment again.
         let near = fetched.bad.filter { fragments.provider(record.fragments[$0])?.isNear == true }
-        _ = await Limited.run(seconds: configuration.patience.mendSeconds) { [fragments] in
+        let mended = await Limited.run(seconds: configuration.patience.mendSeconds) { [fragments] in
             await fragments.repair(record, fetched.pack, near)
+        }
+        if near.isEmpty || mended != near.count || fragments.ownFragments(record) == nil {
+            try await BlockingPool.run { [cache] in cache.put(pack, fetched.pack) }
         }
         if near.count < fetched.bad.count { watch.owe(record) }
         await watch.look(pack) { record }

@@ -56,7 +56,7 @@ struct OrphanNetworkTests {
         let before = try SealedFiles(network.clinicData).names
         let intent = try await killedOnTheWay(network, relay, windowMs: 300_000)
         let sealed = try SealedFiles(network.clinicData).names
-        #expect(sealed.count >= before.count + 7)
+        #expect(sealed.count >= before.count + 6)
         try await network.startClinic()
         for _ in 0..<2 { try await block(network) }
         #expect(try SealedFiles(network.clinicData).names == sealed)
@@ -83,12 +83,12 @@ struct OrphanNetworkTests {
         let clinic = try await network.second().client()
         let kept = try await clinic.count("Patient") / Self.patients
         let end = Deadline(seconds: 30)
-        while try SealedFiles(network.clinicData).names.count != before.count + kept * 7,
+        while try SealedFiles(network.clinicData).names.count != before.count + kept * 6,
             !end.isOver
         {
             try await Task.sleep(for: .milliseconds(20))
         }
-        #expect(try SealedFiles(network.clinicData).names.count == before.count + kept * 7)
+        #expect(try SealedFiles(network.clinicData).names.count == before.count + kept * 6)
 
         let hospital = try await network.hospital.client()
         let known = try await height(hospital)

@@ -38,7 +38,7 @@ struct OrphanTests {
         await #expect(throws: (any Error).self) { try await intent.send(client) }
         #expect(try await crashing.ended(timeoutSeconds: 10).exit == 128 + SIGKILL)
         let sealed = try SealedFiles(data).names
-        #expect(sealed.count == kept.count + 7, "six fragments and a local copy")
+        #expect(sealed.count == kept.count + 6, "six fragments")
         let waiting = try await verify(data)
         #expect(waiting.exit == 0 && waiting.report["orphans"] as? Int == 3, "\(waiting)")
 
@@ -61,7 +61,7 @@ struct OrphanTests {
         }
         let now = try SealedFiles(data).names
         #expect(now.isDisjoint(with: sealed.subtracting(kept)))
-        #expect(now.isSuperset(of: kept) && now.count == 3 * 7)
+        #expect(now.isSuperset(of: kept) && now.count == 3 * 6)
         #expect(try await intent.statuses(next) == [404])
         let figures = try await next.get("/metrics").text
         #expect(figures.contains("cairn_orphan_versions_collected 3"), "\(figures)")
@@ -92,7 +92,7 @@ struct OrphanTests {
             #expect(try await intent.send(client) == "outside-window")
             last = intent
         }
-        #expect(try SealedFiles(data).names.count == kept.count + 3 * 7)
+        #expect(try SealedFiles(data).names.count == kept.count + 3 * 6)
         try await end(of: try #require(last))
         // The block that lets the collection begin; its answer may not come.
         _ = try? await client.send("PUT", "/fhir/Patient/x", patient(id: "x"))
@@ -110,10 +110,10 @@ struct OrphanTests {
         #expect([200, 201].contains(put.status), "\(put)")
         let versions = put.status == 201 ? 1 : 2
         let end = Deadline(seconds: 30)
-        while try SealedFiles(data).names.count != kept.count + versions * 7, !end.isOver {
+        while try SealedFiles(data).names.count != kept.count + versions * 6, !end.isOver {
             try await Task.sleep(for: .milliseconds(20))
         }
-        #expect(try SealedFiles(data).names.count == kept.count + versions * 7)
+        #expect(try SealedFiles(data).names.count == kept.count + versions * 6)
         #expect(try await server.stop().exit == 0)
         let after = try await verify(data)
         #expect(after.exit == 0 && after.report["orphans"] as? Int == 0, "\(after)")

@@ -54,7 +54,7 @@ struct ProviderLossTests {
     }
 
     /// A read goes around a damaged fragment and puts a good one in its place, under its name. The
-    /// fragments with data are damaged: a read looks at the others only where one of those fails.
+    /// damage may lie beside what is read: the first read of a pack has all of it looked over.
     @Test func aDamagedFragmentIsReadAroundAndMended() async throws {
         var random = SeededGenerator(announcing: "damaged fragments")
         let node = try await StoppedNode.make(seed: 23, kinds: Self.readable)
@@ -72,7 +72,7 @@ struct ProviderLossTests {
         }
         #expect(damaged > 20)
         #expect(try await node.verify().damage.count == damaged)
-        try await node.readsEverything()
+        try await node.readsEverything { (try? node.fragments()) == before }
         let isMended = try node.fragments() == before
         #expect(isMended)
         #expect(try await node.verify().exit == 0)
@@ -119,7 +119,7 @@ extension StoppedNode {
     }
 
     /// Starts a server, reads all that was acknowledged and every other version, and stops it.
-    fileprivate func readsEverything() async throws {
+    fileprivate func readsEverything(waitingFor isDone: () -> Bool = { true }) async throws {
         let server = try await RunningServer.start(data)
         let client = try await server.client()
         let problems = try await acknowledged.problems(client)
@@ -130,6 +130,8 @@ extension StoppedNode {
         }
         let file = try await client.get("/fhir/\(large.path)", headers: ["Accept": "*/*"])
         guard file.body == large.content else { throw Writer.Refused(description: "\(file)") }
+        let end = Deadline(seconds: 60)
+        while !isDone(), !end.isOver { try await Task.sleep(for: .milliseconds(50)) }
         _ = try await server.stop()
     }
 }

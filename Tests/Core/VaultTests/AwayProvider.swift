@@ -2,7 +2,7 @@ import Synchronization
 
 @testable import Vault
 
-/// A provider as it is, and that can be away.
+/// A provider on another disk, which can be away.
 final class AwayProvider: StorageBackend {
     private let base: any StorageBackend
     private let away = Atomic(false)
@@ -50,4 +50,6 @@ final class AwayProvider: StorageBackend {
     }
 
     func localFile(_ name: String) -> String? { base.localFile(name) }
+
+    func isOn(disk: UInt64) -> Bool { false }
 }

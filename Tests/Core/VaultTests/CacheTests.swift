@@ -104,7 +104,7 @@ struct CacheTests {
     /// Nothing but local copies is left, also after a start; what was merged has one.
     @Test func readsGoOnWhileEveryProviderIsAway() async throws {
         var random = SeededGenerator(announcing: #function)
-        let fixture = Fixture()
+        let fixture = try Fixture.caching()
         defer { fixture.remove() }
         let first = try fixture.open()
         let versions = try [10, 3_000, 200_000, 9 << 20].map {

@@ -17,7 +17,7 @@ struct ErasedStage {
     static let erasure = LedgerCore.Digest.sha256([1])
 
     init(_ random: inout SeededGenerator, count: Int = 3, size: Int = 3_000) async throws {
-        fixture = Fixture()
+        fixture = try Fixture.caching()
         vault = try fixture.open()
         let compartment = try vault.keystore.compartment(
             patient: Identifier(using: &random), sensitivityClass: 0)

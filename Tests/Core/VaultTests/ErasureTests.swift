@@ -60,7 +60,7 @@ import Testing
 
     @Test func aThirdLostProviderGivesAClearError() async throws {
         var random = SeededGenerator(announcing: #function)
-        let fixture = Fixture()
+        let fixture = try Fixture.caching()
         defer { fixture.remove() }
         let vault = try fixture.open()
         defer { vault.close() }
@@ -87,7 +87,7 @@ import Testing
 
     @Test func damagedFragmentsAreReadAroundAndReplacedBitForBit() async throws {
         var random = SeededGenerator(announcing: #function)
-        let fixture = Fixture()
+        let fixture = try Fixture.caching()
         defer { fixture.remove() }
         let vault = try fixture.open()
         defer { vault.close() }
@@ -113,7 +113,7 @@ import Testing
 
     @Test func everyBitOfACachedPackIsDetectedOrReadAround() async throws {
         var random = SeededGenerator(announcing: #function)
-        let fixture = Fixture()
+        let fixture = try Fixture.caching()
         defer { fixture.remove() }
         let vault = try fixture.open()
         defer { vault.close() }
@@ -173,7 +173,7 @@ import Testing
 
     @Test func readsGoOnWhileTheCacheIsDeleted() async throws {
         var random = SeededGenerator(announcing: #function)
-        let fixture = Fixture()
+        let fixture = try Fixture.caching()
         defer { fixture.remove() }
         let vault = try fixture.open()
         defer { vault.close() }
@@ -198,7 +198,7 @@ import Testing
 
     @Test func theCacheStaysWithinItsBound() async throws {
         var random = SeededGenerator(announcing: #function)
-        var fixture = Fixture()
+        var fixture = try Fixture.caching()
         defer { fixture.remove() }
         fixture.configuration.cacheMaxBytes = 100_000
         let vault = try fixture.open()

@@ -30,6 +30,14 @@ struct Fixture {
         configuration.patience = .init(nearMilliseconds: 60_000, mendSeconds: 60)
     }
 
+    /// A vault whose providers count as other disks, so that it keeps copies of its packs.
+    static func caching() throws -> Fixture {
+        var fixture = Fixture()
+        try Posix.makeDirectories(fixture.directory)
+        fixture.configuration.providers = fixture.configuration.providers.map { AwayProvider($0) }
+        return fixture
+    }
+
     func open() throws -> Vault {
         try Vault(configuration, storageRootKey: root, signer: signer)
     }
@@ -61,13 +69,12 @@ struct Fixture {
             .sorted()
     }
 
-    /// Waits until so many local copies are there: an upload writes each pack, and its copy last,
-    /// while more comes.
-    func waitForCopies(_ count: Int) async throws {
-        func isDraft(_ file: String) -> Bool { file.contains("/.") }
+    /// Waits until so many fragments are there: an upload writes each pack while more comes.
+    func waitForFragments(_ count: Int) async throws {
+        func isDraft(_ file: String) -> Bool { file.contains("/tmp/") }
         let end = ContinuousClock.now + .seconds(60)
-        while try files("cache").filter({ !isDraft($0) }).count < count {
-            try #require(ContinuousClock.now < end, "no copy came")
+        while try files("providers").filter({ !isDraft($0) }).count < count {
+            try #require(ContinuousClock.now < end, "no fragments came")
             try await Task.sleep(for: .milliseconds(5))
         }
     }

@@ -23,6 +23,7 @@ private let mayMount = Mounting.isPermitted
         var fixture = Fixture(under: mount)
         fixture.configuration.freeReserveBytes = 3 << 20
         let vault = try fixture.open()
+        try fixture.write("ballast", [UInt8](repeating: 0, count: 4 << 20))
         var kept: [VersionToSeal] = []
         var refusals = 0
         for round in 0..<60 {
@@ -49,8 +50,8 @@ private let mayMount = Mounting.isPermitted
         let reopened = try fixture.open()
         defer { reopened.close() }
         for version in kept { try await reopened.expect(version) }
-        // Room again: the cache may go at any time.
-        try fixture.empty("cache")
+        // Room again.
+        try fixture.delete("ballast")
         let last = try random.version(reopened.own(), size: 1000)
         _ = try await reopened.put([last])
         try await reopened.expect(last)

@@ -20,7 +20,7 @@ struct GlanceTests {
     /// comes again wants the pack.
     @Test func aRangeTakesOnlyTheFragmentsThatHoldIt() async throws {
         var random = SeededGenerator(announcing: #function)
-        let fixture = Fixture()
+        let fixture = try Fixture.caching()
         defer { fixture.remove() }
         let vault = try fixture.open()
         let version = try random.version(vault.own(), size: 4 << 20)

@@ -37,7 +37,7 @@ struct InnerPackTests {
         #expect(isRight, "\(range)", sourceLocation: place)
     }
 
-    /// Copies are kept of the first pack and the last; two providers may be lost, and have
+    /// No copies are kept; two providers may be lost, and have
     /// everything again soon.
     @Test func theirFragmentsSuffice() async throws {
         var random = SeededGenerator(announcing: #function)
@@ -56,7 +56,7 @@ struct InnerPackTests {
                 let end = Int.random(in: start + (1 << 20) + 1...all, using: &random)
                 try await expect(start..<end, of: version, in: vault)
             }
-            #expect(try fixture.files("cache").count == 2, "\(lost)")
+            #expect(try fixture.files("cache") == [], "\(lost)")
             await vault.waitForChecks()
             #expect(try fixture.files("providers") == before, "\(lost)")
         }

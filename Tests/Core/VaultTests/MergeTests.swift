@@ -21,7 +21,7 @@ struct MergeTests {
 
     @Test func onePackTakesThePlaceOfMany() async throws {
         var random = SeededGenerator(announcing: #function)
-        let fixture = Fixture()
+        let fixture = try Fixture.caching()
         defer { fixture.remove() }
         let (vault, versions) = try await filled(fixture, &random)
         let before = try fixture.files("providers")

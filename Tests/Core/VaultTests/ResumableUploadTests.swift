@@ -78,6 +78,25 @@ struct ResumableUploadTests {
         vault.close()
     }
 
+    /// A part that ends with a pack leaves nothing to write a second time.
+    @Test(arguments: [(pack, 0), (pack + chunk, chunk), (pack - 1, pack - 1)])
+    func aFullPackIsStoredWhereMoreFollows(cut: Int, rest: Int) async throws {
+        var random = SeededGenerator(announcing: #function)
+        let fixture = Fixture()
+        defer { fixture.remove() }
+        let first = try fixture.open()
+        let version = try random.version(first.own(), size: cut + 1)
+        var upload = try await begin(version, first)
+        try await upload.append(Array(version.content[..<cut]), isProvisional: true)
+        try await upload.keep(isFollowed: true)
+        #expect(try await upload.read("rest-\(cut / pack)")?.count == rest)
+        first.close()
+        var (vault, resumed) = try reopen(fixture, version)
+        #expect(resumed.sizeBytes == cut)
+        try await complete(&resumed, version, vault)
+        vault.close()
+    }
+
     /// Kept and gone on with at random places, in one process and over several.
     @Test func manyPartsAreOneVersion() async throws {
         var random = SeededGenerator(announcing: #function)
@@ -138,7 +157,7 @@ struct ResumableUploadTests {
         try await upload.keep()
         let before = try fixture.files("providers")
         try await upload.append(random.bytes(pack + chunk), isProvisional: true)
-        #expect(try fixture.files("providers").count == before.count + 6)
+        try await fixture.waitForFragments(before.count + 6)
         await upload.revert()
         #expect(upload.sizeBytes == 1_000)
         #expect(try fixture.files("providers") == before)

@@ -92,7 +92,7 @@ private let mebibyte = 1024 * 1024
         }
         _ = try await vault.put(versions)
         for version in versions { try await vault.expect(version) }
-        #expect(try fixture.files("cache").count == 1)
+        #expect(try fixture.files("cache") == [])
         #expect(try fixture.files("providers").count == 6)
     }
 
@@ -123,7 +123,7 @@ private let mebibyte = 1024 * 1024
             try await group.waitForAll()
         }
         for version in versions { try await vault.expect(version) }
-        #expect(try fixture.files("cache").count < 100)
+        #expect(try fixture.files("providers").count < 6 * 100)
     }
 
     @Test func aLocatorIsPutOnce() async throws {
@@ -166,7 +166,7 @@ private let mebibyte = 1024 * 1024
 
     @Test func anAbandonedUploadLeavesNothing() async throws {
         var random = SeededGenerator(announcing: #function)
-        let fixture = Fixture()
+        let fixture = try Fixture.caching()
         defer { fixture.remove() }
         let vault = try fixture.open()
         defer { vault.close() }
@@ -174,7 +174,7 @@ private let mebibyte = 1024 * 1024
         let upload = try vault.beginUpload(
             locator: locator, compartment: vault.own(), secret: try random.digest())
         try await upload.append(random.bytes(9 * mebibyte))
-        try await fixture.waitForCopies(1)
+        try await fixture.waitForFragments(6)
         #expect(try fixture.files("providers").count == 6)
         await #expect(throws: VaultError.self) {
             try await vault.put([

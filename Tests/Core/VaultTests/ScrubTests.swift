@@ -54,12 +54,11 @@ struct ScrubTests {
         let stage = try await ScrubStage(&random, packs: 2)
         defer { stage.remove() }
         let records = try stage.records()
+        let vault = try stage.fixture.open()
+        vault.cache.put(records[1].pack, try await vault.fragments.fetch(records[1]).pack)
         for record in records {
             for index in 0..<4 { try stage.fixture.delete(stage.path(record, index)) }
         }
-        try stage.fixture.delete(
-            "cache/\(records[0].pack.description.prefix(2))/\(records[0].pack)")
-        let vault = try stage.fixture.open()
         let tally = try await Scrubber(vault).finish()
         #expect(tally.missing == 8 && tally.mended == 4 && !tally.isWhole, "\(tally)")
         vault.close()

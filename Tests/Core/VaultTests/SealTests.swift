@@ -150,7 +150,7 @@ import Testing
 
     @Test func equalVersionsShareNoSaltNoKeyAndNoByteRun() async throws {
         var random = SeededGenerator(announcing: #function)
-        let fixture = Fixture()
+        let fixture = try Fixture.caching()
         defer { fixture.remove() }
         let vault = try fixture.open()
         defer { vault.close() }

@@ -21,9 +21,9 @@ struct SweepTests {
         let upload = try vault.beginUpload(
             locator: Identifier(using: &random), compartment: vault.own(),
             secret: try random.digest())
-        let copies = try fixture.files("cache").count
+        let before = try fixture.files("providers").count
         try await upload.append(random.bytes(9 << 20))
-        try await fixture.waitForCopies(copies + 1)
+        try await fixture.waitForFragments(before + 6)
         vault.close()
     }
 

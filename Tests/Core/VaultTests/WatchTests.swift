@@ -4,7 +4,7 @@ import Testing
 
 @testable import Vault
 
-/// What reads that the cache answers do for the fragments below.
+/// What reads do for the fragments below.
 @Suite("Watched fragments", .ownThreads)
 struct WatchTests {
     private func prepared(_ fixture: Fixture, size: Int = 300_000) async throws -> (
@@ -79,7 +79,7 @@ struct WatchTests {
     }
 
     @Test func readsGoOnWhileTooManyProvidersAreAway() async throws {
-        let fixture = Fixture()
+        let fixture = try Fixture.caching()
         defer { fixture.remove() }
         let (vault, sealed, _) = try await prepared(fixture)
         try await settle(vault, sealed)

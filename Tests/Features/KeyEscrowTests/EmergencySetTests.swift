@@ -242,14 +242,16 @@ struct EmergencySetTests {
         let stage = try await EscrowStage()
         await stage.stopKeeping()
         let (records, vault) = (stage.owner.records, stage.owner.vault)
-        let id = try await Self.patient("4711", at: stage)
-        _ = try await Self.patient("4712", at: stage)
-        let row = try required(records.index.current(type: "Patient", fhirID: id))
+        _ = try await Self.patient("4711", at: stage)
+        let other = try await Self.patient("4712", at: stage)
+        let row = try required(records.index.current(type: "Patient", fhirID: other))
+        // The other one's is read from a copy.
+        for pack in try vault.catalogue.packs(holding: row.locator) {
+            vault.cache.put(pack, try await vault.fetch(pack))
+        }
         let disks = stage.owner.configuration.directory.path + "/providers"
         try FileManager.default.moveItem(atPath: disks, toPath: disks + ".away")
         try Data().write(to: URL(filePath: disks))
-        // The other one's is read from the copy that is kept.
-        for pack in try vault.catalogue.packs(holding: row.locator) { vault.cache.remove(pack) }
 
         let now = TestNode.clock()
         _ = try stage.files.plan(EscrowStage.urls, threshold: 2, emergencySets: true, nowMs: now)

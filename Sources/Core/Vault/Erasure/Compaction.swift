@@ -29,7 +29,8 @@ extension Vault {
             return try await withdraw(pack)
         }
         tend(stored)
-        if let used = joined.usedNanoseconds { await keepCopy(rest, usedNanoseconds: used) }
+        guard let used = joined.usedNanoseconds else { return }
+        await keepCopy(rest, as: stored, usedNanoseconds: used)
     }
 
     /// Adds what a pack holds of versions that have keys, sealed as it was. Leaves a pack out that
@@ -50,10 +51,11 @@ extension Vault {
 
     /// A whole pack, from its copy or from fragments. That is no use of it, and keeps no copy.
     private func bytes(of record: PackRecord) async throws -> [UInt8] {
-        let copy = try await BlockingPool.run { [cache] in
-            Result { try cache.peek(record.pack)?.read(at: 0, count: record.size) }
+        let copy = try? await BlockingPool.run { [cache, own = fragments.ownFragments(record)] in
+            try (try? own?.read(0..<record.size))
+                ?? cache.peek(record.pack)?.read(at: 0, count: record.size)
         }
-        if let bytes = (try? copy.get()) ?? nil, record.matches(bytes) { return bytes }
+        if let copy, record.matches(copy) { return copy }
         return try await StorageThreads.run { try await fragments.fetch(record).pack }
     }
 }

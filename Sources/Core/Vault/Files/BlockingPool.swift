@@ -1,4 +1,5 @@
 import NIOPosix
+import Synchronization
 
 /// Runs blocking system calls on threads of the vault's own.
 ///
@@ -20,6 +21,25 @@ enum BlockingPool {
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
             start { continuation.resume(with: Result { try job() }) }
+        }
+    }
+
+    /// Runs a job for each number below `count`, which is not 0, side by side and to its end.
+    static func map<Value: Sendable>(
+        _ count: Int, _ job: @escaping @Sendable (Int) -> Value
+    ) async -> [Value] {
+        await withCheckedContinuation { continuation in
+            let results = Mutex<[Int: Value]>([:])
+            for index in 0..<count {
+                start {
+                    let value = job(index)
+                    let all = results.withLock { results in
+                        results[index] = value
+                        return (0..<count).compactMap { results[$0] }
+                    }
+                    if all.count == count { continuation.resume(returning: all) }
+                }
+            }
         }
     }
 

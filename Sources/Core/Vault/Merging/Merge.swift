@@ -49,7 +49,7 @@ extension Vault {
         let pack = try joined.builder.finish(keys)
         let record = try await spread(pack, into: tier)
         // Before the others' copies go: somebody may be reading while all providers are away.
-        if let used { await keepCopy(pack, usedNanoseconds: used) }
+        if let used { await keepCopy(pack, as: record, usedNanoseconds: used) }
         for old in packs { moves.note(old, joined.move(from: old, to: pack)) }
         do {
             let isInPlace = try await BlockingPool.run { [self] in

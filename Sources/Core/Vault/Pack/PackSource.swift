@@ -1,6 +1,7 @@
-/// Where the bytes of a pack are read from: its sealed copy in the cache, memory after it was
-/// rebuilt from fragments, or some of these.
+/// Where the bytes of a pack are read from: its fragments in place, its sealed copy in the cache,
+/// memory after it was rebuilt from fragments, or some of these.
 package enum PackSource: Sendable {
+    case fragments(OwnFragments)
     case file(FileHandle)
     case memory([UInt8])
     /// Parts of it that were read alone, by where they begin.
@@ -10,6 +11,7 @@ package enum PackSource: Sendable {
 
     package func read(_ range: Range<Int>) throws(VaultError) -> ArraySlice<UInt8> {
         switch self {
+        case .fragments(let fragments): return try fragments.read(range)[...]
         case .file(let file): return try file.read(at: range.lowerBound, count: range.count)[...]
         case .memory(let bytes):
             guard range.upperBound <= bytes.count else {

@@ -59,7 +59,7 @@ package struct DirectoryProvider: StorageBackend {
         try await calls.run { try write(name, bytes) }
     }
 
-    private func write(_ name: String, _ bytes: ArraySlice<UInt8>) throws(VaultError) {
+    func write(_ name: String, _ bytes: ArraySlice<UInt8>) throws(VaultError) {
         let draft = "\(temporary)/\(name).\(UInt32.random(in: 0 ... .max))"
         try Posix.makeDirectories(temporary)
         // It may have been mounted since the start.

@@ -8,6 +8,9 @@ extension FragmentStore {
         let isWhole: Bool
     }
 
+    /// The fragments' digests, and why some are not durable, by index.
+    typealias Written = (digests: [Digest], failures: [Int: any Error])
+
     private enum Event: Sendable {
         case written(Int, Digest, (any Error)?)
         case tick
@@ -28,9 +31,12 @@ extension FragmentStore {
                 failures: ["\(places.count) backends are eligible for \(code.count) fragments"])
         }
         let shards = Fragment.cut(pack.bytes, id: pack.id, code: code)
-        let (digests, failures) = try await withCancellationShield {
-            await write(shards, to: places)
-        }
+        let (digests, failures) =
+            if let written = await writeOwn(shards, to: places) {
+                written
+            } else {
+                try await withCancellationShield { await write(shards, to: places) }
+            }
         let record = PackRecord(
             pack, code: code,
             fragments: zip(digests, places).map { .init(provider: $1.name, digest: $0) })
@@ -49,11 +55,9 @@ extension FragmentStore {
             })
     }
 
-    /// Returns the fragments' digests, and why some are not durable, by index. Each is made on its
-    /// way, while others are written.
-    private func write(
-        _ shards: [Fragment.Shard], to places: [any StorageBackend]
-    ) async -> (digests: [Digest], failures: [Int: any Error]) {
+    /// Each fragment is made on its way, while others are written.
+    private func write(_ shards: [Fragment.Shard], to places: [any StorageBackend]) async -> Written
+    {
         await withTaskGroup(of: Event.self) { group in
             for (shard, place) in zip(shards, places) {
                 group.addTask { await write(Fragment(shard), to: place) }
@@ -97,9 +101,7 @@ extension FragmentStore {
         return .written(fragment.header.index, fragment.digest, problem)
     }
 
-    private func isAvoided(_ provider: any StorageBackend) -> Bool {
-        standings.isAvoided(provider.name)
-    }
+    private func isAvoided(_ place: any StorageBackend) -> Bool { standings.isAvoided(place.name) }
 
     private static func tick() async -> Event {
         await StorageThreads.pause(milliseconds: 1_000)

@@ -115,6 +115,7 @@ struct FragmentStore: Sendable {
     func remove(
         _ record: PackRecord, at name: String? = nil, isHasty: Bool = false
     ) async -> Set<String> {
+        if name == nil, await removeOwn(record) { return [] }
         let places = record.fragments.indices.compactMap { index in
             provider(record.fragments[index]).map { (provider: $0, name: record.name(index)) }
         }.filter { name == nil || $0.provider.name == name }
@@ -151,9 +152,10 @@ struct FragmentStore: Sendable {
     /// The same on the vault's own disk alone, where a look takes no time, or the node stands still
     /// anyhow. One that is mounted from elsewhere may hang for hours, and every read with it.
     func ownFile(_ record: PackRecord, _ index: Int) -> String? {
-        if let disk, provider(record.fragments[index])?.isOn(disk: disk) == false { return nil }
-        return localFile(record, index)
+        provider(record.fragments[index]).map(isOwn) == true ? localFile(record, index) : nil
     }
+
+    func isOwn(_ provider: any StorageBackend) -> Bool { disk.map(provider.isOn) ?? true }
 
     func provider(_ fragment: PackRecord.PlacedFragment) -> (any StorageBackend)? {
         providers.first { $0.name == fragment.provider }

@@ -34,7 +34,12 @@ struct PackScrub {
         if onlyDrains, leaving.isEmpty { return outcome }
         await look(at: onlyDrains ? leaving : all)
         let wanted = all.filter { leaving.contains($0) || isBad($0) }
-        guard !wanted.isEmpty else { return outcome }
+        guard !wanted.isEmpty else {
+            // Earlier releases kept a copy of every pack.
+            let isSound = outcome.tally.unseen == 0 && store.ownFragments(record) != nil
+            if isSound { vault.cache.remove(record.pack) }
+            return outcome
+        }
         let before = record
         let fragments = await bytes(of: wanted)
         let done = try await place(fragments, leaving: leaving)

@@ -64,7 +64,11 @@ struct GrowingContent: Sendable {
     }
 
     /// Stores the pack under way if it is full, so that a pack holds as much as `rest` at least.
-    mutating func storeFull(in vault: Vault) async throws {
+    ///
+    /// - Parameter isFollowed: more bytes will come, so a whole pending chunk is not the last.
+    mutating func storeFull(in vault: Vault, isFollowed: Bool = false) async throws {
+        let isReady = isFollowed && pending.count == Limits.chunkBytes
+        if isReady { try await sealPending(isFinal: false, vault) }
         if builder?.openSegmentSize == Limits.packPlaintextBytes { try await storeSegment(vault) }
     }
 
@@ -129,7 +133,7 @@ extension Vault {
         defer { withExtendedLifetime((place, storing)) {} }
         let record = try await spread(pack)
         // Inner packs are read out of their fragments, where these are near.
-        if !isInner || !fragments.isNear(record) { await keepCopies([pack]) }
+        if !isInner || !fragments.isNear(record) { await keepCopy(pack, as: record) }
         return record
     }
 }

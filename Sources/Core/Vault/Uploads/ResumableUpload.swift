@@ -59,7 +59,6 @@ package struct ResumableUpload: Sendable {
             try await wake()
             hasher?.update(bytes[...])
             try await content?.append(bytes, to: vault)
-            try await content?.settle()
             sizeBytes += bytes.count
             if !isProvisional { try await record() }
         } catch {
@@ -69,10 +68,12 @@ package struct ResumableUpload: Sendable {
     }
 
     /// Makes durable what was taken, and lets go of its memory.
-    package mutating func keep() async throws {
+    ///
+    /// - Parameter isFollowed: whether more content is certain to come.
+    package mutating func keep(isFollowed: Bool = false) async throws {
         guard content != nil else { return }
         do {
-            try await content?.storeFull(in: vault)
+            try await content?.storeFull(in: vault, isFollowed: isFollowed)
             try await record()
             let segment = content?.segment ?? 0
             let (rest, before) = (try content?.rest() ?? [], kept.segment)

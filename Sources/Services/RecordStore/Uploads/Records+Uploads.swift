@@ -73,7 +73,7 @@ extension Records {
             try await check(part, &draft)
             do {
                 try await receive { try await take($0, of: part, into: &draft) }
-                try await draft.upload.keep()
+                try await draft.upload.keep(isFollowed: draft.sizeBytes < draft.lengthBytes ?? 0)
             } catch {
                 // What was kept stays, whatever becomes of the rest.
                 if part.isSigned { await draft.upload.revert() }
