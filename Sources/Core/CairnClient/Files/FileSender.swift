@@ -84,6 +84,20 @@ package struct FileSender: Sendable {
         var offset: Int
         let stamp: StampBuilder.Pending
         let commitment: Commitment
+        /// Read and hashed while the part before it was sent.
+        var ahead: Part?
+    }
+
+    private struct Part: Sendable {
+        let offset: Int
+        let bytes: [UInt8]
+        let digest: Digest
+
+        init(of file: OpenFile, at offset: Int, atMost count: Int) throws(ClientError) {
+            self.offset = offset
+            bytes = try file.read(at: offset, max: count)
+            digest = Digest.sha256(bytes)
+        }
     }
 
     private static func target(_ id: String) -> String {
@@ -93,8 +107,7 @@ package struct FileSender: Sendable {
     private func begin(_ file: File, _ sizeBytes: Int) async throws -> Sending {
         var stamp = stamps.begin()
         while true {
-            let commitment = try FileDigest.committing(path: file.path, secret: stamp.secret)
-                .commitment
+            let commitment = try FileDigest.commitment(path: file.path, secret: stamp.secret)
             let request = ClientRequest(
                 file.id == nil ? .post : .put,
                 "/fhir/Binary" + (file.id.map { "/" + RequestTarget.segment($0) } ?? ""),
@@ -129,8 +142,7 @@ package struct FileSender: Sendable {
         let pending = stamps.begin(again: stamp)
         return Sending(
             id: id, offset: status.offset, stamp: pending,
-            commitment: try FileDigest.committing(path: file.path, secret: pending.secret)
-                .commitment)
+            commitment: try FileDigest.commitment(path: file.path, secret: pending.secret))
     }
 
     private func status(_ id: String) async throws -> (offset: Int, stamp: StampedRequest?) {
@@ -145,11 +157,12 @@ package struct FileSender: Sendable {
     private func sendPart(
         of file: OpenFile, _ sending: inout Sending, atMost bytes: Int
     ) async throws -> ClientResponse? {
-        let part = try file.read(at: sending.offset, max: bytes)
-        let end = sending.offset + part.count
+        let ahead = sending.ahead.take().flatMap { $0.offset == sending.offset ? $0 : nil }
+        let part = try ahead ?? Part(of: file, at: sending.offset, atMost: bytes)
+        let end = sending.offset + part.bytes.count
         let isLast = end >= file.sizeBytes
         // Otherwise nothing would be sent, for ever.
-        guard isLast || !part.isEmpty else {
+        guard isLast || !part.bytes.isEmpty else {
             throw ClientError.file(path: file.path, cause: "was truncated during the upload")
         }
         var headers = [
@@ -162,20 +175,25 @@ package struct FileSender: Sendable {
             let stamp = try sending.stamp.again().finish(sending.commitment)
             headers.append((name: "Cairn-Stamp", value: stamp.header))
         }
-        let answer = try await client.send(
-            ClientRequest(
-                .patch, Self.target(sending.id), headers: headers,
-                body: part.isEmpty ? .none : .bytes(part, digest: nil)))
+        let request = ClientRequest(
+            .patch, Self.target(sending.id), headers: headers,
+            body: part.bytes.isEmpty ? .none : .bytes(part.bytes, digest: part.digest))
+        async let response = client.send(request)
+        // What fails here fails again when its turn comes.
+        let next = isLast ? nil : try? Part(of: file, at: end, atMost: bytes)
+        let answer = try await response
+        sending.ahead = next
         sending.offset = end
         return isLast ? answer : nil
     }
 }
 
-/// How much goes at once. A part is in memory, the server syncs its disks after it, and where it
-/// breaks off all of it is sent again: so it follows what the connection brings in some seconds.
+/// How much goes at once. Two parts are in memory, the server syncs its disks after each, and one
+/// that breaks off is sent again whole: so it follows what the connection brings in some seconds.
 struct PartSize {
     private(set) var bytes = 8 * 1024 * 1024
-    static let most = 32 * 1024 * 1024
+    /// Three packs. From 32 MiB on, the allocator would map fresh pages for each part.
+    static let most = 24 * 1024 * 1024
     static let least = 1024 * 1024
 
     /// A part was taken.

@@ -39,6 +39,8 @@ package struct CairnHTTPClient: Sendable {
     /// second.
     private static let largeBytes = 256 * 1024
     private static let bytesPerMs = 10
+    /// A buffer beyond this is rounded up to 32 MiB, for which the allocator maps fresh pages.
+    private static let bufferedBytesMax = 16 * 1024 * 1024
     /// Largest answer that is held in memory; files go through ``download(_:into:)``.
     package static let answerBytesMax = 64 * 1024 * 1024
     /// Attempts where nobody answers: a server that restarts is back in seconds.
@@ -232,7 +234,9 @@ package struct CairnHTTPClient: Sendable {
             digest = nil
         case .bytes(let bytes, let known):
             digest = known ?? Digest.sha256(bytes)
-            prepared.body = .bytes(ByteBuffer(bytes: bytes))
+            // An array is copied piece by piece as it is sent, a buffer all at once.
+            let isHuge = bytes.count > CairnHTTPClient.bufferedBytesMax
+            prepared.body = isHuge ? .bytes(bytes) : .bytes(ByteBuffer(bytes: bytes))
         case .file(let path, let size, let known):
             digest = known
             prepared.body = .stream(FileChunks(path: path), length: .known(Int64(size)))

@@ -14,6 +14,17 @@ enum FileDigest {
         }
     }
 
+    /// The commitment to the content.
+    static func commitment(path: String, secret: Digest) throws(ClientError) -> Commitment {
+        let file = try OpenFile(path)
+        var commitment = Commitment.Hasher(secret: secret)
+        while true {
+            let bytes = try file.read(max: FileChunks.sizeBytes)
+            if bytes.isEmpty { return commitment.finish() }
+            bytes.withUnsafeBytes { commitment.update($0) }
+        }
+    }
+
     /// SHA-256 and commitment in one pass, and how many bytes there were.
     static func committing(
         path: String, secret: Digest
