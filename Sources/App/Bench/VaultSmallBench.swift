@@ -4,7 +4,7 @@ import Vault
 import struct LedgerCore.Digest
 
 /// Records of 1 kB through the vault in process: put in batches, sealed, packed and durable at six
-/// folders; then read one after the other from the local copies.
+/// folders; then read one after the other from their fragments.
 enum VaultSmallBench {
     private static let content = [UInt8](repeating: 0x5a, count: 1_000)
     /// Records in a put, and puts under way at once.
