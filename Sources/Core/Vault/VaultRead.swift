@@ -56,7 +56,11 @@ extension Vault {
         let located = try locate(locator)
         guard let last = located.locations.last, let sidecar = last.sidecar else { return [] }
         return try await withPack(last.pack) { source in
-            try Seal.openSidecar(
+            // A download begins here, and can still be refused if the rest of the pack is lost.
+            if case .fragments(let own) = source, !own.files.allSatisfy(Posix.exists) {
+                throw VaultError.damaged(place: "pack \(last.pack)", reason: "incomplete")
+            }
+            return try Seal.openSidecar(
                 source.read(sidecar.range), locator: locator, dataKey: located.keys.dataKey)
         }
     }

@@ -61,8 +61,7 @@ package struct VersionStream: AsyncSequence, Sendable {
         private mutating func read(
             _ part: Range<Int>, of location: Location
         ) async throws -> ([UInt8], PackSource?) {
-            let entry = location.content
-            let keys = located.keys
+            let (entry, keys) = (location.content, located.keys)
             if let source,
                 let piece = try? await BlockingPool.run({
                     try Vault.openPart(part, of: entry, keys, source)
@@ -83,9 +82,7 @@ package struct VersionStream: AsyncSequence, Sendable {
         private mutating func readInner(
             _ part: Range<Int>, of location: Location
         ) async -> [UInt8]? {
-            if inner?.record.pack != location.pack {
-                inner = await vault.innerPack(of: location)
-            }
+            if inner?.record.pack != location.pack { inner = await vault.innerPack(of: location) }
             guard let pack = inner else { return nil }
             return await vault.open(part, of: location.content, located.keys, in: pack)
         }
