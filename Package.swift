@@ -147,6 +147,7 @@ let system: [Target] = [
     .systemLibrary(name: "CQREncode", path: "Sources/System/CQREncode"),
     .systemLibrary(name: "CLibXML2", path: "Sources/System/CLibXML2", pkgConfig: "libxml-2.0"),
     .systemLibrary(name: "CZlib", path: "Sources/System/CZlib"),
+    .systemLibrary(name: "CZstd", path: "Sources/System/CZstd"),
     .target(
         name: "CMalloc", path: "Sources/System/CMalloc",
         linkerSettings: [.linkedLibrary("jemalloc")]),
@@ -160,6 +161,7 @@ let core: [Target] = [
     target(.core, "FHIR", [], settings: alwaysOptimised),
     target(.core, "FHIRXML", ["CLibXML2", "FHIR"], settings: alwaysOptimised),
     target(.core, "FHIRPath", ["FHIR"]),
+    target(.core, "Compression", ["CZstd"]),
     target(.core, "KeyValue", ["CRocksDB"]),
     target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
     target(.core, "Ordering", []),
@@ -168,7 +170,7 @@ let core: [Target] = [
     target(.core, "Contracts", ["LedgerCore"]),
     target(.core, "Identity", ["CPKCS11", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
     target(
-        .core, "Vault", ["CISAL", "KeyValue", "LedgerCore", nioCore, nioPosix],
+        .core, "Vault", ["CISAL", "Compression", "KeyValue", "LedgerCore", nioCore, nioPosix],
         settings: alwaysOptimised),
     target(.core, "S3Backend", ["Vault", httpClient, nioHTTP1]),
     target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", grdb, sqlite]),

@@ -47,6 +47,7 @@ let package = Package(
     targets: [
         .systemLibrary(name: "CRocksDB", path: sources + "System/CRocksDB"),
         .systemLibrary(name: "CISAL", path: sources + "System/CISAL"),
+        .systemLibrary(name: "CZstd", path: sources + "System/CZstd"),
         .target(
             name: "CMalloc", path: sources + "System/CMalloc",
             linkerSettings: [.linkedLibrary("jemalloc")]),
@@ -58,6 +59,7 @@ let package = Package(
         shared("StandardContracts", ["LedgerCore", "Contracts", "ReleasesContract", protobuf]),
         shared("FHIR", []),
         shared("FHIRPath", ["FHIR"]),
+        shared("Compression", ["CZstd"]),
         shared("KeyValue", ["CRocksDB"]),
         shared("ChainStore", ["KeyValue", "LedgerCore"]),
         .target(
@@ -70,8 +72,8 @@ let package = Package(
         shared(
             "Vault",
             [
-                "LedgerCore", "KeyValue", "CISAL", crypto, protobuf, nioCore, nioPosix,
-
+                "LedgerCore", "KeyValue", "Compression", "CISAL", crypto, protobuf, nioCore,
+                nioPosix,
             ]),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
