@@ -162,6 +162,7 @@ let core: [Target] = [
     target(.core, "FHIRXML", ["CLibXML2", "FHIR"], settings: alwaysOptimised),
     target(.core, "FHIRPath", ["FHIR"]),
     target(.core, "Compression", ["CZstd"]),
+    target(.core, "Threads", [nioCore, nioPosix]),
     target(.core, "KeyValue", ["CRocksDB"]),
     target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
     target(.core, "Ordering", []),
@@ -170,7 +171,7 @@ let core: [Target] = [
     target(.core, "Contracts", ["LedgerCore"]),
     target(.core, "Identity", ["CPKCS11", "LedgerCore", asn1, cryptoExtras, httpTypes, jwt, x509]),
     target(
-        .core, "Vault", ["CISAL", "Compression", "KeyValue", "LedgerCore", nioCore, nioPosix],
+        .core, "Vault", ["CISAL", "Compression", "KeyValue", "LedgerCore", "Threads"],
         settings: alwaysOptimised),
     target(.core, "S3Backend", ["Vault", httpClient, nioHTTP1]),
     target(.core, "SearchIndex", ["CSealedVFS", "ChainStore", grdb, sqlite]),

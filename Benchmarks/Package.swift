@@ -60,6 +60,7 @@ let package = Package(
         shared("FHIR", []),
         shared("FHIRPath", ["FHIR"]),
         shared("Compression", ["CZstd"]),
+        shared("Threads", [nioCore, nioPosix]),
         shared("KeyValue", ["CRocksDB"]),
         shared("ChainStore", ["KeyValue", "LedgerCore"]),
         .target(

@@ -13,14 +13,14 @@ enum Imports {
 
     /// All that a target of the core may import from this package.
     static let arrows: [String: Set<String>] = [
-        "LedgerCore": [], "FHIR": [], "Ordering": [], "SampleData": [],
+        "LedgerCore": [], "FHIR": [], "Ordering": [], "Threads": [], "SampleData": [],
         "Contracts": ["LedgerCore"],
         "FHIRXML": ["FHIR", "CLibXML2"],
         "FHIRPath": ["FHIR"],
         "FHIRSearch": ["FHIR", "FHIRPath", "SearchIndex"],
         "KeyValue": ["CRocksDB"],
         "Compression": ["CZstd"],
-        "Vault": ["LedgerCore", "KeyValue", "Compression", "CISAL"],
+        "Vault": ["Threads", "LedgerCore", "KeyValue", "Compression", "CISAL"],
         "S3Backend": ["LedgerCore", "Vault"],
         "VaultSharing": ["LedgerCore", "KeyValue", "Vault", "CGFShare"],
         "Identity": ["LedgerCore", "CPKCS11"],
@@ -55,8 +55,10 @@ enum Imports {
         "HummingbirdCore": ["API"],
         "HummingbirdTLS": ["PeerAPI"],
         "AsyncHTTPClient": ["S3Backend", "Ordering", "CairnClient"],
-        "NIOCore": ["Vault", "S3Backend", "Ordering", "CairnClient", "API", "Features", "App"],
-        "NIOPosix": ["Vault", "S3Backend", "Ordering", "CairnClient", "API", "App"],
+        "NIOCore": [
+            "Threads", "Vault", "S3Backend", "Ordering", "CairnClient", "API", "Features", "App",
+        ],
+        "NIOPosix": ["Threads", "Vault", "S3Backend", "Ordering", "CairnClient", "API", "App"],
         "NIOHTTP1": ["S3Backend", "CairnClient", "API"],
         "NIOSSL": ["Identity", "CairnClient", "PeerAPI"],
         "ArgumentParser": ["CLIKit", "RecordsCLI", "AdminCLI", "Features", "App"],

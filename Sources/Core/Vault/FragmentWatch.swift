@@ -1,5 +1,6 @@
 import LedgerCore
 import Synchronization
+import Threads
 
 /// Keeps an eye on the fragments of packs that are read, also while the cache answers, and makes
 /// those that a put left behind.

@@ -1,4 +1,5 @@
 import LedgerCore
+import Threads
 
 /// A pack in the midst of a large file, whose data lie on disks of this machine.
 ///

@@ -101,11 +101,6 @@ package enum Limits {
     static let spacePauseMilliseconds = 1_000
     /// How long a provider that failed is asked last, and waited for by nobody if others suffice.
     static let avoidSeconds = 30
-    /// Threads for system calls that block, each some tens of KiB: two packs to six disks each, and
-    /// as many to spare for disks that hang.
-    static let blockingThreads = 32
-    /// Threads for code that waits for providers and checks what comes: it does not block.
-    static let storageThreads = 4
     /// Calls to a disk that hangs, each holding a thread, before further ones are refused.
     static let abandonedCalls = 4
     /// Calls to one disk that hold a thread at once; further ones wait. Two disks that hang leave

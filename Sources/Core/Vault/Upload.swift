@@ -1,6 +1,7 @@
 import Crypto
 package import LedgerCore
 import Synchronization
+import Threads
 
 /// A large version on its way in, in constant memory: a pack is cut whenever 8 MiB have come and
 /// more follows.

@@ -1,6 +1,7 @@
 package import Crypto
 import LedgerCore
 import Synchronization
+import Threads
 
 /// Sealed versions, spread over providers, with a local copy of what lies on other disks.
 ///

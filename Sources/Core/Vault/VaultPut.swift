@@ -1,5 +1,6 @@
 import LedgerCore
 import Synchronization
+import Threads
 
 /// A version with what can be sealed before it is known which pack it comes into.
 ///

@@ -1,5 +1,6 @@
 import Crypto
 package import LedgerCore
+import Threads
 
 /// Reading. A read from the vault's own disk takes microseconds and does not suspend; one that has
 /// to fetch fragments waits for the providers without holding a thread.

@@ -1,4 +1,5 @@
 package import LedgerCore
+import Threads
 
 /// A range of a version's content in pieces of about 1 MiB, in constant memory: a piece, and a pack
 /// only where it had to be rebuilt from fragments and no copy can be kept. Every chunk is checked

@@ -7,6 +7,7 @@ import LedgerCore
 import Synchronization
 import TestSupport
 import Testing
+import Threads
 @testable import Vault
 @testable import VaultSharing
 

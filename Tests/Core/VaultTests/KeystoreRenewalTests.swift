@@ -4,6 +4,7 @@ import KeyValue
 import LedgerCore
 import TestSupport
 import Testing
+import Threads
 
 @testable import Vault
 

@@ -5,6 +5,7 @@ import LedgerCore
 @testable import S3Backend
 import TestSupport
 import Testing
+import Threads
 @testable import Vault
 
 /// What `Provider` promises, of every provider.
@@ -159,7 +160,7 @@ struct ProviderTests {
     @Test(.timeLimit(.minutes(5))) func aDiskThatHangsLeavesThreadsToOthers() async throws {
         let (hung, other) = (AbandonableCalls(place: "hung"), AbandonableCalls(place: "other"))
         let awake = DispatchSemaphore(value: 0)
-        let count = 2 * Limits.blockingThreads
+        let count = 2 * BlockingPool.threads
         await withTaskGroup(of: Void.self) { group in
             for _ in 0..<count {
                 group.addTask { _ = try? await hung.run { awake.wait() } }

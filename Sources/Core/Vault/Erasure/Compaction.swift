@@ -1,5 +1,6 @@
 import LedgerCore
 import Synchronization
+import Threads
 
 /// Taking packs out of use that hold versions without keys.
 extension Vault {

@@ -1,5 +1,6 @@
 package import LedgerCore
 import Synchronization
+import Threads
 
 /// Erasing versions: first their keys, so that no copy of anything opens them any more, then what
 /// is left of them. Whose versions, and whether they may go, is decided above.

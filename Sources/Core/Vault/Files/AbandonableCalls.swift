@@ -1,4 +1,5 @@
 import Synchronization
+import Threads
 
 /// Blocking calls to one place that a cancelled task does not wait for: a disk that hangs holds a
 /// thread, but nobody who asked, and not the threads of others.

@@ -1,6 +1,7 @@
 import KeyValue
 package import LedgerCore
 import Synchronization
+import Threads
 
 /// Destroying keys so that nothing which was ever written opens what they sealed.
 extension Keystore {

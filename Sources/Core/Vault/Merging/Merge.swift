@@ -1,5 +1,6 @@
 import LedgerCore
 import Synchronization
+import Threads
 
 /// Writing packs anew: many small ones into a large one, or some into another tier.
 ///

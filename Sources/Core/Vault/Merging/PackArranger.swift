@@ -1,5 +1,6 @@
 import LedgerCore
 import Synchronization
+import Threads
 
 /// Keeps packs large, and where they belong: merges small ones, and moves those that nobody has
 /// used for a while to cheaper providers. Works in the background, a step at a time, with pauses.

@@ -1,5 +1,6 @@
 import LedgerCore
 import Synchronization
+import Threads
 
 /// A catalogue that is older than what the providers have, as after a restore: since the backup was
 /// made, packs that it names were merged into others, and are gone where the backup does not reach.

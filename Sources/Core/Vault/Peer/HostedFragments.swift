@@ -1,5 +1,6 @@
 package import LedgerCore
 import Synchronization
+import Threads
 
 /// Fragments that this node keeps for other members, each member's in a folder of its own and
 /// within its quota.

@@ -1,6 +1,7 @@
 import Glibc
 import LedgerCore
 import Synchronization
+import Threads
 
 /// What a host keeps for one member: a folder for each shelf, and one quota over both.
 struct HostedGuest {

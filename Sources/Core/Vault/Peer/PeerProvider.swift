@@ -1,4 +1,5 @@
 package import LedgerCore
+import Threads
 
 /// A provider that is another member's node: it keeps fragments within a quota
 /// (``HostedFragments``), and reads none of them.

@@ -1,6 +1,7 @@
 import Glibc
 import LedgerCore
 import Synchronization
+import Threads
 
 /// A provider that is a directory: `PATH/ab/cdef…`, one file a fragment.
 ///

@@ -1,4 +1,5 @@
 import LedgerCore
+import Threads
 
 extension FragmentStore {
     /// A pack that was rebuilt.

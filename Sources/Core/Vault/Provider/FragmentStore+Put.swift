@@ -1,4 +1,5 @@
 import LedgerCore
+import Threads
 
 extension FragmentStore {
     /// A pack whose put has succeeded.

@@ -1,4 +1,5 @@
 import LedgerCore
+import Threads
 
 /// Packs spread over the providers, one fragment each.
 struct FragmentStore: Sendable {

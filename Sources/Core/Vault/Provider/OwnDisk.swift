@@ -1,5 +1,6 @@
 import Glibc
 import LedgerCore
+import Threads
 
 /// The data fragments of a pack, where all lie on the vault's own disk. They are the pack, cut in
 /// order, so they are read in place and the cache keeps no copy.

@@ -1,6 +1,7 @@
 import Dispatch
 import LedgerCore
 import Synchronization
+import Threads
 
 /// The fragment store of an open vault. Another takes its place where the providers change; who has
 /// begun with one goes on with it.

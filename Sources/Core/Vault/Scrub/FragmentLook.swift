@@ -1,4 +1,5 @@
 import LedgerCore
+import Threads
 
 /// What lies where a fragment should be.
 enum FragmentLook: Sendable {

@@ -1,5 +1,6 @@
 import LedgerCore
 import Synchronization
+import Threads
 
 /// One pack under a scrub: its fragments are read, bad ones are made again, and those that may not
 /// stay where they are go elsewhere.

@@ -1,4 +1,5 @@
 package import LedgerCore
+import Threads
 
 /// Where packs lie, by provider.
 package struct PackPlaces: Sendable {

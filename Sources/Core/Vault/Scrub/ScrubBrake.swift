@@ -1,4 +1,5 @@
 import Synchronization
+import Threads
 
 /// Keeps a scrub to its pace, and out of the way of callers: while they wait for a disk or a
 /// provider it works a tenth of the time.

@@ -1,5 +1,6 @@
 import LedgerCore
 import Synchronization
+import Threads
 
 /// Looks over all that lies at the providers, again and again, and moves it where that is wanted.
 ///

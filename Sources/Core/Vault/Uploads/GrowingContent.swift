@@ -1,4 +1,5 @@
 import LedgerCore
+import Threads
 
 /// Content on its way into packs, in constant memory: a pack is cut whenever 8 MiB have come and
 /// more follows. While it is written, the next one grows.

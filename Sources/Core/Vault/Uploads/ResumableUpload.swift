@@ -1,4 +1,5 @@
 package import LedgerCore
+import Threads
 
 /// An upload that outlives its connection and the process.
 ///

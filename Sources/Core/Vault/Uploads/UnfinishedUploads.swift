@@ -1,6 +1,7 @@
 import KeyValue
 package import LedgerCore
 import Synchronization
+import Threads
 
 /// Uploads that nobody has finished yet. Their slots and packs are kept like others; a naming that
 /// no block can end holds the collector off, and the folder of their parts says that they live.

@@ -1,7 +1,7 @@
 /// Work that is given up after a while.
-enum Limited {
+package enum Limited {
     /// Runs it; `nil` where time was up first. It MUST end soon after it was cancelled.
-    static func run<Value: Sendable>(
+    package static func run<Value: Sendable>(
         seconds: Int, _ work: @escaping @Sendable () async -> Value
     ) async -> Value? {
         await withTaskGroup(of: Value?.self) { group in

@@ -5,8 +5,11 @@ import Synchronization
 ///
 /// Not on a Dispatch queue: on Linux its threads are the cooperative ones' as well, and a few slow
 /// disks would hold up the whole node. The number of packs in flight bounds the jobs.
-enum BlockingPool {
-    private static let pool = started(threads: Limits.blockingThreads)
+package enum BlockingPool {
+    /// Threads for system calls that block, each some tens of KiB: two packs to six disks each, and
+    /// as many to spare for disks that hang.
+    package static let threads = 32
+    private static let pool = started(threads: threads)
 
     /// Threads that live as long as the process.
     static func started(threads: Int) -> NIOThreadPool {
@@ -16,7 +19,7 @@ enum BlockingPool {
     }
 
     /// Runs one job to its end, also where the calling task is cancelled.
-    static func run<Value: Sendable>(
+    package static func run<Value: Sendable>(
         _ job: @escaping @Sendable () throws -> Value
     ) async throws -> Value {
         try await withCheckedThrowingContinuation { continuation in
@@ -25,7 +28,7 @@ enum BlockingPool {
     }
 
     /// Runs a job for each number below `count`, which is not 0, side by side and to its end.
-    static func map<Value: Sendable>(
+    package static func map<Value: Sendable>(
         _ count: Int, _ job: @escaping @Sendable (Int) -> Value
     ) async -> [Value] {
         await withCheckedContinuation { continuation in
@@ -44,5 +47,5 @@ enum BlockingPool {
     }
 
     /// Runs a job for which nobody waits here.
-    static func start(_ job: @escaping @Sendable () -> Void) { pool.submit { _ in job() } }
+    package static func start(_ job: @escaping @Sendable () -> Void) { pool.submit { _ in job() } }
 }

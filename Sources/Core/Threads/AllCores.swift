@@ -4,12 +4,12 @@ import NIOPosix
 import Synchronization
 
 /// Calculations on all cores, for code that holds a lock and cannot suspend.
-enum AllCores {
+package enum AllCores {
     private static let pool = BlockingPool.started(threads: System.coreCount)
 
     /// Calls `body` with each number below `count`, several at once, and returns what it gave, in
     /// order. It MUST NOT wait for anything. Throws the first error.
-    static func map<Value: Sendable>(
+    package static func map<Value: Sendable>(
         _ count: Int, _ body: @escaping @Sendable (Int) throws -> Value
     ) throws -> [Value] {
         let work = Work(count: count, body)

@@ -2,7 +2,7 @@ import Glibc
 import NIOPosix
 
 /// A thread for calculations that nobody waits for: it has the processor when others leave it.
-final class IdleThread: TaskExecutor {
+package final class IdleThread: TaskExecutor {
     private static let shared = IdleThread()
     private static let pool: NIOThreadPool = {
         let pool = BlockingPool.started(threads: 1)
@@ -12,13 +12,14 @@ final class IdleThread: TaskExecutor {
     }()
 
     /// Runs `body` there, but for what it has others do.
-    static func run<Value, Failure: Error>(
+    package static func run<Value, Failure: Error>(
         _ body: () async throws(Failure) -> Value
     ) async throws(Failure) -> Value {
         try await withTaskExecutorPreference(shared, operation: body)
     }
 
-    func enqueue(_ job: consuming ExecutorJob) {
+    /// Runs a job of a task that prefers this executor.
+    package func enqueue(_ job: consuming ExecutorJob) {
         let job = UnownedJob(job)
         IdleThread.pool.submit { [self] _ in
             job.runSynchronously(on: asUnownedTaskExecutor())
