@@ -73,8 +73,7 @@ let package = Package(
         shared(
             "Vault",
             [
-                "LedgerCore", "KeyValue", "Compression", "CISAL", crypto, protobuf, nioCore,
-                nioPosix,
+                "LedgerCore", "KeyValue", "Compression", "CISAL", "Threads", crypto, protobuf,
             ]),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
