@@ -25,7 +25,9 @@ extension Terms {
         }
         guard text.first?.isLetter == true else { return (.equal, text) }
         guard let comparison = Self.prefixes[String(text.prefix(2))] else {
-            throw SearchError(.unsupportedPrefix, name, "unknown prefix")
+            throw SearchError(
+                .unsupportedPrefix, name,
+                "expected a date or number, perhaps after a prefix such as ge")
         }
         return (comparison, String(text.dropFirst(2)))
     }
@@ -101,7 +103,9 @@ extension Terms {
 
     /// Bands of latitude that cover a circle, all in degrees, each as wide as the haversine formula
     /// allows within it. They reach at most 3 % beyond the radius.
-    private static func circle(_ latitude: Double, _ longitude: Double, radius: Double) -> IndexClause {
+    private static func circle(_ latitude: Double, _ longitude: Double, radius: Double)
+        -> IndexClause
+    {
         func haversine(_ degrees: Double) -> Double { pow(sin(degrees * .pi / 360), 2) }
         func cosine(_ degrees: Double) -> Double { cos(min(abs(degrees), 90) * .pi / 180) }
         func between(_ low: Double, _ high: Double) -> DateMatch {
@@ -112,7 +116,9 @@ extension Terms {
             let rest = haversine(radius) - min(haversine(south), haversine(north))
             let scale = cosine(latitude) * min(cosine(latitude + south), cosine(latitude + north))
             let east = asin(min(1, max(0, rest / scale)).squareRoot()) * 360 / .pi
-            let longitudes = [-360.0, 0, 360].map { between(longitude + $0 - east, longitude + $0 + east) }
+            let longitudes = [-360.0, 0, 360].map {
+                between(longitude + $0 - east, longitude + $0 + east)
+            }
             return IndexClause.all([
                 .date(parameter: "latitude", anyOf: [between(latitude + south, latitude + north)]),
                 .date(parameter: "longitude", anyOf: longitudes),
