@@ -4,6 +4,7 @@ import LedgerCore
 @testable import NodeSupport
 @testable import NodeTestSupport
 @testable import RecordStore
+import SearchIndex
 import Testing
 
 /// Whom records name that say who treats a patient: somebody, or all who work here.
