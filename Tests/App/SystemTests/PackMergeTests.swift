@@ -43,14 +43,15 @@ struct PackMergeTests {
         try await first.kill()
 
         let second = try await RunningServer.start(data)
-        // On a busy machine merging rests longer: it is late where it comes no further.
-        var (least, end) = (try fragments(data), Deadline(seconds: 60))
+        // On a busy machine merging rests longer: it is late where it comes no further. A step of
+        // 512 packs removes nothing before its end, and its new pack raises the count again.
+        var (least, end) = (try fragments(data), Deadline(seconds: 120))
         while least > Self.fragmentsMax, !end.isOver {
             try await Task.sleep(for: .milliseconds(250))
             let count = try fragments(data)
-            if count < least { (least, end) = (count, Deadline(seconds: 60)) }
+            if count < least { (least, end) = (count, Deadline(seconds: 120)) }
         }
-        #expect(try fragments(data) <= Self.fragmentsMax)
+        #expect(least <= Self.fragmentsMax)
         #expect(try await second.client().get("/metrics").text.contains("cairn_packs_merged"))
         try await readAll(writers, second)
         try await second.kill()

@@ -9,7 +9,7 @@ struct RequestSearchTests {
         "Patient?_count=x", "Patient?_count=-1", "Patient?_summary=maybe", "Patient?gender:x=male",
         "Patient?_id=a%20b", "Observation?patient=Starship/1", "Observation?date=ge2024-02-30",
         "Patient?name=%ff", "Patient?name=%zz", "Patient?=x",
-        "Patient?_sort=name", "Patient?_include=Patient:organization", "Patient?_has:x=y",
+        "Patient?_sort=height", "Patient?_include=Patient:name", "Patient?_has:x=y",
         "Patient?_cursor=garbage", "Observation?code=a|b|c",
     ]
 

@@ -152,7 +152,7 @@ struct RequestStrangerTests {
             let id = "/fhir/Patient/nobody"
             for (method, path) in [
                 ("POST", id), ("PATCH", "/fhir"), ("PUT", id + "/_history"),
-                ("GET", "/fhir"), ("DELETE", id + "/_history/1"), ("TRACE", id),
+                ("DELETE", "/fhir"), ("DELETE", id + "/_history/1"), ("TRACE", id),
             ] {
                 let answer = try await raw(method, path, bench, token: token)
                 #expect(answer.start.hasPrefix("HTTP/1.1 405"), "\(method) \(path): \(answer)")

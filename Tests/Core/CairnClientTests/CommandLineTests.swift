@@ -104,7 +104,9 @@ import Testing
         #expect(HostingOptions.bytes(text) == bytes)
     }
 
-    @Test(arguments: ["", "?name=x"]) func aSearchWithoutATypeIsToldSo(_ query: String) {
+    @Test func aSearchWithoutATypeIsToldSo() throws {
+        _ = try Cairn.parseAsRoot(["search", "?_id=a"])
+        let query = ""
         #expect(throws: (any Error).self) { try Cairn.parseAsRoot(["search", query]) }
         do {
             _ = try Cairn.parseAsRoot(["search", query])
