@@ -34,12 +34,12 @@ package final class ContractRegistry: Sendable {
     /// The ledger's own contracts, which `Contracts.apply` runs itself.
     ///
     /// - members: 2 activates and pauses versions and binds passkeys to a site, 3 replaces node
-    ///   keys, 4 adds roles and makes the other contracts stricter.
+    ///   keys, 4 adds roles and makes the other contracts stricter, 5 adds etcd and the quorum.
     /// - people: 2 adds attributes and binds passkeys to a site, 3 adds leaving and key recovery, 4
     ///   records who vouches for attributes.
     /// - records: 2 adds hand-overs and commitments by element.
     private static let builtIn: [Contracts.Name: ClosedRange<UInt32>] = [
-        .members: 1...4, .people: 1...4, .records: 1...2, .approvals: 1...1,
+        .members: 1...5, .people: 1...4, .records: 1...2, .approvals: 1...1,
     ]
 
     private let byName: [Contracts.Name: any LedgerContract.Type]

@@ -20,6 +20,10 @@ package enum Directory {
         }
         state.set(.parameters, genesis.body.parameters)
         try ContractVersions.found(genesis.body.contracts, state: &state)
+        if !description.endpoints.isEmpty {
+            guard description.ordering == .etcd else { throw Refusal(.malformed) }
+            try Consensus.useEtcd(description.endpoints, 0, &state)
+        }
         for member in genesis.body.members where description.members.contains(member.id) {
             try admit(
                 member, nodes: genesis.body.nodes.filter { $0.member == member.id },

@@ -75,6 +75,7 @@ package struct ExecutedBlock: Sendable {
 package struct Execution {
     package let network: Digest
     package let channel: String
+    /// What headers name until the state says that etcd orders.
     package let ordering: Header.Ordering
     package let contracts: ContractRegistry
     /// Reads applied state entries.
@@ -173,6 +174,7 @@ package struct Execution {
         let changes = writes.map { StateTree.Change(key: $0.key, value: $0.value) }
         let sealed = try tip.seal(batch.seal, height: height, changes: changes, by: self)
         let batchBytes = batch.bytes
+        let ordering = try Consensus.etcd(state, ordering: height) == nil ? self.ordering : .etcd
         let header = Header(
             network: network, channel: channel, height: height, timeMs: timeMs,
             previous: previous, acceptedRoot: accepted.root,

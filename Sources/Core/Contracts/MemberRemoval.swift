@@ -14,8 +14,12 @@ enum MemberRemoval {
         guard let id = Identifier(command.member) else { throw Refusal(.malformed) }
         guard let entry = try state.value(.member(id), as: WireMemberState.self), !entry.isStruck
         else { throw Refusal(.unknownSubject) }
-        // A founder's node orders, and no other can take its place.
-        guard entry.since > 0 else { throw Refusal(.memberOrders) }
+        if try Consensus.etcd(state) == nil {
+            // A founder's node orders, and no other can take its place.
+            guard entry.since > 0 else { throw Refusal(.memberOrders) }
+        } else if try state.value(.roll, as: WireMembersRoll.self)?.members.count == 1 {
+            throw Refusal(.lastMember)
+        }
         return (id, entry)
     }
 

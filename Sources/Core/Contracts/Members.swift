@@ -52,6 +52,8 @@ enum Members {
         case .endKey(let end): try KnownKeys.end(end, at: authority.member, &state)
         case .strike(let strike): try MemberRemoval.strike(strike, context, &state)
         case .role(let role): try OwnRoles.change(role, &state)
+        case .useEtcd(let use): try Consensus.useEtcd(use.endpoints, context.height + 1, &state)
+        case .setQuorum(let set): try Consensus.setQuorum(set.quorum, context, &state)
         case nil:
             throw Refusal(.malformed)
         }
@@ -66,6 +68,7 @@ enum Members {
         switch command.command {
         case .replaceKey, .endKey, .strike: version >= keysVersion
         case .role: version >= ContractVersions.strictVersion
+        case .useEtcd, .setQuorum: version >= Consensus.membersVersion
         default: true
         }
     }
@@ -91,7 +94,7 @@ enum Members {
 
     private static func isForAll(_ command: WireMembersCommand) -> Bool {
         switch command.command {
-        case .activate, .cancelActivation, .pause, .resume, .role: true
+        case .activate, .cancelActivation, .pause, .resume, .role, .useEtcd, .setQuorum: true
         case .admit, .addNode, .retireNode, .replaceKey, .endKey, .strike, nil: false
         }
     }
@@ -106,7 +109,7 @@ enum Members {
             keys = admit.people.flatMap(\.keys)
         case .addNode(let add): nodes = [add.node]
         case .retireNode, .activate, .cancelActivation, .pause, .resume, .replaceKey, .endKey,
-            .strike, .role, nil:
+            .strike, .role, .useEtcd, .setQuorum, nil:
             break
         }
         keys += nodes.flatMap { [$0.stampKey, $0.transportKey] }

@@ -34,6 +34,8 @@ package struct RefusalReason: Hashable, Sendable, CustomStringConvertible {
     package static let unknownRole = RefusalReason("unknown-role")
     package static let lastAdministrator = RefusalReason("last-administrator")
     package static let memberOrders = RefusalReason("member-orders")
+    /// The only member cannot leave.
+    package static let lastMember = RefusalReason("last-member")
     package static let notProposable = RefusalReason("not-proposable")
     package static let policyInvalid = RefusalReason("policy-invalid")
     package static let proposalsFull = RefusalReason("proposals-full")

@@ -48,6 +48,10 @@ package struct StateKey: Hashable, Sendable {
     package static let contracts = StateKey("v", [])
     /// All members, as one entry.
     package static let roll = StateKey("l", [])
+    /// Since when, and where, etcd orders.
+    package static let etcd = StateKey(contract: .members, Array("etcd".utf8))
+    /// The finality quorums that the members have voted for.
+    package static let quorum = StateKey(contract: .members, Array("quorum".utf8))
     /// Who vouches for attributes of people.
     package static let authorities = StateKey("u", [])
     package static func member(_ id: Identifier) -> StateKey { StateKey("m", id.bytes) }

@@ -64,7 +64,7 @@ package struct Genesis: Sendable {
             && body.nodes.allSatisfy { members.contains($0.member) }
             && body.people.allSatisfy { members.contains($0.member) }
             && roles.allSatisfy(Name.isValid) && Set(roles).count == roles.count
-            && body.parameters.hasGoodOwnRoles
+            && body.parameters.hasGoodOwnRoles && body.parameters.quorum.isKnown
             && body.salt.count == Digest.size && body.parameters.windowMaxMs > 0
             && body.createdMs <= timeMsMax
     }

@@ -39,6 +39,8 @@ package enum ActWords {
             return "replace the \(kind(replace.key)) key of node \(Hex.encode(replace.node))"
         case .endKey(let end):
             return "retire an older \(kind(end.key)) key of node \(Hex.encode(end.node))"
+        case .useEtcd(let use): return "order on etcd at \(use.endpoints.joined(separator: ", "))"
+        case .setQuorum(let set): return "set the finality quorum to \(set.quorum.name)"
         case nil: return nil
         }
     }

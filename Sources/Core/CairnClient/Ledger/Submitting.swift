@@ -180,7 +180,8 @@ enum PeopleHint {
         case "unknown-role": "use a role that the network defines, for example practitioner"
         case "last-administrator": "grant the administrator role to another person first"
         case "member-orders":
-            "this member runs the ordering node, which cannot be replaced yet"
+            "this member runs the ordering node; first run `cairn network ordering etcd`"
+        case "last-member": "a network needs one member; admit another first"
         case "key-revoked": "this wallet's key was revoked; use another wallet"
         case "outside-window": "compare this machine's clock with the server's"
         case "unknown-contract":

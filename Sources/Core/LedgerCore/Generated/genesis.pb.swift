@@ -27,6 +27,45 @@ fileprivate nonisolated struct _GeneratedWithProtocGenSwiftVersion: SwiftProtobu
   typealias Version = _2
 }
 
+/// How many members must cosign a checkpoint to make it final.
+package nonisolated enum WireFinalityQuorum: SwiftProtobuf.Enum, Swift.CaseIterable {
+  package typealias RawValue = Int
+
+  /// more than half
+  case majority // = 0
+
+  /// more than two thirds
+  case twoThirds // = 1
+  case UNRECOGNIZED(Int)
+
+  package init() {
+    self = .majority
+  }
+
+  package init?(rawValue: Int) {
+    switch rawValue {
+    case 0: self = .majority
+    case 1: self = .twoThirds
+    default: self = .UNRECOGNIZED(rawValue)
+    }
+  }
+
+  package var rawValue: Int {
+    switch self {
+    case .majority: return 0
+    case .twoThirds: return 1
+    case .UNRECOGNIZED(let i): return i
+    }
+  }
+
+  // The compiler won't synthesize support with the UNRECOGNIZED case.
+  package static let allCases: [WireFinalityQuorum] = [
+    .majority,
+    .twoThirds,
+  ]
+
+}
+
 /// Where an authenticator's key may be used: what a browser and an authenticator say is compared with
 /// this.
 package nonisolated struct WireRelyingParty: Sendable {
@@ -202,6 +241,9 @@ package nonisolated struct WireParameters: Sendable {
   /// by name; each is on the list, too
   package var ownRoles: [WireOwnRole] = []
 
+  /// at the founding; members can vote for another
+  package var quorum: WireFinalityQuorum = .majority
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -218,6 +260,9 @@ package nonisolated struct WireChannelDescription: Sendable {
 
   /// 16 bytes each
   package var members: [Data] = []
+
+  /// of etcd, where that orders from the founding
+  package var endpoints: [String] = []
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -244,45 +289,72 @@ package nonisolated struct WireContractVersion: Sendable {
   package init() {}
 }
 
-package nonisolated struct WireGenesisBody: Sendable {
+package nonisolated struct WireGenesisBody: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  package var version: UInt32 = 0
+  package var version: UInt32 {
+    get {_storage._version}
+    set {_uniqueStorage()._version = newValue}
+  }
 
-  package var name: String = String()
+  package var name: String {
+    get {_storage._name}
+    set {_uniqueStorage()._name = newValue}
+  }
 
-  package var createdMs: UInt64 = 0
+  package var createdMs: UInt64 {
+    get {_storage._createdMs}
+    set {_uniqueStorage()._createdMs = newValue}
+  }
 
   /// 32 random bytes
-  package var salt: Data = Data()
+  package var salt: Data {
+    get {_storage._salt}
+    set {_uniqueStorage()._salt = newValue}
+  }
 
   package var parameters: WireParameters {
-    get {_parameters ?? WireParameters()}
-    set {_parameters = newValue}
+    get {_storage._parameters ?? WireParameters()}
+    set {_uniqueStorage()._parameters = newValue}
   }
   /// Returns true if `parameters` has been explicitly set.
-  package var hasParameters: Bool {self._parameters != nil}
+  package var hasParameters: Bool {_storage._parameters != nil}
   /// Clears the value of `parameters`. Subsequent reads from it will return its default value.
-  package mutating func clearParameters() {self._parameters = nil}
+  package mutating func clearParameters() {_uniqueStorage()._parameters = nil}
 
-  package var channels: [WireChannelDescription] = []
+  package var channels: [WireChannelDescription] {
+    get {_storage._channels}
+    set {_uniqueStorage()._channels = newValue}
+  }
 
-  package var members: [WireMemberDescription] = []
+  package var members: [WireMemberDescription] {
+    get {_storage._members}
+    set {_uniqueStorage()._members = newValue}
+  }
 
-  package var nodes: [WireNodeDescription] = []
+  package var nodes: [WireNodeDescription] {
+    get {_storage._nodes}
+    set {_uniqueStorage()._nodes = newValue}
+  }
 
-  package var people: [WirePersonDescription] = []
+  package var people: [WirePersonDescription] {
+    get {_storage._people}
+    set {_uniqueStorage()._people = newValue}
+  }
 
   /// By name. None: members 1, people 1, records 1, as before versions could be activated.
-  package var contracts: [WireContractVersion] = []
+  package var contracts: [WireContractVersion] {
+    get {_storage._contracts}
+    set {_uniqueStorage()._contracts = newValue}
+  }
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
 
-  fileprivate var _parameters: WireParameters? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 package nonisolated struct WireGenesis: Sendable {
@@ -303,6 +375,10 @@ package nonisolated struct WireGenesis: Sendable {
 // MARK: - Code below here is support for the SwiftProtobuf runtime.
 
 fileprivate nonisolated let _protobuf_package = "cairn.v1"
+
+nonisolated extension WireFinalityQuorum: SwiftProtobuf._ProtoNameProviding {
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0FINALITY_QUORUM_MAJORITY\0\u{1}FINALITY_QUORUM_TWO_THIRDS\0")
+}
 
 nonisolated extension WireRelyingParty: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".RelyingParty"
@@ -569,7 +645,7 @@ nonisolated extension WireOwnRole: SwiftProtobuf.Message, SwiftProtobuf._Message
 
 nonisolated extension WireParameters: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".Parameters"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}window_max_ms\0\u{3}drift_max_ms\0\u{1}sharing\0\u{1}sample\0\u{1}roles\0\u{3}silence_max_ms\0\u{3}own_roles\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}window_max_ms\0\u{3}drift_max_ms\0\u{1}sharing\0\u{1}sample\0\u{1}roles\0\u{3}silence_max_ms\0\u{3}own_roles\0\u{1}quorum\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -584,6 +660,7 @@ nonisolated extension WireParameters: SwiftProtobuf.Message, SwiftProtobuf._Mess
       case 5: try { try decoder.decodeRepeatedStringField(value: &self.roles) }()
       case 6: try { try decoder.decodeSingularUInt64Field(value: &self.silenceMaxMs) }()
       case 7: try { try decoder.decodeRepeatedMessageField(value: &self.ownRoles) }()
+      case 8: try { try decoder.decodeSingularEnumField(value: &self.quorum) }()
       default: break
       }
     }
@@ -611,6 +688,9 @@ nonisolated extension WireParameters: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if !self.ownRoles.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.ownRoles, fieldNumber: 7)
     }
+    if self.quorum != .majority {
+      try visitor.visitSingularEnumField(value: self.quorum, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -622,6 +702,7 @@ nonisolated extension WireParameters: SwiftProtobuf.Message, SwiftProtobuf._Mess
     if lhs.roles != rhs.roles {return false}
     if lhs.silenceMaxMs != rhs.silenceMaxMs {return false}
     if lhs.ownRoles != rhs.ownRoles {return false}
+    if lhs.quorum != rhs.quorum {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -629,7 +710,7 @@ nonisolated extension WireParameters: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension WireChannelDescription: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".ChannelDescription"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}ordering\0\u{1}members\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}name\0\u{1}ordering\0\u{1}members\0\u{1}endpoints\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -640,6 +721,7 @@ nonisolated extension WireChannelDescription: SwiftProtobuf.Message, SwiftProtob
       case 1: try { try decoder.decodeSingularStringField(value: &self.name) }()
       case 2: try { try decoder.decodeSingularEnumField(value: &self.ordering) }()
       case 3: try { try decoder.decodeRepeatedBytesField(value: &self.members) }()
+      case 4: try { try decoder.decodeRepeatedStringField(value: &self.endpoints) }()
       default: break
       }
     }
@@ -655,6 +737,9 @@ nonisolated extension WireChannelDescription: SwiftProtobuf.Message, SwiftProtob
     if !self.members.isEmpty {
       try visitor.visitRepeatedBytesField(value: self.members, fieldNumber: 3)
     }
+    if !self.endpoints.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.endpoints, fieldNumber: 4)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -662,6 +747,7 @@ nonisolated extension WireChannelDescription: SwiftProtobuf.Message, SwiftProtob
     if lhs.name != rhs.name {return false}
     if lhs.ordering != rhs.ordering {return false}
     if lhs.members != rhs.members {return false}
+    if lhs.endpoints != rhs.endpoints {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -711,76 +797,130 @@ nonisolated extension WireGenesisBody: SwiftProtobuf.Message, SwiftProtobuf._Mes
   package static let protoMessageName: String = _protobuf_package + ".GenesisBody"
   package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{1}name\0\u{3}created_ms\0\u{1}salt\0\u{1}parameters\0\u{1}channels\0\u{1}members\0\u{1}nodes\0\u{1}people\0\u{1}contracts\0")
 
+  fileprivate class _StorageClass {
+    var _version: UInt32 = 0
+    var _name: String = String()
+    var _createdMs: UInt64 = 0
+    var _salt: Data = Data()
+    var _parameters: WireParameters? = nil
+    var _channels: [WireChannelDescription] = []
+    var _members: [WireMemberDescription] = []
+    var _nodes: [WireNodeDescription] = []
+    var _people: [WirePersonDescription] = []
+    var _contracts: [WireContractVersion] = []
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _version = source._version
+      _name = source._name
+      _createdMs = source._createdMs
+      _salt = source._salt
+      _parameters = source._parameters
+      _channels = source._channels
+      _members = source._members
+      _nodes = source._nodes
+      _people = source._people
+      _contracts = source._contracts
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
+
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularUInt32Field(value: &self.version) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.name) }()
-      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.createdMs) }()
-      case 4: try { try decoder.decodeSingularBytesField(value: &self.salt) }()
-      case 5: try { try decoder.decodeSingularMessageField(value: &self._parameters) }()
-      case 6: try { try decoder.decodeRepeatedMessageField(value: &self.channels) }()
-      case 7: try { try decoder.decodeRepeatedMessageField(value: &self.members) }()
-      case 8: try { try decoder.decodeRepeatedMessageField(value: &self.nodes) }()
-      case 9: try { try decoder.decodeRepeatedMessageField(value: &self.people) }()
-      case 10: try { try decoder.decodeRepeatedMessageField(value: &self.contracts) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularUInt32Field(value: &_storage._version) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._name) }()
+        case 3: try { try decoder.decodeSingularUInt64Field(value: &_storage._createdMs) }()
+        case 4: try { try decoder.decodeSingularBytesField(value: &_storage._salt) }()
+        case 5: try { try decoder.decodeSingularMessageField(value: &_storage._parameters) }()
+        case 6: try { try decoder.decodeRepeatedMessageField(value: &_storage._channels) }()
+        case 7: try { try decoder.decodeRepeatedMessageField(value: &_storage._members) }()
+        case 8: try { try decoder.decodeRepeatedMessageField(value: &_storage._nodes) }()
+        case 9: try { try decoder.decodeRepeatedMessageField(value: &_storage._people) }()
+        case 10: try { try decoder.decodeRepeatedMessageField(value: &_storage._contracts) }()
+        default: break
+        }
       }
     }
   }
 
   package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if self.version != 0 {
-      try visitor.visitSingularUInt32Field(value: self.version, fieldNumber: 1)
-    }
-    if !self.name.isEmpty {
-      try visitor.visitSingularStringField(value: self.name, fieldNumber: 2)
-    }
-    if self.createdMs != 0 {
-      try visitor.visitSingularUInt64Field(value: self.createdMs, fieldNumber: 3)
-    }
-    if !self.salt.isEmpty {
-      try visitor.visitSingularBytesField(value: self.salt, fieldNumber: 4)
-    }
-    try { if let v = self._parameters {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
-    } }()
-    if !self.channels.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.channels, fieldNumber: 6)
-    }
-    if !self.members.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.members, fieldNumber: 7)
-    }
-    if !self.nodes.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.nodes, fieldNumber: 8)
-    }
-    if !self.people.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.people, fieldNumber: 9)
-    }
-    if !self.contracts.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.contracts, fieldNumber: 10)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if _storage._version != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._version, fieldNumber: 1)
+      }
+      if !_storage._name.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._name, fieldNumber: 2)
+      }
+      if _storage._createdMs != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._createdMs, fieldNumber: 3)
+      }
+      if !_storage._salt.isEmpty {
+        try visitor.visitSingularBytesField(value: _storage._salt, fieldNumber: 4)
+      }
+      try { if let v = _storage._parameters {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
+      } }()
+      if !_storage._channels.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._channels, fieldNumber: 6)
+      }
+      if !_storage._members.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._members, fieldNumber: 7)
+      }
+      if !_storage._nodes.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._nodes, fieldNumber: 8)
+      }
+      if !_storage._people.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._people, fieldNumber: 9)
+      }
+      if !_storage._contracts.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._contracts, fieldNumber: 10)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: WireGenesisBody, rhs: WireGenesisBody) -> Bool {
-    if lhs.version != rhs.version {return false}
-    if lhs.name != rhs.name {return false}
-    if lhs.createdMs != rhs.createdMs {return false}
-    if lhs.salt != rhs.salt {return false}
-    if lhs._parameters != rhs._parameters {return false}
-    if lhs.channels != rhs.channels {return false}
-    if lhs.members != rhs.members {return false}
-    if lhs.nodes != rhs.nodes {return false}
-    if lhs.people != rhs.people {return false}
-    if lhs.contracts != rhs.contracts {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._version != rhs_storage._version {return false}
+        if _storage._name != rhs_storage._name {return false}
+        if _storage._createdMs != rhs_storage._createdMs {return false}
+        if _storage._salt != rhs_storage._salt {return false}
+        if _storage._parameters != rhs_storage._parameters {return false}
+        if _storage._channels != rhs_storage._channels {return false}
+        if _storage._members != rhs_storage._members {return false}
+        if _storage._nodes != rhs_storage._nodes {return false}
+        if _storage._people != rhs_storage._people {return false}
+        if _storage._contracts != rhs_storage._contracts {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

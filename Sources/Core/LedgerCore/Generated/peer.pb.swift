@@ -144,6 +144,9 @@ package nonisolated struct WireKnockAnswer: Sendable {
 
   package var state: WireJoiningState = .unspecified
 
+  /// the ordering node's peer address, where the inviting node follows one
+  package var orderingURL: String = String()
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -538,7 +541,7 @@ nonisolated extension WireKnock: SwiftProtobuf.Message, SwiftProtobuf._MessageIm
 
 nonisolated extension WireKnockAnswer: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".KnockAnswer"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}member\0\u{1}state\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}member\0\u{1}state\0\u{3}ordering_url\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -548,6 +551,7 @@ nonisolated extension WireKnockAnswer: SwiftProtobuf.Message, SwiftProtobuf._Mes
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBytesField(value: &self.member) }()
       case 2: try { try decoder.decodeSingularEnumField(value: &self.state) }()
+      case 3: try { try decoder.decodeSingularStringField(value: &self.orderingURL) }()
       default: break
       }
     }
@@ -560,12 +564,16 @@ nonisolated extension WireKnockAnswer: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.state != .unspecified {
       try visitor.visitSingularEnumField(value: self.state, fieldNumber: 2)
     }
+    if !self.orderingURL.isEmpty {
+      try visitor.visitSingularStringField(value: self.orderingURL, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: WireKnockAnswer, rhs: WireKnockAnswer) -> Bool {
     if lhs.member != rhs.member {return false}
     if lhs.state != rhs.state {return false}
+    if lhs.orderingURL != rhs.orderingURL {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }

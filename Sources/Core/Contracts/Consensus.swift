@@ -1,0 +1,73 @@
+package import LedgerCore
+
+/// Who orders transactions, and how many members make a checkpoint final.
+package enum Consensus {
+    /// The version of the members contract with which both can change.
+    package static let membersVersion: UInt32 = 5
+    /// etcd advises at most seven members; two more leave room to replace some.
+    package static let endpointsMax = 9
+    /// A host name of 253 bytes with scheme and port.
+    private static let endpointBytesMax = 267
+    /// Changes of the quorum in a ledger's life; the state keeps each.
+    private static let quorumChangesMax = 1_000
+
+    /// The etcd cluster that the members have chosen; `nil` while the founder's node orders.
+    package static func etcd(_ state: StateOverlay) throws -> WireEtcdState? {
+        try state.value(.etcd, as: WireEtcdState.self)
+    }
+
+    /// The cluster, if it orders the block of that height.
+    package static func etcd(
+        _ state: StateOverlay, ordering height: UInt64
+    ) throws -> WireEtcdState? {
+        try etcd(state).flatMap { $0.since <= height ? $0 : nil }
+    }
+
+    /// The quorum of the newest change that `holds`, given its height; else that of the genesis.
+    package static func quorum(
+        _ state: StateOverlay, holds: (UInt64) throws -> Bool = { _ in true }
+    ) throws -> WireFinalityQuorum {
+        let changes = try state.value(.quorum, as: WireQuorumState.self)?.changes ?? []
+        if let change = try changes.last(where: { try holds($0.height) }) { return change.quorum }
+        return try state.value(.parameters, as: WireParameters.self)?.quorum ?? .majority
+    }
+
+    /// Whether a text is `http://` or `https://` and an address, without credentials or a path.
+    package static func isEndpoint(_ text: String) -> Bool {
+        let bytes = Array(text.utf8)
+        guard bytes.count <= endpointBytesMax,
+            let scheme = ["https://", "http://"].first(where: { bytes.starts(with: $0.utf8) })
+        else { return false }
+        let address = bytes.dropFirst(scheme.utf8.count)
+        let allowed = "abcdefghijklmnopqrstuvwxyz0123456789.-_:[]".utf8
+        return !address.isEmpty && address.allSatisfy(allowed.contains)
+    }
+
+    /// Moves ordering to etcd from a height on, or names the cluster's new endpoints.
+    static func useEtcd(_ endpoints: [String], _ since: UInt64, _ state: inout StateOverlay) throws
+    {
+        guard (1...endpointsMax).contains(endpoints.count), endpoints.allSatisfy(isEndpoint),
+            Set(endpoints).count == endpoints.count
+        else { throw Refusal(.malformed) }
+        var entry = try etcd(state) ?? WireEtcdState()
+        guard entry.endpoints != endpoints else { throw Refusal(.alreadyExists) }
+        if entry.endpoints.isEmpty { entry.since = since }
+        entry.endpoints = endpoints
+        state.set(.etcd, entry)
+    }
+
+    static func setQuorum(
+        _ quorum: WireFinalityQuorum, _ context: BlockContext, _ state: inout StateOverlay
+    ) throws {
+        var entry = try state.value(.quorum, as: WireQuorumState.self) ?? WireQuorumState()
+        guard quorum.isKnown, entry.changes.count < quorumChangesMax else {
+            throw Refusal(.malformed)
+        }
+        guard try quorum != Consensus.quorum(state) else { throw Refusal(.alreadyExists) }
+        var change = WireQuorumChange()
+        change.height = context.height
+        change.quorum = quorum
+        entry.changes.append(change)
+        state.set(.quorum, entry)
+    }
+}
