@@ -15,6 +15,8 @@ enum Imports {
     static let arrows: [String: Set<String>] = [
         "LedgerCore": [], "FHIR": [], "Ordering": [], "Threads": [], "SampleData": [],
         "Contracts": ["LedgerCore"],
+        "Etcd": ["Ordering"],
+        "EtcdOrdering": ["Etcd", "LedgerCore", "Ordering"],
         "FHIRXML": ["FHIR", "CLibXML2"],
         "FHIRPath": ["FHIR"],
         "FHIRSearch": ["FHIR", "FHIRPath", "SearchIndex"],
@@ -54,13 +56,13 @@ enum Imports {
         "Hummingbird": ["API", "Features"],
         "HummingbirdCore": ["API"],
         "HummingbirdTLS": ["PeerAPI"],
-        "AsyncHTTPClient": ["S3Backend", "Ordering", "CairnClient"],
+        "AsyncHTTPClient": ["S3Backend", "Etcd", "CairnClient"],
         "NIOCore": [
-            "Threads", "Vault", "S3Backend", "Ordering", "CairnClient", "API", "Features", "App",
+            "Threads", "Vault", "S3Backend", "Etcd", "CairnClient", "API", "Features", "App",
         ],
-        "NIOPosix": ["Threads", "Vault", "S3Backend", "Ordering", "CairnClient", "API", "App"],
-        "NIOHTTP1": ["S3Backend", "CairnClient", "API"],
-        "NIOSSL": ["Identity", "CairnClient", "PeerAPI"],
+        "NIOPosix": ["Threads", "Vault", "S3Backend", "Etcd", "CairnClient", "API", "App"],
+        "NIOHTTP1": ["S3Backend", "Etcd", "CairnClient", "API"],
+        "NIOSSL": ["Identity", "Etcd", "CairnClient", "PeerAPI"],
         "ArgumentParser": ["CLIKit", "RecordsCLI", "AdminCLI", "Features", "App"],
         // HTTP code never touches the index.
         "SearchIndex": ["FHIRSearch", "Services", "Features", "App"],

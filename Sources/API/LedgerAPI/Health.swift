@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import EtcdOrdering
 import FHIR
 import FeatureKit
 import HTTPKit
@@ -38,6 +39,7 @@ extension Handlers {
         if let held = node.engine.held {
             return ready("ready\nreads only: \(held.message)" + warnings)
         }
+        if let status = node.consortium.status { return readyz(status) }
         guard let status = node.follower?.status else { return ready("ready" + warnings) }
         if node.engine.isWaitingForSpace {
             return unready(
@@ -47,6 +49,28 @@ extension Handlers {
         return ready(
             "ready\n\(status.isConnected ? "following" : "not following: reads only"); "
                 + FollowWords.lag(status) + warnings)
+    }
+
+    private func readyz(_ status: ConsortiumStatus) -> Response {
+        if node.engine.isWaitingForSpace { return unready("no space is left for the next block") }
+        let behind = (status.height ?? 0) - min(status.height ?? 0, node.engine.heads.height)
+        var lines = ["ready"]
+        if let problem = status.problem {
+            lines.append("reads only: \(problem)")
+        } else {
+            let lag = behind == 0 ? "up to date" : "\(FollowWords.blocks(behind)) behind"
+            lines.append("ordering on etcd; \(lag)")
+        }
+        if let contradiction = status.contradiction {
+            lines.append("found since startup: \(contradiction)")
+        }
+        if status.isClockSkewed {
+            lines.append("this clock and etcd's differ by \(abs(status.clockOffsetMs) / 1_000) s")
+        }
+        for member in node.consortium.forkedMembers {
+            lines.append("member \(member) has another history")
+        }
+        return ready(lines.joined(separator: "\n") + warnings)
     }
 
     /// What is wrong without keeping the node from its work, a line each.

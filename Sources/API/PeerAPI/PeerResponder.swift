@@ -41,6 +41,7 @@ package struct PeerResponder: HTTPResponder {
     private enum Route {
         case genesis, knock, joining(Identifier)
         case blocks(UInt64), submission, checkpoint, cosignature, lost, fragments
+        case head, cosign
 
         init?(_ method: HTTPRequest.Method, _ target: RequestTarget) {
             let parts = target.path.split(separator: "/").map(String.init)
@@ -61,6 +62,8 @@ package struct PeerResponder: HTTPResponder {
             case (.post, "cosignatures", 3): self = .cosignature
             case (.post, "lost", 3): self = .lost
             case (.post, "fragments", 3): self = .fragments
+            case (.post, "head", 3): self = .head
+            case (.post, "cosign", 3): self = .cosign
             default: return nil
             }
         }
@@ -121,6 +124,13 @@ package struct PeerResponder: HTTPResponder {
             }
             try node.take(note: note)
             return Response.empty(.noContent)
+        case .head:
+            return Response.bytes(node.engine.head.headerBytes, mediaType: Response.protobuf)
+        case .cosign:
+            let bytes = try await body(request, limitBytes: Checkpoint.noteBytesMax)
+            let offered = try Checkpoint(note: String(decoding: bytes, as: UTF8.self))
+            let answer = try await node.consortium.cosign(offered, from: peer.id)
+            return Response.bytes(Wire.encode(answer), mediaType: Response.protobuf)
         case .lost:
             let block = try await body(request, limitBytes: CairnNode.signedHeaderBytesMax)
             try node.take(lost: block, from: peer)
@@ -177,6 +187,7 @@ package struct PeerResponder: HTTPResponder {
         var answer = WireKnockAnswer()
         answer.member = member.bytes.field
         answer.state = isAdmitted ? .admitted : .pending
+        if node.follower != nil { answer.orderingURL = node.identity.membership?.url ?? "" }
         return Response.bytes(Wire.encode(answer), mediaType: Response.protobuf)
     }
 

@@ -2,6 +2,7 @@ import BreakGlass
 import CLIKit
 import CairnClient
 import Erasure
+import Etcd
 import FeatureKit
 import KeyEscrow
 import LedgerRuntime
@@ -19,6 +20,8 @@ struct NodeService: Service {
     let client: LeaderClients?
     /// The ways to members with whom records are shared.
     let partners: PartnerClients
+    /// The ways to all nodes whose addresses are known.
+    let peers: PeerClients
     /// The way to witnesses and timestamp authorities.
     let outside: OutsideClient
     let logger: Logger
@@ -42,6 +45,11 @@ struct NodeService: Service {
                 """,
                 metadata: ["hint": "this ends with reindexing; see GET /fhir/$reindex"])
         }
+        if !node.configuration.etcd.endpoints.isEmpty, !node.consortium.isOrdering, !node.follows {
+            logger.warning(
+                "--etcd has no effect until the members vote for it",
+                metadata: ["hint": "cairn network ordering etcd --endpoints URL,…"])
+        }
         node.openEmergencySets(EscrowWiring.connect(node))
         do {
             try await withThrowingTaskGroup(of: Void.self) { group in
@@ -53,20 +61,23 @@ struct NodeService: Service {
                 try await withTaskCancellationOrGracefulShutdownHandler {
                     try await node.run(
                         client.map(PeerWiring.transport), outside: OutsideTransport(outside),
-                        partners: partners.transports)
+                        partners: partners.transports, dialer: peers.dialer)
                 } onCancelOrGracefulShutdown: {
                     node.stop()
                 }
                 group.cancelAll()
             }
         } catch {
-            await partners.shutdown()
-            await client?.shutdown()
-            await outside.shutdown()
+            await shutdown()
             throw error
         }
+        await shutdown()
+    }
+
+    private func shutdown() async {
         await partners.shutdown()
         await client?.shutdown()
+        await peers.shutdown()
         await outside.shutdown()
     }
 
@@ -82,7 +93,7 @@ struct NodeService: Service {
     /// Says in the log when the node that orders comes and goes, what was collected, and why this
     /// one halts.
     private func watch() async {
-        var before: (connected: Bool, problem: String?) = (false, nil)
+        var ordering = OrderingStatusLogger(logger: logger)
         var isHalted = false
         var collected = OrphanCollector.Tally()
         var problem: String?
@@ -97,18 +108,7 @@ struct NodeService: Service {
         var mail = MailStatusLogger(logger: logger)
         var reindex = ReindexStatusLogger(logger: logger)
         while !Task.isCancelled {
-            if let status = node.follower?.status {
-                let now = (connected: status.isConnected, problem: status.problem)
-                if now.connected, !before.connected {
-                    logger.notice(
-                        "following the ordering node",
-                        metadata: ["height": "\(status.leaderHeight)"])
-                } else if let problem = now.problem, now.problem != before.problem {
-                    logger.warning(
-                        "cannot follow the ordering node", metadata: ["why": "\(problem)"])
-                }
-                before = now
-            }
+            ordering.tell(node)
             tellOrphans(&collected, &problem)
             if unfinished != node.eraser.problem {
                 unfinished = node.eraser.problem

@@ -1,7 +1,9 @@
 import CLIKit
+import EtcdOrdering
 import FeatureKit
 import LedgerRuntime
 import NodeSupport
+import Replication
 import ServiceLifecycle
 
 /// Says on stdout that the server is ready, and to a newcomer what to do with it.
@@ -23,10 +25,19 @@ struct ReadyLine: Service {
         await cancelWhenGracefulShutdown {
             for await port in ports.stream {
                 await node.waitForAdmission()
+                await waitForEtcd()
                 guard !Task.isCancelled else { return }
                 Output.line("ready http://\(address.urlHost):\(port)")
                 if node.isNew { welcome(port) }
             }
+        }
+    }
+
+    /// The first write should not find the node still connecting; reads do not wait for long.
+    private func waitForEtcd() async {
+        let end = ContinuousClock.now + .seconds(3)
+        while node.consortium.status?.isConnected == false, .now < end, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(20))
         }
     }
 

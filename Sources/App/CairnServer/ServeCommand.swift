@@ -2,6 +2,7 @@ package import ArgumentParser
 package import CLIKit
 import CairnClient
 import Contracts
+import Etcd
 import FeatureKit
 import Gateway
 import Glibc
@@ -30,7 +31,8 @@ package struct ServeCommand: AsyncParsableCommand {
 
             With --join, the first start joins an existing network instead: the node sends a \
             join request with the invitation, waits for an administrator to admit the member, \
-            and then follows the ordering node.
+            and then follows the ledger. With --etcd, an etcd cluster orders the new network \
+            instead of this node.
 
             """
                 + CommandStatus.discussion(
@@ -85,7 +87,7 @@ package struct ServeCommand: AsyncParsableCommand {
             witnessLogs, timestampAuthority, timestampCertificates, timestampRequired, \
             timestampIntervalSeconds, timestampWindowSeconds, partners, sealByX25519, \
             emergencyJournal, noticeHosts, mailServer, mailStartTLS, mailFrom, mailUser, \
-            mailPassword, mailCertificates.
+            mailPassword, mailCertificates, etcd, etcdCA, etcdCert, etcdKey, quorum.
             """)
     var config: String?
 
@@ -97,6 +99,7 @@ package struct ServeCommand: AsyncParsableCommand {
     @OptionGroup package var outside: OutsideOptions
     @OptionGroup package var output: OutputOptions
     @OptionGroup package var hosting: HostingOptions
+    @OptionGroup package var etcd: EtcdOptions
 
     package init() {}
 
@@ -126,7 +129,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let urls = try partners.urls(settings)
         let notices = try self.outside.notices(settings)
         let mail = try settings.mail()
-        let base = try nodeConfiguration(settings, directory)
+        let base = try await nodeConfiguration(settings, directory)
         if link != nil, member == nil, settings.member == nil,
             !FileSystem.exists(DataDirectory(data).membership)
         {
@@ -175,8 +178,10 @@ package struct ServeCommand: AsyncParsableCommand {
         let client = try LeaderClients(node, hosts: peers.hosts)
         let partners = try PartnerClients(
             node, leader: client?.known, urls: urls, hosts: peers.hosts)
-        try await serve(
-            node, [gateway, ready], listener, client, partners, outside, logger)
+        let service = NodeService(
+            node: node, client: client, partners: partners,
+            peers: try PeerClients(node, listening: peers), outside: outside, logger: logger)
+        try await serve(service, [gateway, ready], listener)
         await keepers.shutdown()
     }
 
@@ -208,19 +213,13 @@ package struct ServeCommand: AsyncParsableCommand {
     }
 
     private func serve(
-        _ node: CairnNode, _ gateway: [any Service], _ listener: PeerServer?,
-        _ client: LeaderClients?,
-        _ partners: PartnerClients, _ outside: OutsideClient, _ logger: Logger
+        _ service: NodeService, _ gateway: [any Service], _ listener: PeerServer?
     ) async throws {
+        let (node, logger) = (service.node, service.logger)
         var quiet = logger
         quiet.logLevel = .error
         // Stopped in reverse: the gateway first, so that the node has answered everything by then.
-        let services: [any Service] =
-            [
-                NodeService(
-                    node: node, client: client, partners: partners, outside: outside,
-                    logger: logger)
-            ] + (listener.map { [$0] } ?? []) + gateway
+        let services: [any Service] = [service] + (listener.map { [$0] } ?? []) + gateway
         let group = ServiceGroup(
             configuration: ServiceGroupConfiguration(
                 services: services.map {
@@ -306,8 +305,14 @@ package struct ServeCommand: AsyncParsableCommand {
 
     private func nodeConfiguration(
         _ settings: ServeConfiguration, _ directory: DataDirectory
-    ) throws -> NodeConfiguration {
+    ) async throws -> NodeConfiguration {
         var configuration = NodeConfiguration(directory: directory)
+        let isFounding =
+            join == nil && !FileSystem.exists(directory.genesis)
+            && !FileSystem.exists(directory.membership)
+        configuration.founding.quorum = try etcd.quorum(settings)
+        configuration.etcd = try await etcd.settings(settings, isFounding: isFounding)
+        configuration.founding.etcd = configuration.etcd.endpoints
         partners.apply(settings, to: &configuration)
         try outside.apply(settings, to: &configuration)
         return configuration
@@ -317,7 +322,7 @@ package struct ServeCommand: AsyncParsableCommand {
         _ settings: ServeConfiguration, _ base: NodeConfiguration,
         configure: (inout NodeConfiguration) throws -> Void
     ) async throws -> CairnNode {
-        var plan = FoundingPlan()
+        var plan = base.founding
         plan.network = settings.network ?? plan.network
         plan.member = member ?? settings.member ?? plan.member
         plan.sample = sample

@@ -75,6 +75,14 @@ struct ServeConfiguration: Sendable, Equatable {
     /// Where emergencies are noted when the node's own disk is full.
     var emergencyJournal: String?
 
+    /// etcd's client URLs, and the PEM files with which it is reached.
+    var etcd: [String] = []
+    var etcdCA: String?
+    var etcdCert: String?
+    var etcdKey: String?
+    /// How many members make a checkpoint final, at the first start.
+    var quorum: String?
+
     /// Largest file.
     static let bytesMax = 64 * 1024
 
@@ -87,6 +95,7 @@ struct ServeConfiguration: Sendable, Equatable {
         case timestampIntervalSeconds, timestampWindowSeconds
         case partners, sealByX25519, emergencyJournal, noticeHosts
         case mailServer, mailStartTLS, mailFrom, mailUser, mailPassword, mailCertificates
+        case etcd, etcdCA, etcdCert, etcdKey, quorum
     }
 
     init() {}
@@ -248,6 +257,11 @@ struct ServeConfiguration: Sendable, Equatable {
                 try values.decodeIfPresent(Bool.self, forKey: .sealByX25519) ?? false
             result.emergencyJournal =
                 try values.decodeIfPresent(String.self, forKey: .emergencyJournal)
+            result.etcd = try values.decodeIfPresent([String].self, forKey: .etcd) ?? []
+            result.etcdCA = try values.decodeIfPresent(String.self, forKey: .etcdCA)
+            result.etcdCert = try values.decodeIfPresent(String.self, forKey: .etcdCert)
+            result.etcdKey = try values.decodeIfPresent(String.self, forKey: .etcdKey)
+            result.quorum = try values.decodeIfPresent(String.self, forKey: .quorum)
             result.witnessLogs =
                 try values.decodeIfPresent([String].self, forKey: .witnessLogs) ?? []
             result.timestampAuthority = try values.decodeIfPresent(

@@ -27,14 +27,7 @@ struct BatchQueue: Sendable {
     private var taken = 0
     private var queuedBytes = 0
     private var nextHeight: UInt64
-    private var lastSealedMs: UInt64
-    private var lastBatchMs: UInt64
-    /// Whether everything delivered is under a root that is out.
-    private var lastBatchSealed: Bool
-    /// Bytes delivered since a seal was last made or begun.
-    private var unsealedBytes = 0
-    /// A seal was begun and its root is not out yet.
-    private var hasBegun = false
+    private var seals: SealSchedule
     private var isClosed = false
 
     /// What the consumer does next.
@@ -48,11 +41,7 @@ struct BatchQueue: Sendable {
     init(limits: OrderingLimits, startHeight: UInt64, lastSealedMs: UInt64, lastBatchSealed: Bool) {
         self.limits = limits.usable
         nextHeight = startHeight
-        self.lastSealedMs = lastSealedMs
-        lastBatchMs = lastSealedMs
-        self.lastBatchSealed = lastBatchSealed
-        // How much there is, nobody knows any more.
-        hasBegun = !lastBatchSealed
+        seals = SealSchedule(lastSealedMs: lastSealedMs, lastBatchSealed: lastBatchSealed)
     }
 
     private var queuedEntries: Int { entries.count - taken }
@@ -100,15 +89,17 @@ struct BatchQueue: Sendable {
     /// Nothing is taken in from now on; what is queued is still delivered.
     mutating func close() { isClosed = true }
 
+    /// Closes the queue and takes out what waits, without making a batch of it.
+    mutating func drain() -> [[UInt8]] {
+        defer { (entries, lines, taken, queuedBytes, isClosed) = ([], [:], 0, 0, true) }
+        return entries[taken...].map(\.bytes)
+    }
+
     mutating func next(nowMs: UInt64) -> Next {
         if queuedEntries > 0 { return .batch(cut(nowMs: nowMs)) }
         if isClosed { return .finished }
-        if lastBatchSealed { return .wait(forMs: nil) }
-        let waited = elapsed(since: lastBatchMs, nowMs)
-        guard waited >= SealRule.intervalMs else {
-            return .wait(forMs: SealRule.intervalMs - waited)
-        }
-        return .batch(deliver([], seal: mark(), nowMs))
+        let dueMs = seals.emptyBatchDueMs(nowMs: nowMs)
+        return dueMs == 0 ? .batch(deliver([], nowMs)) : .wait(forMs: dueMs)
     }
 
     private mutating func cut(nowMs: UInt64) -> OrderedBatch {
@@ -128,37 +119,16 @@ struct BatchQueue: Sendable {
             entries.removeFirst(taken)
             taken = 0
         }
-        unsealedBytes += bytes
-        let isSmall =
-            !hasBegun && batch.count <= SealRule.smallBatchEntriesMax
-            && unsealedBytes <= SealRule.smallBytesMax
-        let isDue = isSmall || elapsed(since: lastSealedMs, nowMs) >= SealRule.intervalMs
-        return deliver(batch, seal: isDue ? mark() : .none, nowMs)
+        return deliver(batch, nowMs)
     }
 
-    /// How what was delivered since the last seal is sealed.
-    private func mark() -> SealMark { unsealedBytes <= SealRule.smallBytesMax ? .now : .begin }
-
-    private mutating func deliver(
-        _ batch: [[UInt8]], seal: SealMark, _ nowMs: UInt64
-    ) -> OrderedBatch {
-        defer {
-            nextHeight += 1
-            lastBatchMs = nowMs
-            lastBatchSealed = seal == .now
-            if seal != .none {
-                lastSealedMs = nowMs
-                unsealedBytes = 0
-                hasBegun = seal == .begin
-            }
-        }
-        return OrderedBatch(height: nextHeight, timeMs: nowMs, seal: seal, entries: batch)
-    }
-
-    /// A clock that was set back counts as a whole interval: a seal too many does no harm, an hour
-    /// without one would.
-    private func elapsed(since past: UInt64, _ nowMs: UInt64) -> UInt64 {
-        nowMs >= past ? nowMs - past : SealRule.intervalMs
+    private mutating func deliver(_ entries: [[UInt8]], _ nowMs: UInt64) -> OrderedBatch {
+        let batch = OrderedBatch(
+            height: nextHeight, timeMs: nowMs, seal: seals.mark(for: entries, nowMs: nowMs),
+            entries: entries)
+        nextHeight += 1
+        seals.note(batch, nowMs: nowMs)
+        return batch
     }
 
     /// About the time in which a full queue drains by one batch.

@@ -1,5 +1,5 @@
-/// Ordering by another node: entries are forwarded to it, and the batches that it cut are delivered
-/// here as they come.
+/// Ordering by another node, or by etcd: entries are forwarded to it, and the batches that it cut
+/// are delivered here as they come.
 ///
 /// Contract:
 /// - `submit` hands an entry to `forward`. What surely did not leave is refused and not kept; what
@@ -70,6 +70,22 @@ package final class FollowedOrdering: OrderingService {
             // Or a node that catches up would hash all that it is sent, byte by byte, for nothing.
             guard !outstanding.isEmpty else { return }
             if outstanding.removeValue(forKey: bytes) != nil { outstandingBytes -= bytes.count }
+        }
+
+        /// Takes entries again, and counts all that are kept as possibly lost.
+        mutating func reconnect() {
+            isConnected = true
+            outstanding = outstanding.mapValues { entry in
+                var entry = entry
+                entry.uncertainMs = 0
+                return entry
+            }
+        }
+
+        mutating func keep(_ bytes: [UInt8], sinceMs: UInt64) {
+            if outstanding[bytes] == nil { outstandingBytes += bytes.count }
+            outstanding[bytes] = Outstanding(number: nextNumber, sinceMs: sinceMs)
+            nextNumber += 1
         }
 
         /// No batch is expected to hold it any more.
@@ -145,9 +161,7 @@ package final class FollowedOrdering: OrderingService {
             guard state.outstanding.count < limits.queueEntriesMax,
                 state.outstandingBytes + bytes.count <= limits.queueBytesMax
             else { return .full(retryAfterMs: BatchQueue.retryAfterMs) }
-            if state.outstanding[bytes] == nil { state.outstandingBytes += bytes.count }
-            state.outstanding[bytes] = Outstanding(number: state.nextNumber, sinceMs: now)
-            state.nextNumber += 1
+            state.keep(bytes, sinceMs: now)
             return nil
         }
     }
@@ -183,12 +197,7 @@ package final class FollowedOrdering: OrderingService {
                 state.giveUp(bytes)
             }
             guard !state.isConnected else { return state.uncertain(before: now) }
-            state.isConnected = true
-            state.outstanding = state.outstanding.mapValues { entry in
-                var entry = entry
-                entry.uncertainMs = 0
-                return entry
-            }
+            state.reconnect()
             return state.outstanding.sorted { $0.value.number < $1.value.number }.map(\.key)
         }
         for entry in entries {
@@ -208,6 +217,23 @@ package final class FollowedOrdering: OrderingService {
                 }
             }
             if forwarded == .uncertain { return }
+        }
+    }
+
+    /// Takes entries from now on; those that are kept are sent again at the next `caughtUp`.
+    package func resume() { state.withLock { $0.reconnect() } }
+
+    /// Takes over from another service, before any batch was delivered here.
+    func begin(at height: UInt64) {
+        state.withLock { ($0.nextHeight, $0.isConnected) = (height, true) }
+    }
+
+    /// Keeps entries that another service had taken, to be sent at the next `caughtUp`.
+    func adopt(_ entries: [[UInt8]]) {
+        let now = clock()
+        state.withLock { state in
+            for entry in entries { state.keep(entry, sinceMs: now) }
+            state.reconnect()
         }
     }
 

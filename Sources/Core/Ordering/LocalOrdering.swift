@@ -77,6 +77,9 @@ package final class LocalOrdering: OrderingService {
         queue.change { $0.close() }
     }
 
+    /// Closes, and gives back what no batch holds yet.
+    func drain() -> [[UInt8]] { queue.change { $0.drain() } }
+
     /// `Task.sleep`, which ends early when its task is cancelled.
     package static func sleep(ms: UInt64) async {
         try? await Task.sleep(for: .milliseconds(Int64(clamping: ms)))

@@ -24,4 +24,10 @@ package protocol OrderingService: Sendable {
     func takeForgotten() -> [[UInt8]]
     /// Takes nothing in from now on. A second call does nothing.
     func close()
+    /// Another service orders from a height on. The consumer calls it between two batches.
+    func handOver(at height: UInt64)
+}
+
+extension OrderingService {
+    package func handOver(at height: UInt64) {}
 }

@@ -20,16 +20,20 @@ package struct OrderedBatch: Sendable, Equatable {
     /// The header that another node made of this batch: the consumer must come to the same one.
     /// `nil` where the consumer is the first to make it.
     package let header: [UInt8]?
+    /// Whether it was decided elsewhere: then the consumer MUST make a block of it, whatever its
+    /// time, and wait if the disk is full.
+    package let isDecided: Bool
 
     package init(
         height: UInt64, timeMs: UInt64, seal: SealMark, entries: [[UInt8]],
-        header: [UInt8]? = nil
+        header: [UInt8]? = nil, isDecided: Bool = false
     ) {
         self.height = height
         self.timeMs = timeMs
         self.seal = seal
         self.entries = entries
         self.header = header
+        self.isDecided = isDecided || header != nil
     }
 }
 

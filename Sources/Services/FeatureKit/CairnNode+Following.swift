@@ -7,13 +7,35 @@ package import LedgerRuntime
 package import NodeSupport
 import Ordering
 import RecordStore
-import Replication
+package import Replication
 import Synchronization
 
 /// Which of a node's parts depend on whether it orders or follows.
 extension CairnNode {
-    /// Whether another node orders, and this one follows it.
+    /// Whether this node joined, and so never orders by itself.
     package var follows: Bool { identity.membership != nil }
+
+    /// What follows the node that orders; `nil` where this one or etcd does.
+    package var follower: Follower? {
+        leaderFollower.flatMap { consortium.isOrdering ? nil : $0 }
+    }
+
+    /// Where this node stands against whoever orders, another node or etcd; `nil` where it orders
+    /// itself.
+    package var followStatus: FollowStatus? {
+        consortium.status.map { FollowStatus($0, height: engine.heads.height) } ?? follower?.status
+    }
+
+    /// Following the ordering node and cosigning its checkpoints, where there is one to follow.
+    func following(_ transport: PeerTransport?) -> (@Sendable () async -> Void)? {
+        guard let follower, let transport else { return nil }
+        let cosigner = CheckpointCosigner(
+            follower: follower, engine: engine, reader: reader, finality: finality,
+            signer: checkpoints)
+        return {
+            try? await race({ await follower.run(transport) }, { await cosigner.run(transport) })
+        }
+    }
 
     /// Waits until the ledger, as it is here, knows this node's member: before that, nobody can
     /// sign in. Gives up once nothing more comes.
@@ -28,38 +50,36 @@ extension CairnNode {
     static func ordering(
         _ identity: NodeIdentity, tip: LedgerTip, state: LedgerState, forwarding: Forwarding,
         clock: @escaping @Sendable () -> UInt64, isHeld: Bool = false
-    ) throws -> any OrderingService {
-        guard identity.membership != nil else {
-            // While it is held, not even an empty block is made, to seal.
-            return LocalOrdering(
-                startHeight: tip.height + 1, lastSealedMs: tip.isSealed ? tip.timeMs : 0,
-                lastBatchSealed: tip.isSealed || isHeld, clock: clock, check: { _ in .accept })
-        }
+    ) throws -> (service: any OrderingService, followed: FollowedOrdering) {
         // After its longest window, nothing that was handed in can be accepted any more.
-        let keepMs = try state.parameters().windowMaxMs
-        return FollowedOrdering(
-            startHeight: tip.height + 1, keepMs: keepMs, clock: clock,
+        let followed = FollowedOrdering(
+            startHeight: tip.height + 1, keepMs: try state.parameters().windowMaxMs, clock: clock,
             forward: { await forwarding.submit($0) })
+        guard identity.membership == nil, try Consensus.etcd(state.overlay) == nil else {
+            return (followed, followed)
+        }
+        // While it is held, not even an empty block is made, to seal.
+        let local = LocalOrdering(
+            startHeight: tip.height + 1, lastSealedMs: tip.isSealed ? tip.timeMs : 0,
+            lastBatchSealed: tip.isSealed || isHeld, clock: clock, check: { _ in .accept })
+        return (HandoverOrdering(from: local, to: followed), followed)
     }
 
     static func invitations(
         _ identity: NodeIdentity, _ directory: DataDirectory, _ state: LedgerState,
         _ clock: @escaping @Sendable () -> UInt64
     ) throws -> Invitations? {
-        guard identity.membership == nil else { return nil }
-        return try Invitations(
+        try Invitations(
             path: directory.invitations, network: identity.genesis.digest,
             transportKey: { try SigningKey.p256(identity.keys.transport).publicKey().id },
             state: state, clock: clock)
     }
 
     static func follower(
-        _ identity: NodeIdentity, _ directory: DataDirectory, ordering: any OrderingService,
+        _ identity: NodeIdentity, _ directory: DataDirectory, ordering: FollowedOrdering,
         engine: LedgerEngine, reader: LedgerReader, clock: @escaping @Sendable () -> UInt64
     ) throws -> Follower? {
-        guard identity.membership != nil, let ordering = ordering as? FollowedOrdering else {
-            return nil
-        }
+        guard identity.membership != nil else { return nil }
         try FileSystem.makeDirectory(directory.peer, mode: 0o700)
         return Follower(
             engine: engine, reader: reader, ordering: ordering,
@@ -113,7 +133,7 @@ extension CairnNode {
         let (block, head) = (try SignedHeader(wire), engine.head.tip.height)
         let height = block.header.height
         let key = try engine.keys.stamp(ofBlock: height).publicKey()
-        guard !follows, height > head, block.node == identity.node,
+        guard !follows, !consortium.isOrdering, height > head, block.node == identity.node,
             block.header.network == engine.network, block.header.channel == engine.channel,
             block.holds(key: key)
         else {
@@ -130,15 +150,19 @@ extension CairnNode {
     package func take(note text: String) throws { try finality.add(try Checkpoint(note: text)) }
 }
 
-/// The way to the node that orders, once it is known.
+/// The way to whoever orders, once it is known.
 final class Forwarding: Sendable {
-    private let transport = Mutex<PeerTransport?>(nil)
+    typealias Forward = @Sendable ([UInt8]) async -> FollowedOrdering.Forwarded
 
-    func set(_ transport: PeerTransport?) { self.transport.withLock { $0 = transport } }
+    /// In a struct: a closure that is read from a generic box is wrapped again each time.
+    private struct Way { let forward: Forward? }
+
+    private let way = Mutex(Way(forward: nil))
+
+    func set(_ forward: Forward?) { way.withLock { $0 = Way(forward: forward) } }
 
     func submit(_ bytes: [UInt8]) async -> FollowedOrdering.Forwarded {
-        guard let transport = transport.withLock({ $0 }) else { return .unreachable }
-        return await transport.submit(bytes)
+        await way.withLock { $0 }.forward?(bytes) ?? .unreachable
     }
 }
 
@@ -146,7 +170,7 @@ extension CairnNode {
     /// Why others do not know this node by the keys that it has; `nil` where they do, and while it
     /// has yet to catch up: an older ledger names older keys.
     package var unknownKeys: NodeError? {
-        if let status = follower?.status {
+        if let status = followStatus {
             guard status.isConnected, status.height >= status.leaderHeight else { return nil }
         }
         return secrets.lacked ?? secrets.unnamed
@@ -157,7 +181,7 @@ extension CairnNode {
     /// Why records are neither read nor written here yet; `nil` where they are.
     package var sealedRecords: NodeError? {
         let sealed = restored.sealed {
-            guard let status = follower?.status else { return nil }
+            guard let status = followStatus else { return nil }
             return status.isConnected && status.height >= status.leaderHeight
                 && observers.allSatisfy { $0.isDone(through: status.leaderHeight) }
         }

@@ -7,6 +7,7 @@ package import Identity
 package import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
+import Ordering
 package import Proofs
 package import RecordStore
 package import Replication
@@ -36,10 +37,12 @@ package final class CairnNode: Sendable {
     package let feed: BlockFeed
     /// Whether this ledger may be older than what other members hold.
     package let restored: RestoredLedger
-    /// What is done for guests and members; `nil` where another node orders.
+    /// The invitations that this node has issued.
     package let invitations: Invitations?
-    /// What follows the node that orders; `nil` where this one does.
-    package let follower: Follower?
+    /// What follows the founder's node; `nil` on that node itself.
+    let leaderFollower: Follower?
+    /// Ordering on etcd, once the ledger says so, and the other nodes' addresses.
+    package let consortium: Consortium
     package let proofs: ProofMaker
     package let people: PeopleDirectory
     /// What was sealed and never accepted.
@@ -111,6 +114,7 @@ package final class CairnNode: Sendable {
         if let problem = node.restored.problem ?? node.secrets.lacked {
             node.engine.hold(because: problem)
         }
+        CheckpointFile(directory, node.finality).load()
         return node
     }
 
@@ -141,7 +145,7 @@ package final class CairnNode: Sendable {
         try await recovery.applyIndex(tip: tip, index: index, indexer: indexer, reader: reader)
         let forwarding = Forwarding()
         restored = try RestoredLedger(directory, identity, PeerDirectory(state: state))
-        let ordering = try CairnNode.ordering(
+        let (ordering, queue) = try CairnNode.ordering(
             identity, tip: tip, state: state, forwarding: forwarding, clock: clock,
             isHeld: restored.isHeld)
         // A part of what own writes keep back: blocks go on for a while after those have ended.
@@ -155,14 +159,17 @@ package final class CairnNode: Sendable {
         checkpoints = CairnNode.signer(engine.keys, clock)
         finality = Finality(
             signer: checkpoints, reader: reader, engine: engine,
-            orders: identity.membership == nil, hearing: try QuorumLease(directory, state, clock))
+            hearing: try QuorumLease(directory, state, clock))
         (publication, timestamps, witness) = try CairnNode.outside(
             configuration, finality, reader, checkpoints, clock)
         peers = PeerDirectory(state: state)
         feed = BlockFeed(reader: reader, engine: engine)
         invitations = try CairnNode.invitations(identity, directory, state, clock)
-        follower = try CairnNode.follower(
-            identity, directory, ordering: ordering, engine: engine, reader: reader, clock: clock)
+        consortium = Consortium(
+            configuration, engine: engine, reader: reader, finality: finality, queue: queue,
+            clock: clock)
+        leaderFollower = try CairnNode.follower(
+            identity, directory, ordering: queue, engine: engine, reader: reader, clock: clock)
         self.forwarding = forwarding
         secrets = try CairnNode.secrets(identity, directory, state, features, clock)
         let committer = Committer(
@@ -191,12 +198,20 @@ package final class CairnNode: Sendable {
     ///   - outside: how witnesses and timestamp authorities are reached, where some are named.
     ///   - partners: nodes of members with whom records are shared, as far as this node reaches
     ///     them by itself.
+    ///   - dialer: how any other node is reached.
     package func run(
         _ transport: PeerTransport? = nil, outside: OutsideTransport? = nil,
-        partners: [SharingTransport] = []
+        partners: [SharingTransport] = [], dialer: PeerDialer? = nil
     ) async throws {
-        forwarding.set(transport)
-        let environment = WorkerEnvironment(outside: outside, partners: partners) {
+        consortium.connect(dialer)
+        forwarding.set { [consortium] bytes in
+            if consortium.isOrdering { return await consortium.forward(bytes) }
+            return await transport?.submit(bytes) ?? .unreachable
+        }
+        defer { forwarding.set(nil) }
+        let environment = WorkerEnvironment(
+            outside: outside, partners: partners, consortium: consortium
+        ) {
             self.sealedRecords == nil
         }
         let workers = services.all((any BackgroundWorker).self)
@@ -206,12 +221,9 @@ package final class CairnNode: Sendable {
                 group.addTask { [publication] in await publication.run(outside) }
                 group.addTask { [timestamps] in await timestamps.run(outside) }
             }
-            if let follower, let transport {
-                let cosigner = CheckpointCosigner(
-                    follower: follower, engine: engine, reader: reader, finality: finality,
-                    signer: checkpoints)
-                group.addTask { await follower.run(transport) }
-                group.addTask { await cosigner.run(transport) }
+            group.addTask { await self.consortium.run(following: self.following(transport)) }
+            group.addTask(executorPreference: SerialThread("cairn.final")) {
+                await CheckpointFile(self.configuration.directory, self.finality).run()
             }
             group.addTask(executorPreference: SerialThread("cairn.collect")) { [orphans] in
                 await orphans.run()
@@ -286,7 +298,7 @@ package final class CairnNode: Sendable {
     package var audit: AuditSource {
         AuditSource(
             genesis: identity.genesis, channel: CairnNode.channel, engine: engine, reader: reader,
-            finality: finality, follower: follower)
+            finality: finality, following: followStatus)
     }
 
     /// The channel's head with its newest checkpoint.

@@ -45,8 +45,13 @@ package struct WorkerEnvironment: Sendable {
     package let outside: OutsideTransport?
     /// Nodes of the members with whom records are shared.
     package let partners: [SharingTransport]
+    /// Ordering on etcd, where the ledger says so.
+    package let consortium: Consortium
     /// Whether records may be served: a restored node has to catch up first.
     package let servesRecords: @Sendable () -> Bool
+
+    /// The other nodes whose addresses are known.
+    package var peers: PeerNetwork { consortium.peers }
 }
 
 /// A service that has something to release when its node closes.

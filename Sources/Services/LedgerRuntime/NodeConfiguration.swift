@@ -1,3 +1,4 @@
+package import Etcd
 package import LedgerCore
 package import NodeSupport
 package import SearchIndex
@@ -35,6 +36,8 @@ package struct NodeConfiguration: Sendable {
     package var accessCommitMs: UInt64? = 1_000
     /// How nodes are reached that keep fragments for this one.
     package var fragmentPeers: FragmentPeers?
+    /// How etcd is reached. Endpoints, if there are any, replace those on the ledger.
+    package var etcd = EtcdSettings()
     /// The thresholds by which the index chooses its query plans.
     package var indexPlanning = IndexPlanning()
 

@@ -58,6 +58,9 @@ package struct PeerDirectory: Sendable {
         }.sorted { ($0.since, $0.id.description) < ($1.since, $1.id.description) }
     }
 
+    /// Whether etcd orders, and no member's node.
+    package func isOrderedByEtcd() throws -> Bool { try Consensus.etcd(state.overlay) != nil }
+
     /// All nodes, retired ones too, the oldest first.
     package func nodes() throws -> [Node] {
         try ids("n").compactMap { try node($0) }

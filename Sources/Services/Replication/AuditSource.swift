@@ -13,18 +13,18 @@ package struct AuditSource: Sendable {
     package let reader: LedgerReader
     package let finality: Finality
     /// `nil` where this node orders.
-    package let follower: Follower?
+    private let following: FollowStatus?
 
     package init(
         genesis: Genesis, channel: String, engine: LedgerEngine, reader: LedgerReader,
-        finality: Finality, follower: Follower?
+        finality: Finality, following: FollowStatus?
     ) {
         self.genesis = genesis
         self.channel = channel
         self.engine = engine
         self.reader = reader
         self.finality = finality
-        self.follower = follower
+        self.following = following
     }
 
     /// A state of the log.
@@ -152,7 +152,7 @@ package struct AuditSource: Sendable {
     /// Throws where what is missing here may be with others.
     private func requireNewest() throws {
         if let held = engine.held { throw held }
-        guard let status = follower?.status else { return }
+        guard let status = following else { return }
         guard status.isConnected, status.blocksBehind == 0 else {
             throw NodeError(
                 .unavailable,

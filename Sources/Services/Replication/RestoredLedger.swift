@@ -22,7 +22,8 @@ package final class RestoredLedger: Sendable {
     ) throws {
         path = directory.restored
         var others = Set<Identifier>()
-        if FileSystem.exists(path), identity.membership == nil {
+        let orders = try identity.membership == nil && !members.isOrderedByEtcd()
+        if FileSystem.exists(path), orders {
             // Only those who can be ahead and say so: who takes part, with a node in service.
             let active = try members.members().filter { $0.until == nil }.map(\.id)
             for node in try members.nodes() where !node.isRetired && node.member != identity.member
@@ -33,7 +34,7 @@ package final class RestoredLedger: Sendable {
         missing = Mutex(others)
         isHeld = !others.isEmpty
         // Nobody else can say more than what lies here.
-        let isAlone = !isHeld && identity.membership == nil
+        let isAlone = !isHeld && orders
         if isAlone, FileSystem.exists(path) { unlink(path) }
         isCurrent = Atomic(!FileSystem.exists(path))
     }
@@ -50,7 +51,7 @@ package final class RestoredLedger: Sendable {
             return NodeError(
                 .unavailable,
                 "this node was restored from a backup and does not yet know of later erasures",
-                hint: "the node resumes automatically once it has caught up with the ordering node")
+                hint: "the node resumes automatically once it has caught up with the ledger")
         }
         unlink(path)
         isCurrent.store(true, ordering: .releasing)

@@ -32,21 +32,23 @@ package struct BlockWriter: Sendable {
     /// Makes a block durable in the chain, then applies it, then tells of it.
     ///
     /// - Parameters:
-    ///   - header: what another node made of the same batch, `nil` where this node orders. Where
-    ///     there is one the block must be kept: a full disk is waited for.
+    ///   - header: what another node made of the same batch, if that is known.
+    ///   - isDecided: whether the batch was decided elsewhere, as one with a header always was.
+    ///     Then the block must be kept: a full disk is waited for.
     ///   - waitForSpace: returns when it is worth trying again; what it throws gives the block up.
     ///   - applied: called once the block is durable and applied.
     /// - Returns: `false` where the block did not fit on the disk and was not made.
     /// - Throws: `Divergence` where the other node came to another block; what chain and store
     ///   throw. Nothing may be written after it.
     package func write(
-        _ executed: ExecutedBlock, header: [UInt8]?, waitForSpace: () async throws -> Void,
+        _ executed: ExecutedBlock, header: [UInt8]?, isDecided: Bool = false,
+        waitForSpace: () async throws -> Void,
         applied: (ExecutedBlock) async throws -> Void
     ) async throws -> Bool {
         if let header, header != executed.block.headerBytes {
             throw Divergence(executed.header, other: header)
         }
-        let mustFit = header != nil
+        let mustFit = isDecided || header != nil
         var position = try append(executed, mustFit: mustFit)
         while position == nil, mustFit {
             try await waitForSpace()

@@ -18,7 +18,7 @@ extension LedgerEngine {
     /// Why this node orders nothing by its clock; `nil` where it does. No block is older than the
     /// one before: after one from the far future every transaction would come too late.
     func clockProblem(_ ordered: OrderedBatch, after tip: LedgerTip) -> NodeError? {
-        guard ordered.header == nil, ordered.timeMs > tip.timeMs + LedgerEngine.restMs else {
+        guard !ordered.isDecided, ordered.timeMs > tip.timeMs + LedgerEngine.restMs else {
             return nil
         }
         return NodeError(

@@ -59,17 +59,24 @@ package final class CheckpointSigner: Sendable {
                 if now &- newest.atMs < CheckpointSigner.intervalMs { return last }
             }
             var checkpoint = Checkpoint(origin: origin, size: tree.size, root: tree.root)
-            let (key, publicKey) = try keys.checkpoint(afterBlock: height)
-            checkpoint.signatures = [
-                try logKey(publicKey).sign(checkpoint, timeSeconds: now / 1000, with: key)
-            ]
-            if isTimely {
-                checkpoint.signatures.append(
-                    try memberKey(publicKey).sign(checkpoint, timeSeconds: now / 1000, with: key))
-            }
+            checkpoint.signatures = try sign(checkpoint, height: height, isTimely: isTimely)
+                .map(\.signature)
             newest = (checkpoint, now)
             return checkpoint
         }
+    }
+
+    /// The log's line on a checkpoint of this node's own log, and the member's if it is timely;
+    /// each with the time in it, in seconds since 1970.
+    package func sign(
+        _ checkpoint: Checkpoint, height: UInt64, isTimely: Bool
+    ) throws -> [(signature: NoteSignature, seconds: UInt64)] {
+        let (key, publicKey) = try keys.checkpoint(afterBlock: height)
+        let log = try logKey(publicKey).sign(checkpoint, timeSeconds: 0, with: key)
+        guard isTimely else { return [(log, 0)] }
+        let seconds = clock() / 1000
+        let member = try memberKey(publicKey).sign(checkpoint, timeSeconds: seconds, with: key)
+        return [(log, 0), (member, seconds)]
     }
 
     /// Whether a time is not further ahead of this node's clock than the bound.

@@ -19,8 +19,9 @@ enum EngineLimit {
     static let unpublishedBlocks = 16
     /// Seals in the making: the next one begins when the last one is out.
     static let begunSeals = 2
-    /// Bytes of transactions in one submission; half the wire's limit.
-    static let submissionBytes = WireLimit.submissionBytes / 2
+    /// Bytes of transactions in one submission: as the largest transaction, so that one request
+    /// to etcd holds it.
+    static let submissionBytes = WireLimit.transactionBytes
     /// Bytes of other nodes' submissions that are kept decoded and checked until a block holds
     /// them: a few blocks' worth.
     static let takenBytes = 2 * WireLimit.submissionBytes
@@ -124,7 +125,8 @@ extension NodeError {
 package enum OrderingProblem {
     /// The decision has not come in time.
     static let undecided = NodeError(
-        .unavailable, "timed out waiting for the ordering node; the write may still be committed",
+        .unavailable,
+        "timed out waiting for the ordering service; the write may still be committed",
         hint: "retry with the same Idempotency-Key: you get the outcome, and nothing is "
             + "stored twice")
 
@@ -140,9 +142,9 @@ package enum OrderingProblem {
         case .unreachable:
             NodeError(
                 .unavailable,
-                "the ordering node is not reachable, or this node has yet to catch up with it; "
+                "the ordering service is not reachable, or this node has yet to catch up with it; "
                     + "nothing was stored",
-                hint: "reads still work; try the write again in a moment")
+                hint: "reads still work; try the write again in a moment; /readyz names the cause")
         case .closed:
             NodeError(.unavailable, "the node is stopping", hint: "try again in a moment")
         case .refused(let reason):

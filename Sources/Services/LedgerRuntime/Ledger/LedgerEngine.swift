@@ -34,6 +34,8 @@ package final class LedgerEngine: Sendable {
     private let seals: StateRootWorker
     let ahead = SignaturePreverifier()
     let shared: Mutex<Shared>
+    /// Closed once batches come from elsewhere, or none will.
+    private let handover = Handoff<Never>(limit: 1)
     private let stopping = Handoff<Never>(limit: 1)
     /// Tells of every block that is durable and applied.
     package let heads: HeadSignal
@@ -174,13 +176,8 @@ package final class LedgerEngine: Sendable {
                     try await self.haltingOnFailure { try await self.publishBlocks(publish) }
                 }
                 group.addTask(executorPreference: sealer) { await self.seals.run() }
-                var stages = 4
-                if self.ordering.decidesElsewhere {
-                    group.addTask { await self.prepareAhead() }
-                    stages += 1
-                    group.addTask { await self.expire() }
-                }
-                for _ in 0..<stages { try await group.next() }
+                group.addTask { await self.prepareAhead() }
+                for _ in 0..<5 { try await group.next() }
                 group.cancelAll()
             }
         } catch is CancellationError {
@@ -243,12 +240,13 @@ package final class LedgerEngine: Sendable {
 
     private func applyBatches() async throws {
         defer {
+            handover.close()
             ahead.close()
             applied.close()
             seals.close()
         }
         if let begun = head.tip.begun { await seals.begin(begun) }
-        while try hasVersions(), let prepared = await nextBatch() {
+        while try hasVersions(), let prepared = try await nextBatch() {
             CrashPoint.afterOrdering.pass()
             if halted != nil { return }
             try await apply(prepared)
@@ -257,13 +255,24 @@ package final class LedgerEngine: Sendable {
 
     /// Where this node orders, a batch is cut when its turn comes, and holds all that came until
     /// then; another node's batches are prepared beforehand.
-    private func nextBatch() async -> PreparedBatch? {
+    private func nextBatch() async throws -> PreparedBatch? {
+        let height = heads.height + 1
+        if !ordering.decidesElsewhere, try Consensus.etcd(state.overlay, ordering: height) != nil {
+            ordering.handOver(at: height)
+            gate.close()
+            handover.close()
+        }
         if ordering.decidesElsewhere { return await ahead.next() }
         guard let ordered = await ordering.next() else { return nil }
         return await ahead.prepare(ordered, state: state, isOwn: isOwn)
     }
 
-    private func prepareAhead() async { await ahead.run(ordering, state: state, isOwn: isOwn) }
+    private func prepareAhead() async {
+        if !ordering.decidesElsewhere { _ = await handover.takeAll() }
+        guard ordering.decidesElsewhere else { return }
+        async let _ = expire()
+        await ahead.run(ordering, state: state, isOwn: isOwn)
+    }
 
     private func isOwn(_ submission: Digest) -> Bool {
         shared.withLock { $0.handedIn[submission] != nil }
@@ -285,7 +294,8 @@ package final class LedgerEngine: Sendable {
             after: tip)
         CrashPoint.afterExecution.pass()
         let isWritten = try await writer.write(
-            executed, header: ordered.header, waitForSpace: waitForSpace, applied: makeKnown)
+            executed, header: ordered.header, isDecided: ordered.isDecided,
+            waitForSpace: waitForSpace, applied: makeKnown)
         guard !isWritten else { return }
         let full = NodeError(
             .storageFull, "no space left for the chain; nothing was stored",

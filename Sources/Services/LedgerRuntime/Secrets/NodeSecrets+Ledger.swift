@@ -115,7 +115,9 @@ extension NodeSecrets {
     /// than the keys. The node that orders learns of no newer block, and could hand in nothing at
     /// all, not even another key.
     func takeBackStamp() throws {
-        guard identity.membership == nil, let (node, _) = try described() else { return }
+        guard identity.membership == nil, try Consensus.etcd(ledger.overlay) == nil,
+            let (node, _) = try described()
+        else { return }
         let inForce = try node.stampKeys.map { try PublicKey($0) }
         guard let named = inForce.first,
             !inForce.contains(try SigningKey.ed25519(keys.stamp).publicKey()),

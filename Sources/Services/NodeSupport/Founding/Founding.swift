@@ -20,6 +20,10 @@ package struct FoundingPlan: Sendable {
     package var sharing = PolicyEnvironment.Model.optOut
     /// Roles that the network defines, each with the built-in one whose permissions it has.
     package var roles: [String: Role] = [:]
+    /// The endpoints of the etcd cluster that orders; none if this node does.
+    package var etcd: [String] = []
+    /// How many members make a checkpoint final.
+    package var quorum = WireFinalityQuorum.majority
 
     package init(
         network: String = "Cairn", member: String = "Founding member", passphrase: String? = nil,
@@ -60,7 +64,7 @@ package enum Founding {
         body.createdMs = nowMs
         body.salt = (Identifier(using: &random).bytes + Identifier(using: &random).bytes).field
         body.parameters = parameters(plan)
-        body.channels = [channel(member)]
+        body.channels = [channel(member, etcd: plan.etcd)]
         body.members = [try describe(member, plan.member, keys, authority, plan.jurisdiction)]
         body.nodes = [try describe(node, of: member, keys)]
         body.people = [try administrator(person, member, walletKey)]
@@ -91,13 +95,15 @@ package enum Founding {
             return role
         }
         parameters.silenceMaxMs = plan.silenceMaxMs ?? 0
+        parameters.quorum = plan.quorum
         return parameters
     }
 
-    private static func channel(_ member: Identifier) -> WireChannelDescription {
+    private static func channel(_ member: Identifier, etcd: [String]) -> WireChannelDescription {
         var channel = WireChannelDescription()
         channel.name = "main"
-        channel.ordering = .local
+        channel.ordering = etcd.isEmpty ? .local : .etcd
+        channel.endpoints = etcd
         channel.members = [member.bytes.field]
         return channel
     }

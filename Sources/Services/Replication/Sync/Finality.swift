@@ -5,15 +5,15 @@ import NodeSupport
 import Synchronization
 
 /// Checkpoints with the members' cosignatures on them: which is the newest, and which the newest
-/// that is final, cosigned by more than half of the members that the log up to it names.
-///
-/// Nothing of it is kept over a restart: cosignatures are made anew.
+/// that is final, cosigned by the quorum of the members that the log up to it names.
 package final class Finality: Sendable {
     private let signer: CheckpointSigner
     private let reader: LedgerReader
     private let engine: LedgerEngine
-    /// Whether this node orders, and so makes the log's checkpoints.
-    private let orders: Bool
+    private let voters: CheckpointVoters
+    private let isOnEtcd = Atomic(false)
+    /// The size of the newest final checkpoint, for those who wait for a larger one.
+    let finals = HeadSignal(height: 0)
     /// When the members were heard last.
     package let hearing: QuorumLease
     private let shared = Mutex(Shared())
@@ -23,8 +23,6 @@ package final class Finality: Sendable {
         var checkpoints: [UInt64: Checkpoint] = [:]
         var newest: Checkpoint?
         var final: Checkpoint?
-        /// Where the seals of blocks lie in the log that admitted members or changed their keys.
-        var seals: [UInt64: UInt64] = [:]
         /// The largest checkpoint that each key cosigned, by the key's name.
         var cosigned: [String: UInt64] = [:]
         /// When each key signed last, in seconds since 1970, and the largest checkpoint with these
@@ -33,6 +31,8 @@ package final class Finality: Sendable {
         var youngest: Checkpoint?
         /// The size of the one that nodes that follow are shown, and since when.
         var shown: (size: UInt64, since: ContinuousClock.Instant)?
+        /// This node's newest lines, which hold without being checked.
+        var own: (checkpoint: Checkpoint, lines: [Line], at: ContinuousClock.Instant)?
     }
 
     /// A signature that holds, and its time in seconds since 1970.
@@ -42,17 +42,93 @@ package final class Finality: Sendable {
     private static let kept = 64
     /// How long all are shown the same one, until it is final: nodes far away need a second.
     private static let shownFor = Duration.seconds(5)
+    /// How often a waiter looks whether this node has signed anew, which needs no other.
     private static let pollMs = 10
+    /// A member's lines on one checkpoint are made anew after so long, to show that it is there.
+    private static let signedFor = Duration.milliseconds(500)
 
     package init(
-        signer: CheckpointSigner, reader: LedgerReader, engine: LedgerEngine, orders: Bool,
-        hearing: QuorumLease
+        signer: CheckpointSigner, reader: LedgerReader, engine: LedgerEngine, hearing: QuorumLease
     ) {
         self.hearing = hearing
         self.signer = signer
         self.reader = reader
         self.engine = engine
-        self.orders = orders
+        voters = CheckpointVoters(origin: signer.origin, reader: reader, state: engine.state)
+    }
+
+    /// Whether etcd orders, so that every node signs as the log.
+    var isSignedByAll: Bool {
+        if isOnEtcd.load(ordering: .relaxed) { return true }
+        let next = engine.heads.height + 1
+        guard (try? Consensus.etcd(engine.state.overlay, ordering: next)) != nil else {
+            return false
+        }
+        isOnEtcd.store(true, ordering: .relaxed)
+        return true
+    }
+
+    /// Whether this node makes checkpoints, rather than take the ordering node's.
+    private var orders: Bool { engine.keys.identity.membership == nil || isSignedByAll }
+
+    /// The newest final checkpoint that is known, without signing a newer one.
+    var newestFinal: Checkpoint? { shared.withLock { $0.final } }
+
+    /// How many members make the newest checkpoint final.
+    func required() throws -> Int {
+        try voters.quorum(size: .max).required(of: try voters.keys(size: .max).count)
+    }
+
+    /// What peers are asked to cosign where etcd orders. As with `toCosign`, it stays the same
+    /// until it is final.
+    func offer() throws -> Checkpoint {
+        let log = engine.head.tip.log
+        let held = shared.withLock { shared -> Checkpoint? in
+            if let (size, since) = shared.shown, size > shared.final?.size ?? 0,
+                since + Finality.shownFor > .now, let known = shared.checkpoints[size]
+            {
+                return known
+            }
+            shared.shown = (log.size, .now)
+            return nil
+        }
+        return try cosign(held ?? Checkpoint(origin: signer.origin, size: log.size, root: log.root))
+    }
+
+    /// Takes a checkpoint's signatures and adds this node's own.
+    ///
+    /// - Returns: the checkpoint with all members' lines that are known.
+    /// - Throws: ``PeerRefusal``, where it is of another log.
+    func cosign(_ checkpoint: Checkpoint) throws -> Checkpoint {
+        try requireOwn(checkpoint)
+        let own = try ownLines(on: checkpoint)
+        var known = try merge(checkpoint, own: own)
+        let name = signer.memberKey.name
+        known.signatures.removeAll { $0.name == signer.origin || $0.name == name }
+        known.signatures += own.map(\.signature).filter { $0.name == name }
+        return known
+    }
+
+    /// This node's lines on a checkpoint of its log: as the log, and as a member unless the newest
+    /// block is dated ahead of its clock.
+    private func ownLines(on checkpoint: Checkpoint) throws -> [Line] {
+        if let own = shared.withLock({ $0.own }), own.checkpoint.size == checkpoint.size,
+            own.at + Finality.signedFor > .now
+        {
+            return own.lines
+        }
+        let tip = engine.head.tip
+        let height =
+            checkpoint.size == tip.log.size
+            ? tip.height : try reader.height(sealedBySize: checkpoint.size)
+        guard let height, try reader.header(height)?.logSize == checkpoint.size - 1 else {
+            throw MalformedBytes("checkpoint", .badField)
+        }
+        let drift = try engine.state.parameters().driftMaxMs
+        let lines = try signer.sign(
+            checkpoint, height: height, isTimely: signer.isTimely(tip.timeMs, driftMaxMs: drift))
+        shared.withLock { $0.own = (checkpoint, lines, .now) }
+        return lines
     }
 
     /// The newest checkpoint with all cosignatures that this node knows. Where this node orders, it
@@ -112,7 +188,7 @@ package final class Finality: Sendable {
     /// known.
     package func cosignedTime() throws -> (size: UInt64, seconds: UInt64)? {
         guard let final = try final() else { return nil }
-        let times = try voters(size: final.size).compactMap { $0.verify(final) }
+        let times = try voters.keys(size: final.size).compactMap { $0.verify(final) }
         return CosignedTime.median(times).map { (final.size, $0) }
     }
 
@@ -151,10 +227,16 @@ package final class Finality: Sendable {
     /// Waits for a final checkpoint over more than `leaf` leaves; `nil` when none came in time.
     package func wait(covering leaf: UInt64, atMostMs ms: Int) async throws -> Checkpoint? {
         let end = ContinuousClock.now + .milliseconds(ms)
+        // Where peers are asked anyway, signing for each waiter would only add checkpoints.
+        let isExchanged = try isSignedByAll && required() > 1
         while true {
-            if let final = try final(), final.size > leaf { return final }
+            if let final = isExchanged ? newestFinal : try final(), final.size > leaf {
+                return final
+            }
             guard ContinuousClock.now < end else { return nil }
-            try await Task.sleep(for: .milliseconds(Finality.pollMs))
+            let leftMs = Int((end - .now) / .milliseconds(1)) + 1
+            _ = await finals.wait(above: leaf, atMostMs: isExchanged ? leftMs : Finality.pollMs)
+            try Task.checkCancellation()
         }
     }
 
@@ -173,27 +255,40 @@ package final class Finality: Sendable {
     ///
     /// - Throws: ``PeerRefusal``, where it is of another log.
     package func add(_ checkpoint: Checkpoint) throws {
+        try requireOwn(checkpoint)
+        _ = try merge(checkpoint, own: [])
+    }
+
+    private func requireOwn(_ checkpoint: Checkpoint) throws {
         guard checkpoint.origin == signer.origin, try root(size: checkpoint.size) == checkpoint.root
         else {
             throw PeerRefusal(
                 .otherLog,
                 "the checkpoint of \(checkpoint.size) leaves does not match this node's log")
         }
-        let voters = try self.voters(size: checkpoint.size)
+    }
+
+    /// - Returns: the checkpoint with all lines that are known.
+    private func merge(_ checkpoint: Checkpoint, own: [Line]) throws -> Checkpoint {
+        let voters = try self.voters.keys(size: checkpoint.size)
+        let required = try self.voters.quorum(size: checkpoint.size).required(of: voters.count)
         // An old checkpoint is of fewer members than there are.
-        let members = try self.voters(size: .max)
+        let members = try self.voters.keys(size: .max)
         let logKeys = try logKeys(size: checkpoint.size)
         let drift = try engine.state.parameters().driftMaxMs
         let lines = (logKeys + voters).compactMap { key -> Line? in
+            let hash = key.hash
+            let isOfKey = { (line: NoteSignature) in line.name == key.name && line.keyHash == hash }
+            if let line = own.first(where: { isOfKey($0.signature) }) { return line }
             // Whoever signs again adds a line. Only the last is checked: there may be hundreds.
-            let last = checkpoint.signatures.last { $0.name == key.name && $0.keyHash == key.hash }
-            guard let signature = last, let seconds = key.verify(checkpoint.with(signature)),
+            guard let signature = checkpoint.signatures.last(where: isOfKey),
+                let seconds = key.verify(checkpoint.with(signature)),
                 signer.isTimely(CosignedTime.milliseconds(seconds), driftMaxMs: drift)
             else { return nil }
             return (signature, seconds)
         }
         let signatures = lines.map(\.signature)
-        let seconds = shared.withLock { shared -> UInt64? in
+        let (merged, seconds) = shared.withLock { shared in
             var merged =
                 shared.checkpoints[checkpoint.size]
                 ?? Checkpoint(
@@ -202,15 +297,22 @@ package final class Finality: Sendable {
                 shared.cosigned[key.name] = max(
                     shared.cosigned[key.name] ?? 0, checkpoint.size)
             }
-            for signature in signatures
-            where !merged.signatures.contains(where: { $0.name == signature.name }) {
-                merged.signatures.append(signature)
+            for signature in signatures {
+                // The log's key changes when etcd takes over from the founder's node.
+                merged.signatures.removeAll {
+                    $0.name == signature.name && $0.keyHash != signature.keyHash
+                }
+                if !merged.signatures.contains(where: { $0.name == signature.name }) {
+                    merged.signatures.append(signature)
+                }
             }
-            keep(merged, voters: voters, &shared)
+            keep(merged, voters: voters, required: required, &shared)
             refresh(checkpoint, lines, &shared)
-            return majorityHeard(members, shared)
+            return (merged, majorityHeard(members, shared))
         }
+        if let final = newestFinal, final.size > finals.height { finals.move(to: final.size) }
         if let seconds { hearing.note(atMs: CosignedTime.milliseconds(seconds)) }
+        return merged
     }
 
     /// Puts younger signatures in the place of older ones.
@@ -242,11 +344,13 @@ package final class Finality: Sendable {
         return times.count >= needed ? times.prefix(needed).last : nil
     }
 
-    private func keep(_ merged: Checkpoint, voters: [NoteKey], _ shared: inout Shared) {
+    private func keep(
+        _ merged: Checkpoint, voters: [NoteKey], required: Int, _ shared: inout Shared
+    ) {
         shared.checkpoints[merged.size] = merged
         if merged.size >= shared.newest?.size ?? 0 { shared.newest = merged }
         let signed = voters.count { key in merged.signatures.contains { $0.name == key.name } }
-        if signed * 2 > voters.count, merged.size >= shared.final?.size ?? 0 {
+        if signed >= required, merged.size >= shared.final?.size ?? 0 {
             shared.final = merged
         }
         let oldest = shared.final?.size ?? 0
@@ -259,50 +363,20 @@ package final class Finality: Sendable {
     /// The keys with which this log's newest checkpoints are checked: the log's own, of the node
     /// that orders, and every member's.
     package func keys() throws -> [NoteKey] {
-        let members = try voters(size: .max)
+        let members = try voters.keys(size: .max)
         if orders { return [signer.logKey] + members }
         let newest = shared.withLock { $0.newest }
         let log = try logKeys(size: .max).first { key in newest.flatMap { key.verify($0) } != nil }
         return (log.map { [$0] } ?? []) + members
     }
 
-    /// The cosignature keys of the members that the first `size` leaves admit.
-    private func voters(size: UInt64) throws -> [NoteKey] {
-        try members(size: size).map { member, key in
-            NoteKey(
-                name: "\(signer.origin)/\(member)", algorithm: .cosignature, publicKey: key)
-        }
-    }
-
-    /// The log's own line is made by the member whose node orders. With another one's in its place
-    /// nobody would cosign.
+    /// The log's own line is made by the member whose node orders: with another one's in its place
+    /// nobody would cosign. Where etcd orders, each node makes its own.
     private func logKeys(size: UInt64) throws -> [NoteKey] {
-        let leader = try engine.keys.identity.leader.flatMap { try engine.state.node($0) }
-        let member = leader.flatMap { Identifier($0.description_p.member) }
-        return try members(size: size).filter { $0.id == member }.map {
-            NoteKey(name: signer.origin, algorithm: .ed25519, publicKey: $0.key)
-        }
-    }
-
-    /// The members that the first `size` leaves admit and do not strike, each with the checkpoint
-    /// key that it had then.
-    private func members(size: UInt64) throws -> [(id: Identifier, key: [UInt8])] {
-        try PeerDirectory(state: engine.state).members().compactMap { member in
-            guard try seal(ofBlock: member.since) < size else { return nil }
-            if let until = member.until, try seal(ofBlock: until) < size { return nil }
-            let former = try member.formerCheckpointKeys.first {
-                try seal(ofBlock: $0.until) >= size
-            }
-            return (member.id, former?.key ?? member.checkpointKey)
-        }
-    }
-
-    private func seal(ofBlock height: UInt64) throws -> UInt64 {
-        if let known = shared.withLock({ $0.seals[height] }) { return known }
-        guard let leaf = try reader.header(height)?.logSize else {
-            throw NodeError(.damaged, "block \(height) is missing from the chain")
-        }
-        shared.withLock { $0.seals[height] = leaf }
-        return leaf
+        let identity = engine.keys.identity
+        if isSignedByAll { return try voters.logKeys(of: identity.member, size: size) }
+        let leader = try identity.leader.flatMap { try engine.state.node($0) }
+        return try voters.logKeys(
+            of: leader.flatMap { Identifier($0.description_p.member) }, size: size)
     }
 }

@@ -71,8 +71,15 @@ package final class Follower: Sendable {
         return leader
     }
 
-    /// Follows until it is cancelled, or the engine is halted.
+    /// Follows until it is cancelled, the engine is halted, or the other node turns out to be
+    /// another member's on a ledger that has moved to etcd.
     package func run(_ transport: PeerTransport) async {
+        // Other peers may have brought blocks since the last run.
+        last.withLock {
+            if $0.height < engine.head.tip.height {
+                $0 = (engine.head.tip.height, engine.head.tip.hash)
+            }
+        }
         var pause = Follower.pauseMsMin
         while !Task.isCancelled, engine.halted == nil {
             let before = clock()
@@ -82,6 +89,8 @@ package final class Follower: Sendable {
                     try await take(bytes, transport.confirm)
                 }
                 note("the ordering node ended the stream")
+            } catch is Moved {
+                return note("the network has moved to etcd")
             } catch let contradiction as Contradicted {
                 ordering.disconnected()
                 // Whoever is in between and has a stolen key, also a replaced one, can contradict.
@@ -94,6 +103,8 @@ package final class Follower: Sendable {
             } catch {
                 note(Follower.words(error))
             }
+            // Where etcd takes over, writes wait for it.
+            if Task.isCancelled { return }
             ordering.disconnected()
             if let lost = lost() { try? await transport.showLost(lost) }
             // A connection that held for a while is tried again at once.
@@ -134,6 +145,7 @@ package final class Follower: Sendable {
     func take(_ bytes: [UInt8], _ confirm: () async throws -> Void = {}) async throws {
         let message = try BlockMessage(bytes: bytes)
         let head = message.head
+        if head.header.ordering == .etcd, head.node != engine.keys.identity.leader { throw Moved() }
         let isSigned = try await isSigned(head, isBlock: message.block != nil)
         try hear(head.header, isBlock: message.block != nil, bytes: bytes.count)
         guard isSigned else { return }
@@ -261,6 +273,8 @@ package final class Follower: Sendable {
         shared.withLock { $0.status.isConnected = true }
         await ordering.caughtUp()
     }
+
+    private struct Moved: Error {}
 
     /// The other node signed something that its earlier signature at `height` contradicts.
     private struct Contradicted: Error {

@@ -1,3 +1,4 @@
+package import EtcdOrdering
 package import LedgerCore
 package import Ordering
 
@@ -72,6 +73,15 @@ package struct FollowStatus: Sendable {
     /// while that has not been heard since the start.
     package var msBehind: UInt64? {
         heardMs == 0 ? nil : leaderTimeMs - min(timeMs, leaderTimeMs)
+    }
+}
+
+extension FollowStatus {
+    /// With etcd in the place of the node that orders.
+    package init(_ status: ConsortiumStatus, height: UInt64) {
+        self.init(
+            isConnected: status.isConnected, leaderHeight: status.height ?? 0, height: height,
+            heardMs: status.height == nil ? 0 : 1, problem: status.problem)
     }
 }
 

@@ -1,0 +1,93 @@
+import CLIKit
+import CairnClient
+import FeatureKit
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Replication
+import Synchronization
+
+/// Connections to other nodes, made when they are first needed.
+final class PeerClients: Sendable {
+    private let peers: PeerDirectory
+    private let certificates: NodeCertificates
+    private let listening: PeerListening
+    /// One for each node, and one for the contact. That of a node that has moved is replaced.
+    private let clients = Mutex<[Identifier?: (address: PeerAddress, client: PeerClient)]>([:])
+
+    init(_ node: CairnNode, listening: PeerListening) throws {
+        peers = node.peers
+        certificates = try PeerWiring.certificates(node.identity, hosts: listening.hosts)
+        self.listening = listening
+    }
+
+    var dialer: PeerDialer {
+        PeerDialer(
+            ownURL: { await self.listening.address() },
+            post: { address, path, body, answerBytesMax in
+                let client = try await self.client(address)
+                do throws(PeerError) {
+                    return try await client.post(path, body, answerBytesMax: answerBytesMax)
+                } catch {
+                    throw PeerClients.words(error)
+                }
+            },
+            stream: { address, path, take in
+                let client = try self.connect(address, silence: PeerClient.streamSilenceSeconds)
+                var failure: (any Error)?
+                do {
+                    try await client.stream(path, messageBytesMax: BlockMessage.bytesMax, take)
+                } catch {
+                    failure = error
+                }
+                await client.shutdown()
+                if let failure { throw failure }
+            })
+    }
+
+    private func client(_ address: PeerAddress) async throws -> PeerClient {
+        let (client, replaced): (PeerClient, PeerClient?) = try clients.withLock { clients in
+            let known = clients[address.node]
+            if let known, known.address == address { return (known.client, nil) }
+            let client = try connect(address, silence: nil)
+            clients[address.node] = (address, client)
+            return (client, known?.client)
+        }
+        await replaced?.shutdown()
+        return client
+    }
+
+    private func connect(_ address: PeerAddress, silence: Int64?) throws -> PeerClient {
+        guard let server = ServerAddress(address.url), server.scheme == "https" else {
+            throw NodeError(.unavailable, "a peer's address is not a valid https URL")
+        }
+        return try PeerClient(
+            server: server, silenceSeconds: silence,
+            certificate: { [certificates] in certificates.current }
+        ) { [peers] der in
+            if try PeerDirectory.keyID(certificate: der) == address.key { return }
+            let found = try await peers.peer(certificate: der, at: Date()).id
+            guard found == address.node ?? found else {
+                throw PeerRefusal(.unknownKey, "another node answers at that node's address")
+            }
+        }
+    }
+
+    private static func words(_ error: PeerError) -> any Error {
+        if case .refused(_, let answer) = error, let code = PeerRefusal.Code(rawValue: answer.code)
+        {
+            return PeerRefusal(code, answer.message, hint: answer.hint)
+        }
+        return PeerWiring.words(error)
+    }
+
+    /// Closes all connections.
+    func shutdown() async {
+        await withDiscardingTaskGroup { group in
+            for (_, client) in clients.withLock({ Array($0.values) }) {
+                group.addTask { await client.shutdown() }
+            }
+        }
+    }
+}

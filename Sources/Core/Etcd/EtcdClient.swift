@@ -1,0 +1,238 @@
+import AsyncHTTPClient
+import FoundationEssentials
+import NIOCore
+import NIOHTTP1
+import NIOSSL
+import Ordering
+import Synchronization
+
+/// A client of etcd's JSON gateway. It keeps to one endpoint, and moves to the next when that
+/// fails. Whoever makes one calls ``shutdown()``.
+///
+/// gRPC is not used: swift-nio-http2 takes etcd's bandwidth probes for a flood and disconnects.
+package final class EtcdClient: Sendable {
+    package let endpoints: [String]
+    private let http: HTTPClient
+    private let shared = Mutex(Shared())
+
+    private struct Shared {
+        var current = 0
+        /// The `Date` header that came last, what it says, and when it first came.
+        var dated: (text: String, seconds: UInt64, at: ContinuousClock.Instant)?
+    }
+
+    /// Longer than an election with etcd's defaults, and short enough to fail over within five.
+    private static let patienceMs = 2_000
+    /// Large requests get more time: a connection must carry 500 kB a second.
+    private static let bytesPerMs = 500
+    /// A watch that catches up sends up to a thousand revisions in one line.
+    private static let answerBytesMax = 256 << 20
+
+    /// - Throws: `EtcdError.settings` if a file cannot be used.
+    package init(_ settings: EtcdSettings) throws(EtcdError) {
+        guard !settings.endpoints.isEmpty else { throw .settings("no etcd endpoint is named") }
+        endpoints = settings.endpoints
+        var configuration = HTTPClient.Configuration(
+            tlsConfiguration: try settings.tls(), redirectConfiguration: .disallow,
+            timeout: .init(connect: .milliseconds(Int64(EtcdClient.patienceMs * 3 / 4))))
+        configuration.connectionPool.retryConnectionEstablishment = false
+        configuration.httpVersion = .http1Only
+        http = HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
+    }
+
+    /// Throws unless one of the endpoints answers, and has a majority behind it.
+    package static func probe(_ settings: EtcdSettings) async throws {
+        let client = try EtcdClient(settings)
+        var failure: (any Error)?
+        for _ in settings.endpoints {
+            do {
+                _ = try await client.range(EtcdRange("/cairn"))
+                failure = nil
+                break
+            } catch {
+                failure = error
+            }
+        }
+        await client.shutdown()
+        if let failure { throw failure }
+    }
+
+    /// Closes all connections, without waiting for a server that does not answer.
+    package func shutdown() async {
+        let (done, finish) = AsyncStream.makeStream(of: Never.self)
+        http.shutdown { _ in finish.finish() }
+        try? await withTimeout(.milliseconds(250)) { for await _ in done {} }
+    }
+
+    /// The endpoint that is asked next.
+    package var endpoint: String { endpoints[shared.withLock { $0.current }] }
+
+    /// The time at the endpoint that answered last, in ms since 1970, to about a second.
+    package var timeMs: UInt64? {
+        guard let (_, seconds, at) = shared.withLock({ $0.dated }) else { return nil }
+        return seconds * 1_000 + UInt64(max(0, (.now - at) / .milliseconds(1)))
+    }
+
+    /// Reads keys, linearizably: it fails without a majority.
+    package func range(
+        _ range: EtcdRange, limit: Int? = nil, revision: Int64? = nil
+    ) async throws -> EtcdPage {
+        var request = Gateway.Range(range)
+        request.limit = limit
+        request.revision = revision.map { "\($0)" }
+        let answer = try await call("kv/range", request, as: Gateway.Answer.self)
+        return EtcdPage(
+            entries: (answer.kvs ?? []).map(\.entry), hasMore: answer.more ?? false,
+            revision: answer.revision)
+    }
+
+    /// Makes one set of changes if all comparisons hold, and else the other, atomically.
+    @discardableResult
+    package func transact(
+        if comparisons: [EtcdComparison] = [], then success: [EtcdOperation],
+        else failure: [EtcdOperation] = []
+    ) async throws -> (succeeded: Bool, revision: Int64) {
+        let request = Gateway.Transaction(
+            compare: comparisons.map(Gateway.Comparison.init),
+            success: success.map(Gateway.Operation.init),
+            failure: failure.map(Gateway.Operation.init))
+        let answer = try await call("kv/txn", request, as: Gateway.Answer.self)
+        return (answer.succeeded ?? false, answer.revision)
+    }
+
+    /// Drops the history of all keys before a revision.
+    package func compact(before revision: Int64) async throws {
+        do {
+            _ = try await call("kv/compaction", ["revision": revision], as: Gateway.Answer.self)
+        } catch EtcdError.compacted {
+            // Somebody else has.
+        }
+    }
+
+    /// A new lease, which expires unless it is kept alive within so many seconds.
+    package func grant(seconds: Int) async throws -> Int64 {
+        let answer = try await call("lease/grant", ["TTL": seconds], as: Gateway.Answer.self)
+        guard let lease = answer.lease.flatMap({ Int64($0) }) else {
+            throw EtcdError.uncertain("etcd granted no lease")
+        }
+        return lease
+    }
+
+    /// Renews a lease; `false` if it has expired.
+    package func keepAlive(_ lease: Int64) async throws -> Bool {
+        let line = try await call("lease/keepalive", ["ID": "\(lease)"], as: Gateway.Line.self)
+        guard let answer = line.result else { throw EtcdError(line.error, at: endpoint) }
+        return answer.seconds.flatMap { Int($0) } ?? 0 > 0
+    }
+
+    /// Ends a lease, and deletes its keys.
+    package func revoke(_ lease: Int64) async throws {
+        _ = try await call("lease/revoke", ["ID": "\(lease)"], as: Gateway.Answer.self)
+    }
+
+    /// Hands changes from a revision on to `take`, whole revisions at a time, until that or the
+    /// connection fails, or the endpoint loses its leader.
+    package func watch(
+        _ range: EtcdRange, from revision: Int64, _ take: ([EtcdEvent]) async throws -> Void
+    ) async throws -> Never {
+        var request = Gateway.Range(range)
+        request.startRevision = "\(revision)"
+        let endpoint = endpoint
+        let body = try Gateway.encode(Gateway.Watch(createRequest: request))
+        let response = try await failingOver(from: endpoint) {
+            try await send("watch", body, to: endpoint)
+        }
+        var pieces = response.body.makeAsyncIterator()
+        var line = Data()
+        while var piece = try await failingOver(from: endpoint, { try await pieces.next() }) {
+            while let end = piece.readableBytesView.firstIndex(of: UInt8(ascii: "\n")) {
+                line.append(contentsOf: piece.readableBytesView[..<end])
+                piece.moveReaderIndex(to: end + 1)
+                let events = try await failingOver(from: endpoint) {
+                    try self.events(line, endpoint)
+                }
+                if !events.isEmpty { try await take(events) }
+                line = Data()
+            }
+            piece.withUnsafeReadableBytes { line.append(contentsOf: $0) }
+            guard line.count <= EtcdClient.answerBytesMax else { break }
+        }
+        throw EtcdError.unreachable("\(endpoint) ended a watch")
+    }
+
+    private func events(_ text: Data, _ endpoint: String) throws -> [EtcdEvent] {
+        let line = try Gateway.decode(Gateway.Line.self, text)
+        guard let answer = line.result else { throw EtcdError(line.error, at: endpoint) }
+        if answer.compactRevision != nil { throw EtcdError.compacted }
+        if answer.canceled == true { throw EtcdError.unreachable("\(endpoint) ended a watch") }
+        return (answer.events ?? []).map {
+            EtcdEvent(entry: $0.kv.entry, isDeletion: $0.type == "DELETE")
+        }
+    }
+
+    /// Asks one endpoint after the other, as long as the request surely had no effect.
+    private func call<Answer: Decodable & Sendable>(
+        _ path: String, _ request: some Encodable, as: Answer.Type
+    ) async throws -> Answer {
+        let body = try Gateway.encode(request)
+        let limitMs = EtcdClient.patienceMs + body.count / EtcdClient.bytesPerMs
+        var attempts = endpoints.count
+        while true {
+            let endpoint = endpoint
+            do {
+                return try await failingOver(from: endpoint) {
+                    try await withTimeout(.milliseconds(limitMs)) { [self] in
+                        try Gateway.decode(
+                            Answer.self, try await read(try await send(path, body, to: endpoint)))
+                    }
+                }
+            } catch EtcdError.unreachable where attempts > 1 {
+                attempts -= 1
+            }
+        }
+    }
+
+    private func failingOver<Result>(
+        from endpoint: String, _ work: () async throws -> Result
+    ) async throws -> Result {
+        do {
+            return try await work()
+        } catch {
+            try Task.checkCancellation()
+            let failure = error as? EtcdError ?? EtcdError(transport: error, at: endpoint)
+            guard failure != .compacted else { throw failure }
+            shared.withLock { shared in
+                guard endpoints[shared.current] == endpoint else { return }
+                shared.current = (shared.current + 1) % endpoints.count
+            }
+            throw failure
+        }
+    }
+
+    private func send(
+        _ path: String, _ body: Data, to endpoint: String
+    ) async throws -> HTTPClientResponse {
+        var request = HTTPClientRequest(url: "\(endpoint)/v3/\(path)")
+        request.method = .POST
+        // A member without a leader then refuses at once, and ends its watches.
+        request.headers = ["grpc-metadata-hasleader": "true"]
+        request.body = .bytes(ByteBuffer(bytes: body))
+        let response = try await http.execute(request, deadline: .distantFuture)
+        guard response.status == .ok else {
+            let failure = try? Gateway.decode(Gateway.Failure.self, try await read(response))
+            throw EtcdError(failure, at: endpoint)
+        }
+        if let text = response.headers.first(name: "date"),
+            text != shared.withLock({ $0.dated?.text }),
+            let seconds = DateHeader.seconds(text)
+        {
+            shared.withLock { $0.dated = (text, seconds, .now) }
+        }
+        return response
+    }
+
+    private func read(_ response: HTTPClientResponse) async throws -> Data {
+        try await response.body.collect(upTo: EtcdClient.answerBytesMax)
+            .withUnsafeReadableBytes { Data($0) }
+    }
+}

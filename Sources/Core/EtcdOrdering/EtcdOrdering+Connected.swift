@@ -1,0 +1,145 @@
+import Etcd
+import LedgerCore
+import Ordering
+
+/// The jobs that run side by side while a node is connected. The first failure ends them all.
+extension EtcdOrdering {
+    /// How long others wait for the cutter; each adds a random part, so that one is first.
+    private static let takeoverMs = 500...750
+    /// How much longer a node waits whose clock disagrees with etcd's.
+    private static let skewedMs = 1_500
+    private static let probePause = Duration.milliseconds(500)
+    /// Batches and history stay at least so long, for nodes that are a moment behind.
+    private static let compactionPause = Duration.seconds(5)
+
+    /// Delivers batches as they are decided, and keeps the mirror up to date.
+    func watch(from revision: Int64) async throws {
+        try await log.client.watch(EtcdRange(folder: log.log), from: revision) { events in
+            var rest = events[...]
+            while let revision = rest.first?.entry.revision {
+                let changes = rest.prefix { $0.entry.revision == revision }
+                rest = rest.dropFirst(changes.count)
+                try await take(changes, at: revision)
+            }
+        }
+    }
+
+    /// Takes the changes of one revision.
+    private func take(_ events: ArraySlice<EtcdEvent>, at revision: Int64) async throws {
+        let logged = try appended(by: events)
+        if let logged, await !queue.deliver(logged.ordered) { throw CancellationError() }
+        let (folder, nowMs) = (log.queue, clock())
+        shared.change { shared in
+            for event in events where event.entry.key.utf8.starts(with: folder.utf8) {
+                if event.isDeletion {
+                    shared.mirror?.dequeue(event.entry.key)
+                } else {
+                    shared.mirror?.enqueue(event.entry)
+                }
+            }
+            shared.mirror?.revision = revision
+            guard let logged else { return }
+            shared.mirror?.append(logged, nowMs: nowMs)
+            shared.status.height = max(shared.status.height ?? 0, logged.position.height)
+            shared.status.isCutter = shared.proposed == logged.position.batch
+        }
+    }
+
+    /// The batch that a revision appends. Head and batches change together or not at all.
+    private func appended(by events: ArraySlice<EtcdEvent>) throws -> LoggedBatch? {
+        let (headKey, folder) = (log.head, log.batches)
+        let head = events.first { $0.entry.key == headKey }
+        let puts = events.filter { !$0.isDeletion && $0.entry.key.utf8.starts(with: folder.utf8) }
+        guard head != nil || !puts.isEmpty else { return nil }
+        if head?.entry.value == EtcdLog.fenced {
+            throw Waiting(description: "another node found etcd restored or rewritten")
+        }
+        let position = try mirror().position
+        guard puts.count == 1, let logged = LoggedBatch(puts[0].entry), logged.previous == position,
+            head?.entry.value == logged.position.value
+        else { throw rewritten(at: position.height) }
+        return logged
+    }
+
+    private func mirror() throws -> LogMirror {
+        try Task.checkCancellation()
+        guard let mirror = shared.withLock({ $0.mirror }) else { throw CancellationError() }
+        return mirror
+    }
+
+    /// Appends what is queued, when it is this node's turn.
+    func cut() async throws {
+        let takeoverMs = Int.random(in: EtcdOrdering.takeoverMs)
+        while true {
+            // Submissions gather meanwhile, and a node that cannot keep up leaves it to others.
+            try await ledger.waitUntilApplied(try mirror().position.height)
+            let (mirror, status, nowMs) = (try mirror(), status, clock())
+            let patienceMs =
+                status.isClockSkewed
+                ? takeoverMs + EtcdOrdering.skewedMs : status.isCutter ? 0 : takeoverMs
+            let delay = mirror.delay(patience: .milliseconds(patienceMs), nowMs: nowMs)
+            guard let delay, delay <= .zero else {
+                await shared.wait(atMost: delay ?? .seconds(60)) {
+                    $0.mirror?.revision == mirror.revision
+                }
+                continue
+            }
+            guard ledger.height >= mirror.position.height else { continue }
+            // Block times never decrease, so of two clocks that disagree the earlier one is safe.
+            let timeMs = status.isClockSkewed ? min(nowMs, log.client.timeMs ?? nowMs) : nowMs
+            let (batch, keys) = mirror.cut(nowMs: nowMs, timeMs: timeMs)
+            shared.withLock { $0.proposed = batch.position.batch }
+            try await log.append(batch, dequeuing: keys)
+            // The watch brings this batch, or the one that came first.
+            await shared.wait(atMost: .seconds(1)) { $0.mirror?.position == mirror.position }
+        }
+    }
+
+    /// Fails when etcd has no majority, has gone back, or the watch has silently stopped.
+    func probe() async throws {
+        var before: (seen: Int64, expected: Int64) = (0, 0)
+        var stalls = 0
+        while true {
+            await shared.wait(atMost: EtcdOrdering.probePause) { $0.failure == nil }
+            if let failure = shared.withLock({ $0.failure }) { throw failure }
+            let mirror = try mirror()
+            let entry = try await log.readHead().entry
+            guard let entry, let head = LogPosition(entry.text) else {
+                throw Waiting(description: "etcd's log has no valid head")
+            }
+            guard head.height >= mirror.position.height else {
+                throw behind(head, mirror.position.height)
+            }
+            let expected = shared.withLock { shared in
+                shared.status.height = max(shared.status.height ?? 0, head.height)
+                return max(shared.expectedRevision, entry.revision)
+            }
+            let isIdle = ledger.height >= mirror.position.height
+            let isStalled =
+                isIdle && mirror.revision == before.seen && before.seen < before.expected
+            stalls = isStalled ? stalls + 1 : 0
+            guard stalls < 4 else { throw Waiting(description: "etcd's watch has stopped") }
+            before = (mirror.revision, expected)
+        }
+    }
+
+    /// Sends again what may not have arrived.
+    func resend() async throws {
+        while true {
+            await queue.caughtUp()
+            try await Task.sleep(for: EtcdOrdering.probePause)
+        }
+    }
+
+    /// Deletes the batches that a quorum had a while ago. Whoever lacks them asks a peer.
+    func compact() async throws {
+        var done: UInt64 = 0
+        while true {
+            let (height, revision) = (try ledger.finalHeight(), try mirror().revision)
+            try await Task.sleep(for: EtcdOrdering.compactionPause)
+            guard height > done, shared.withLock({ $0.status.isCutter }) else { continue }
+            try await log.compact(through: height, before: revision)
+            done = height
+        }
+    }
+}

@@ -1,0 +1,212 @@
+package import Etcd
+import LedgerCore
+package import Ordering
+
+/// Ordering by etcd, on one node: queues the node's submissions there, delivers the batches that
+/// etcd has decided, and cuts batches when it is this node's turn.
+///
+/// Each connection begins by comparing etcd's log with the node's own chain. A log that is shorter
+/// or different was restored or rewritten: it is fenced, and reopened at the ledger's end.
+package final class EtcdOrdering: Sendable {
+    let log: EtcdLog
+    let queue: FollowedOrdering
+    let ledger: any OrderedLedger
+    let clock: @Sendable () -> UInt64
+    let shared = Watched(Shared())
+
+    struct Shared: Sendable {
+        var status = ConsortiumStatus()
+        /// `nil` between connections.
+        var mirror: LogMirror?
+        /// When the last connection ended.
+        var disconnectedAt = ContinuousClock.now
+        /// The digest of the batch that this node last tried to append.
+        var proposed: Digest?
+        /// A revision that the watch must come to.
+        var expectedRevision: Int64 = 0
+        /// Why a submission did not get through on this connection.
+        var failure: EtcdError?
+    }
+
+    /// etcd's log is not the ledger's.
+    struct Contradiction: Error { let text: String }
+
+    /// Ordering cannot go on yet.
+    struct Waiting: Error, CustomStringConvertible { let description: String }
+
+    /// Writes wait so long for a new connection, as during an election, before they are refused.
+    private static let grace = Duration.seconds(4)
+    private static let retryPause = Duration.milliseconds(200)
+
+    /// - Parameters:
+    ///   - prefix: of the channel's keys; it ends with a slash.
+    ///   - queue: takes the batches, and keeps submissions until a batch holds them.
+    ///   - clock: milliseconds since 1970.
+    package init(
+        client: EtcdClient, prefix: String, queue: FollowedOrdering, ledger: any OrderedLedger,
+        clock: @escaping @Sendable () -> UInt64
+    ) {
+        log = EtcdLog(client: client, prefix: prefix)
+        self.queue = queue
+        self.ledger = ledger
+        self.clock = clock
+    }
+
+    package var status: ConsortiumStatus {
+        var status = shared.withLock { $0.status }
+        status.endpoint = log.client.endpoint
+        status.endpoints = log.client.endpoints
+        if let timeMs = log.client.timeMs {
+            status.clockOffsetMs = Int64(clamping: clock()) - Int64(clamping: timeMs)
+        }
+        return status
+    }
+
+    /// Puts a submission into etcd's queue.
+    package func forward(_ bytes: [UInt8]) async -> FollowedOrdering.Forwarded {
+        guard bytes.count <= WireLimit.transactionBytes + (64 << 10) else {
+            return .refused(reason: "the submission is too large for etcd")
+        }
+        // It is kept, and sent when the next connection stands.
+        guard shared.withLock({ $0.mirror != nil && $0.failure == nil }) else { return .uncertain }
+        do {
+            let revision = try await log.enqueue(bytes)
+            shared.withLock { $0.expectedRevision = max($0.expectedRevision, revision) }
+            return .taken
+        } catch {
+            let failure = error as? EtcdError ?? .uncertain("the request was cancelled")
+            shared.change { $0.failure = failure }
+            return .uncertain
+        }
+    }
+
+    /// Connects again and again, until it is cancelled.
+    package func run() async {
+        queue.resume()
+        try? await race({ try await self.reconnect() }, { try await self.refuseAfterGrace() })
+    }
+
+    private func reconnect() async throws {
+        while true {
+            do {
+                try await connect()
+            } catch let contradiction as Contradiction {
+                queue.disconnected()
+                disconnect(contradiction.text) {
+                    $0.contradiction = contradiction.text
+                    $0.contradictions += 1
+                    $0.isRecovering = true
+                }
+                try? await log.fence()
+            } catch {
+                try Task.checkCancellation()
+                disconnect("\(error)")
+            }
+            try await Task.sleep(for: EtcdOrdering.retryPause)
+        }
+    }
+
+    private func disconnect(_ problem: String, _ note: (inout ConsortiumStatus) -> Void = { _ in })
+    {
+        shared.change { shared in
+            if shared.mirror != nil { shared.disconnectedAt = .now }
+            shared.mirror = nil
+            shared.status.isConnected = false
+            shared.status.problem = problem
+            note(&shared.status)
+        }
+    }
+
+    private func refuseAfterGrace() async throws {
+        while true {
+            try await Task.sleep(for: EtcdOrdering.retryPause)
+            shared.withLock { shared in
+                guard shared.mirror == nil, shared.disconnectedAt + EtcdOrdering.grace < .now
+                else { return }
+                queue.disconnected()
+            }
+        }
+    }
+
+    /// One connection, from the comparison with the chain until it fails.
+    private func connect() async throws {
+        // Peers come first: an etcd that was restored to this node's height would look right.
+        try await ledger.catchUp()
+        let header = try ledger.header()
+        let own = LogPosition(height: header.height, batch: header.batch)
+        var (entry, revision) = try await log.readHead()
+        if entry == nil, header.height == 0 || header.ordering != .etcd {
+            try await log.create(at: own)
+            (entry, revision) = try await log.readHead()
+        }
+        guard let entry else {
+            throw Contradiction(text: "etcd has no log of this network: it is new or was wiped")
+        }
+        guard entry.value != EtcdLog.fenced else { return try await recover(own, entry.revision) }
+        guard let head = LogPosition(entry.text) else { throw rewritten(at: own.height) }
+        shared.withLock { $0.status.height = head.height }
+        try await read(from: own, to: head)
+        try await ledger.waitUntilApplied(head.height)
+        var mirror = LogMirror(
+            position: head, revision: revision, isSealed: ledger.isSealed, nowMs: clock())
+        for entry in try await log.readQueue(at: revision) { mirror.enqueue(entry) }
+        shared.change { [mirror] shared in
+            (shared.mirror, shared.failure, shared.expectedRevision) = (mirror, nil, 0)
+            shared.status.isConnected = true
+            shared.status.isRecovering = false
+            shared.status.problem = nil
+        }
+        queue.resume()
+        try await race(
+            { [revision] in try await self.watch(from: revision + 1) }, { try await self.cut() },
+            { try await self.probe() }, { try await self.resend() }, { try await self.compact() })
+    }
+
+    /// Delivers the batches between two positions, each once the next or the head confirms it.
+    private func read(from start: LogPosition, to head: LogPosition) async throws {
+        guard head.height >= start.height else { throw behind(head, start.height) }
+        var position = start
+        while position.height < head.height {
+            let entries = try await log.read(position.height + 1...head.height)
+            guard entries.first?.key == log.key(ofBatch: position.height + 1) else {
+                throw Waiting(
+                    description: "etcd no longer has block \(position.height + 1), and no peer "
+                        + "that has it is reachable")
+            }
+            let page = entries.compactMap { LoggedBatch($0) }
+            let ends = [position] + page.map(\.position)
+            let isLast = entries.count < EtcdLog.pageEntries || ends.last?.height == head.height
+            guard page.count == entries.count, page.map(\.previous) == ends.dropLast(),
+                !isLast || ends.last == head
+            else { throw rewritten(at: position.height + 1) }
+            for logged in isLast ? page : page.dropLast() {
+                guard await queue.deliver(logged.ordered) else { throw CancellationError() }
+                position = logged.position
+            }
+        }
+        guard position == head else { throw rewritten(at: head.height) }
+    }
+
+    private func recover(_ position: LogPosition, _ fence: Int64) async throws {
+        queue.disconnected()
+        shared.withLock { $0.status.isRecovering = true }
+        let awaited = try await log.recover(
+            ledger.node, at: position, nodes: try ledger.nodes(), fence: fence)
+        guard !awaited.isEmpty else { return }
+        throw Waiting(
+            description: "etcd was restored or rewritten; ordering resumes once these nodes are "
+                + "connected and at height \(position.height): "
+                + awaited.map(\.description).joined(separator: ", "))
+    }
+
+    func behind(_ head: LogPosition, _ height: UInt64) -> Contradiction {
+        Contradiction(
+            text: "etcd's log ends at height \(head.height) and the ledger at \(height): etcd was "
+                + "restored from an old backup")
+    }
+
+    func rewritten(at height: UInt64) -> Contradiction {
+        Contradiction(
+            text: "etcd's log differs from the ledger near height \(height): it was rewritten")
+    }
+}

@@ -1,0 +1,71 @@
+import Etcd
+import LedgerCore
+import Ordering
+
+/// What a node has seen of etcd's log and queue, and the batch that it would cut next.
+///
+/// Whoever appended the newest batch cuts the next at once; the others do only after a silence.
+/// That spares etcd competing requests. Safety rests on the compare-and-swap alone.
+struct LogMirror: Sendable {
+    private(set) var position: LogPosition
+    /// The revision up to which changes were seen.
+    var revision: Int64
+    /// Submissions without a batch, the oldest first.
+    private var queue: [EtcdEntry] = []
+    private var seals: SealSchedule
+    /// Since when there is work, and no batch has come.
+    private var waitingSince = ContinuousClock.now
+
+    init(position: LogPosition, revision: Int64, isSealed: Bool, nowMs: UInt64) {
+        self.position = position
+        self.revision = revision
+        seals = SealSchedule(lastSealedMs: nowMs, lastBatchSealed: isSealed)
+    }
+
+    mutating func enqueue(_ entry: EtcdEntry) {
+        // No node queues a larger one, and no batch could hold it.
+        guard entry.value.count + entry.key.utf8.count <= EtcdLog.batchBytesMax,
+            !queue.contains(where: { $0.key == entry.key })
+        else { return }
+        if queue.isEmpty { waitingSince = .now }
+        queue.append(entry)
+    }
+
+    mutating func dequeue(_ key: String) { queue.removeAll { $0.key == key } }
+
+    mutating func append(_ logged: LoggedBatch, nowMs: UInt64) {
+        position = logged.position
+        seals.note(logged.ordered, nowMs: nowMs)
+        waitingSince = .now
+    }
+
+    /// How long until a node with so much patience cuts a batch; `nil` if there is nothing to cut.
+    func delay(patience: Duration, nowMs: UInt64) -> Duration? {
+        guard queue.isEmpty else { return waitingSince + patience - .now }
+        guard seals.emptyBatchDueMs(nowMs: nowMs) != nil else { return nil }
+        return waitingSince + .milliseconds(SealRule.intervalMs) + patience - .now
+    }
+
+    /// The next batch, and the keys of its submissions.
+    func cut(nowMs: UInt64, timeMs: UInt64) -> (batch: LoggedBatch, keys: [String]) {
+        var bytes = 0
+        let taken = queue.prefix(EtcdLog.batchEntriesMax).prefix { entry in
+            bytes += entry.value.count + entry.key.utf8.count
+            return bytes <= EtcdLog.batchBytesMax
+        }
+        let entries = taken.map(\.value)
+        let seal = Batch.Seal(rawValue: seals.mark(for: entries, nowMs: nowMs).rawValue) ?? .none
+        let batch = Batch(timeMs: timeMs, seal: seal, submissions: entries)
+        return (LoggedBatch(batch, after: position), taken.map(\.key))
+    }
+}
+
+extension LoggedBatch {
+    /// As the ledger takes it.
+    var ordered: OrderedBatch {
+        OrderedBatch(
+            height: position.height, timeMs: batch.timeMs,
+            seal: SealMark(rawValue: batch.seal.rawValue) ?? .none, entries: batch.submissions,
+            isDecided: true)
+    }
+}

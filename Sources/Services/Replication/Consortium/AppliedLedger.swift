@@ -1,0 +1,38 @@
+import Contracts
+import EtcdOrdering
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// This node's ledger, as ordering on etcd sees it.
+struct AppliedLedger: OrderedLedger {
+    private let source: PeerCatchUp
+    private let finality: Finality
+
+    init(catchUp: PeerCatchUp, finality: Finality) {
+        source = catchUp
+        self.finality = finality
+    }
+
+    private var engine: LedgerEngine { source.engine }
+
+    var node: Identifier { engine.node }
+    var height: UInt64 { engine.heads.height }
+    var isSealed: Bool { engine.head.tip.isSealed }
+
+    func header() throws -> Header { try Header(bytes: engine.head.headerBytes) }
+
+    func finalHeight() throws -> UInt64 {
+        try finality.final().flatMap { try source.reader.height(sealedBySize: $0.size) } ?? 0
+    }
+
+    func nodes() throws -> [Identifier] {
+        try PeerDirectory(state: engine.state).nodes().map(\.id).filter(source.peers.isInService)
+    }
+
+    func waitUntilApplied(_ height: UInt64) async throws {
+        try await source.waitUntilApplied(height)
+    }
+
+    func catchUp() async throws { try await source.run() }
+}

@@ -1,0 +1,196 @@
+import Contracts
+package import Etcd
+package import EtcdOrdering
+package import LedgerCore
+package import LedgerRuntime
+import NodeSupport
+package import Ordering
+import Synchronization
+
+/// This node's part in a network that etcd orders, from the block at which that begins: ordering,
+/// the peers' addresses, catching up and the exchange of cosignatures.
+package final class Consortium: Sendable {
+    package let peers: PeerNetwork
+    private let engine: LedgerEngine
+    private let finality: Finality
+    private let settings: EtcdSettings
+    private let clock: @Sendable () -> UInt64
+    private let catchUp: PeerCatchUp
+    private let exchange: CosignatureExchange
+    private let shared = Mutex(Shared())
+
+    private struct Shared {
+        var ordering: EtcdOrdering?
+        var client: EtcdClient?
+        /// Why there is no connection to begin with.
+        var problem = "not connected to etcd yet"
+    }
+
+    private static let pause = Duration.milliseconds(100)
+    private static let addressPause = Duration.seconds(1)
+
+    /// - Parameters:
+    ///   - queue: hands batches to the engine.
+    ///   - clock: milliseconds since 1970.
+    package init(
+        _ configuration: NodeConfiguration, engine: LedgerEngine, reader: LedgerReader,
+        finality: Finality, queue: FollowedOrdering, clock: @escaping @Sendable () -> UInt64
+    ) {
+        self.engine = engine
+        self.finality = finality
+        self.clock = clock
+        settings = configuration.etcd
+        peers = PeerNetwork(engine, configuration.directory)
+        let forks = ForkWatch(engine)
+        catchUp = PeerCatchUp(
+            engine: engine, reader: reader, queue: queue, peers: peers, forks: forks)
+        exchange = CosignatureExchange(
+            engine: engine, finality: finality, peers: peers, forks: forks)
+    }
+
+    /// Whether etcd orders the next block.
+    package var isOrdering: Bool { finality.isSignedByAll }
+
+    /// How ordering goes; `nil` while one node orders.
+    package var status: ConsortiumStatus? {
+        guard isOrdering else { return nil }
+        let (ordering, problem) = shared.withLock { ($0.ordering, $0.problem) }
+        var status = ordering?.status ?? ConsortiumStatus()
+        if !status.isConnected, status.problem == nil { status.problem = problem }
+        return status
+    }
+
+    /// Members whose ledger differs from this node's.
+    package var forkedMembers: [Identifier] { catchUp.forks.members }
+
+    /// The client in use and the prefix of this channel's keys; `nil` while there is none. Keys
+    /// under `log/`, `recovery/` and `nodes/` are taken.
+    package var etcd: (client: EtcdClient, prefix: String)? {
+        shared.withLock { $0.client }.map { ($0, prefix) }
+    }
+
+    private var prefix: String { "/cairn/\(engine.network)/\(engine.channel)/" }
+
+    /// Hands a submission to etcd.
+    package func forward(_ bytes: [UInt8]) async -> FollowedOrdering.Forwarded {
+        await shared.withLock { $0.ordering }?.forward(bytes) ?? .uncertain
+    }
+
+    /// Answers a peer that offers a checkpoint.
+    package func cosign(
+        _ offered: Checkpoint, from node: Identifier
+    ) async throws -> WireCheckpointAnswer {
+        guard isOrdering else {
+            throw NodeError(.unavailable, "this node's ledger is not ordered by etcd yet")
+        }
+        return try await exchange.answer(offered, from: node)
+    }
+
+    /// Lets other nodes be reached.
+    package func connect(_ dialer: PeerDialer?) { peers.dialer = dialer }
+
+    /// Works until it is cancelled, the engine halts, or this node is out of service.
+    ///
+    /// - Parameter follow: follows the ordering node, while there is one and it is another.
+    package func run(following follow: (@Sendable () async -> Void)?) async {
+        do {
+            try await waitForEtcd(following: follow)
+            try await race({ try await self.order() }, { try await self.exchange.run() })
+        } catch {
+            shared.withLock {
+                $0.problem = (error as? NodeError)?.message ?? "the node is stopping"
+            }
+        }
+        catchUp.queue.disconnected()
+    }
+
+    private func waitForEtcd(following follow: (@Sendable () async -> Void)?) async throws {
+        let moved: @Sendable () async throws -> Void = { [self] in
+            while !isOrdering || !engine.ordering.decidesElsewhere {
+                _ = await engine.heads.wait(above: engine.heads.height, atMostMs: 250)
+                try await Task.sleep(for: Consortium.pause)
+            }
+        }
+        guard let follow else { return try await moved() }
+        while !isOrdering {
+            try await race(follow, moved)
+            guard !isOrdering else { return }
+            // The other node is not the founder's, and has blocks that etcd ordered.
+            try await catchUp.run()
+            try await Task.sleep(for: Consortium.pause)
+        }
+    }
+
+    /// The operator's endpoints, or else the ledger's.
+    private func endpoints() throws -> [String] {
+        settings.endpoints.isEmpty
+            ? try Consensus.etcd(engine.state.overlay)?.endpoints ?? [] : settings.endpoints
+    }
+
+    /// Orders on etcd, with a new client whenever the members vote for other endpoints.
+    private func order() async throws {
+        while true {
+            var chosen = settings
+            chosen.endpoints = try endpoints()
+            let client: EtcdClient
+            do {
+                client = try EtcdClient(chosen)
+            } catch {
+                throw NodeError(.unavailable, error.description)
+            }
+            let ordering = EtcdOrdering(
+                client: client, prefix: prefix, queue: catchUp.queue,
+                ledger: AppliedLedger(catchUp: catchUp, finality: finality), clock: clock)
+            shared.withLock { ($0.ordering, $0.client) = (ordering, client) }
+            var failure: (any Error)?
+            do { try await order(ordering, client) } catch { failure = error }
+            shared.withLock { ($0.ordering, $0.client) = (nil, nil) }
+            await client.shutdown()
+            if let failure { throw failure }
+            try Task.checkCancellation()
+        }
+    }
+
+    private func order(_ ordering: EtcdOrdering, _ client: EtcdClient) async throws {
+        try await race(
+            {
+                // The first comparison with the peers needs their addresses.
+                if self.peers.nodes().isEmpty { try? await self.exchangeAddresses(client) }
+                await ordering.run()
+            },
+            {
+                while true {
+                    try? await self.exchangeAddresses(client)
+                    try await Task.sleep(for: Consortium.addressPause)
+                }
+            },
+            {
+                while try self.endpoints() == client.endpoints {
+                    try self.requireInService()
+                    try await Task.sleep(for: Consortium.pause)
+                }
+            })
+    }
+
+    /// A node that has yet to reach its own admission is not out of service.
+    private func requireInService() throws {
+        if let halted = engine.halted { throw halted }
+        guard try engine.state.node(engine.node) == nil || peers.isInService(engine.node) else {
+            throw NodeError(.unavailable, "this node was retired, or its member removed")
+        }
+    }
+
+    /// Reads the other nodes' addresses, and publishes this one's.
+    private func exchangeAddresses(_ client: EtcdClient) async throws {
+        let folder = prefix + "nodes/"
+        let published = try await client.range(EtcdRange(folder: folder)).entries.compactMap {
+            entry in
+            Identifier(hex: String(entry.key.dropFirst(folder.count))).map { ($0, entry.text) }
+        }
+        peers.learn(published)
+        guard let url = await peers.dialer?.ownURL(),
+            !published.contains(where: { $0 == (engine.node, url) })
+        else { return }
+        try await client.transact(then: [.put("\(folder)\(engine.node)", Array(url.utf8))])
+    }
+}

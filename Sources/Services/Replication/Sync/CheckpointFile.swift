@@ -1,0 +1,43 @@
+import LedgerCore
+package import NodeSupport
+
+/// `DIR/peer/checkpoint`: the newest final checkpoint with its cosignatures, so that a node can
+/// prove its records after a restart although no peer is reachable.
+package struct CheckpointFile: Sendable {
+    private let folder: String
+    private let finality: Finality
+
+    /// A crash loses the cosignatures of at most so long; peers sign again.
+    private static let pause = Duration.seconds(1)
+
+    package init(_ directory: DataDirectory, _ finality: Finality) {
+        folder = directory.peer
+        self.finality = finality
+    }
+
+    private var path: String { folder + "/checkpoint" }
+
+    /// Takes the signatures that hold. A file that is missing or damaged gives none.
+    package func load() {
+        guard let bytes = try? FileSystem.read(path, limitBytes: Checkpoint.noteBytesMax) else {
+            return
+        }
+        try? finality.add(Checkpoint(note: String(decoding: bytes, as: UTF8.self)))
+    }
+
+    /// Writes each newer one, until it is cancelled, and once more then.
+    package func run() async {
+        var saved = finality.newestFinal?.size
+        while !Task.isCancelled {
+            try? await Task.sleep(for: CheckpointFile.pause)
+            // A member that is alone signs again by itself.
+            guard let final = finality.newestFinal, final.size != saved,
+                final.signatures.count(where: { $0.name != final.origin }) > 1
+            else { continue }
+            try? FileSystem.makeDirectory(folder, mode: 0o700)
+            if (try? FileSystem.write(Array(final.note.utf8), to: path, mode: 0o600)) != nil {
+                saved = final.size
+            }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+import Contracts
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Synchronization
+
+/// Who may sign a checkpoint of some size, with which keys, and how many make it final.
+final class CheckpointVoters: Sendable {
+    private let origin: String
+    private let reader: LedgerReader
+    private let state: LedgerState
+    /// Where the seals of blocks lie in the log that changed members, their keys or the quorum.
+    private let seals = Mutex<[UInt64: UInt64]>([:])
+
+    init(origin: String, reader: LedgerReader, state: LedgerState) {
+        self.origin = origin
+        self.reader = reader
+        self.state = state
+    }
+
+    /// The cosignature keys of the members that the first `size` leaves admit.
+    func keys(size: UInt64) throws -> [NoteKey] {
+        try members(size: size).map { member, key in
+            NoteKey(name: "\(origin)/\(member)", algorithm: .cosignature, publicKey: key)
+        }
+    }
+
+    /// The key with which a member signs as the log; none if it is no member at that size.
+    func logKeys(of member: Identifier?, size: UInt64) throws -> [NoteKey] {
+        try members(size: size).filter { $0.id == member }.map {
+            NoteKey(name: origin, algorithm: .ed25519, publicKey: $0.key)
+        }
+    }
+
+    /// The quorum that the first `size` leaves have decided.
+    func quorum(size: UInt64) throws -> WireFinalityQuorum {
+        try Consensus.quorum(state.overlay) { try seal(ofBlock: $0) < size }
+    }
+
+    /// The members that the first `size` leaves admit and do not strike, each with the checkpoint
+    /// key that it had then.
+    private func members(size: UInt64) throws -> [(id: Identifier, key: [UInt8])] {
+        try PeerDirectory(state: state).members().compactMap { member in
+            guard try seal(ofBlock: member.since) < size else { return nil }
+            if let until = member.until, try seal(ofBlock: until) < size { return nil }
+            let former = try member.formerCheckpointKeys.first {
+                try seal(ofBlock: $0.until) >= size
+            }
+            return (member.id, former?.key ?? member.checkpointKey)
+        }
+    }
+
+    private func seal(ofBlock height: UInt64) throws -> UInt64 {
+        if let known = seals.withLock({ $0[height] }) { return known }
+        guard let leaf = try reader.header(height)?.logSize else {
+            throw NodeError(.damaged, "block \(height) is missing from the chain")
+        }
+        seals.withLock { $0[height] = leaf }
+        return leaf
+    }
+}
