@@ -15,13 +15,13 @@ package final class LocalEtcd: Sendable {
 
     private let executable: String
     private let peerURLs: [String]
-    private let processes = Mutex<[Int: ChildProcess]>([:])
+    private let processes = Mutex<[Int: LocalProcess]>([:])
 
     /// An election takes a second or two; the rest is for a busy machine.
     private static let readySeconds = 60
 
     /// Whether `etcd` is on the `PATH`.
-    package static var isInstalled: Bool { ChildProcess.find("etcd") != nil }
+    package static var isInstalled: Bool { LocalProcess.find("etcd") != nil }
 
     /// The error for a machine without etcd, which says how to install it.
     package static let notInstalled = LocalProcessError(
@@ -33,7 +33,7 @@ package final class LocalEtcd: Sendable {
     ///
     /// - Throws: ``LocalProcessError`` if etcd is missing or a port of an earlier run is in use.
     package init(folder: String, count: Int = 3) throws {
-        guard let executable = ChildProcess.find("etcd") else { throw Self.notInstalled }
+        guard let executable = LocalProcess.find("etcd") else { throw Self.notInstalled }
         self.executable = executable
         self.folder = folder
         try FileManager.default.createDirectory(
@@ -102,7 +102,7 @@ package final class LocalEtcd: Sendable {
     }
 
     private func name(_ server: Int) -> String { "etcd\(server + 1)" }
-    private func process(_ server: Int) -> ChildProcess? { processes.withLock { $0[server] } }
+    private func process(_ server: Int) -> LocalProcess? { processes.withLock { $0[server] } }
 
     /// Starts every server that is not running, and returns when all of them serve clients.
     package func start() async throws {
@@ -126,7 +126,7 @@ package final class LocalEtcd: Sendable {
         let environment = ProcessInfo.processInfo.environment.filter {
             $0.key == "ETCD_UNSUPPORTED_ARCH"
         }
-        let child = try ChildProcess(
+        let child = try LocalProcess(
             [executable] + arguments(server), environment: environment, log: log(server))
         processes.withLock { $0[server] = child }
     }

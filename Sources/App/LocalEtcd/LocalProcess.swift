@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// util-linux's `setpriv` sets the parent-death signal and then becomes the program. Linux sends
 /// that signal when the spawning *thread* ends, so each child has a thread that waits for it.
-package final class ChildProcess: Sendable {
+package final class LocalProcess: Sendable {
     private struct State {
         /// 0 until the child runs.
         var id: pid_t = 0
