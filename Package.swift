@@ -220,11 +220,12 @@ let api: [Target] = [
 ]
 
 let app: [Target] = [
-    target(.app, "Demo", ["CLIKit", "SampleData", signals]),
+    target(.app, "LocalEtcd", ["Identity"]),
+    target(.app, "Demo", ["CLIKit", "LocalEtcd", "SampleData", signals]),
     target(
         .app, "CairnServer",
         ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),
-    target(.app, "Bench", ["CairnServer"]),
+    target(.app, "Bench", ["CairnServer", "LocalEtcd"]),
     .executableTarget(
         name: "cairn", dependencies: ["AdminCLI", "Bench", "Demo"], path: "Sources/App/cairn",
         swiftSettings: strict),
@@ -263,7 +264,7 @@ let testing: [Target] = [
     tests("Core", "VaultTests", ["S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
     tests("Services", "NodeTests", ["NodeTestSupport"]),
     tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),
-    tests("App", "SystemTests", ["CairnServer", "TestSupport"]),
+    tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "TestSupport"]),
     // Run cairn-sim, which lies beside them.
     .testTarget(name: "SimulationTests", dependencies: ["TestSupport"], swiftSettings: unoptimised),
     .testTarget(
