@@ -42,6 +42,7 @@ extension EtcdOrdering {
             shared.mirror?.append(logged, nowMs: nowMs)
             shared.status.height = max(shared.status.height ?? 0, logged.position.height)
             shared.status.isCutter = shared.proposed == logged.position.batch
+            shared.isYielding = !shared.status.isCutter
         }
     }
 
@@ -76,7 +77,8 @@ extension EtcdOrdering {
             let (mirror, status, nowMs) = (try mirror(), status, clock())
             let patienceMs =
                 status.isClockSkewed
-                ? takeoverMs + EtcdOrdering.skewedMs : status.isCutter ? 0 : takeoverMs
+                ? takeoverMs + EtcdOrdering.skewedMs
+                : shared.withLock { $0.isYielding } ? takeoverMs : 0
             let delay = mirror.delay(patience: .milliseconds(patienceMs), nowMs: nowMs)
             guard let delay, delay <= .zero else {
                 await shared.wait(atMost: delay ?? .seconds(60)) {

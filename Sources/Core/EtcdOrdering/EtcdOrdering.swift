@@ -22,6 +22,8 @@ package final class EtcdOrdering: Sendable {
         var disconnectedAt = ContinuousClock.now
         /// The digest of the batch that this node last tried to append.
         var proposed: Digest?
+        /// Whether the last batch that was seen here was another node's.
+        var isYielding = false
         /// A revision that the watch must come to.
         var expectedRevision: Int64 = 0
         /// Why a submission did not get through on this connection.

@@ -13,7 +13,7 @@ package enum EtcdEndpoints {
             guard Consensus.isEndpoint(String(url)) else {
                 // Not repeated: it may hold a password.
                 throw CommandFailure.usage(
-                    "etcd endpoint \(endpoints.count + 1) is not a URL of the form https://host:port",
+                    "etcd endpoint \(endpoints.count + 1) is not of the form https://host:port",
                     hint: "separate URLs with commas, and leave out paths and user names")
             }
             if !endpoints.contains(String(url)) { endpoints.append(String(url)) }
