@@ -262,7 +262,7 @@ let testing: [Target] = [
     tests("Core", "SampleDataTests", ["FHIR", "SampleData", "TestSupport"]),
     tests("Core", "StorageTests", ["SearchIndex", "TestSupport"]),
     tests("Core", "VaultTests", ["S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
-    tests("Services", "NodeTests", ["NodeTestSupport"]),
+    tests("Services", "NodeTests", ["LocalEtcd", "NodeTestSupport"]),
     tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),
     tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "TestSupport"]),
     // Run cairn-sim, which lies beside them.

@@ -67,6 +67,9 @@ extension Handlers {
         if status.isClockSkewed {
             lines.append("this clock and etcd's differ by \(abs(status.clockOffsetMs) / 1_000) s")
         }
+        if !node.consortium.isListening {
+            lines.append("other members cannot call this node: start it with --peer-listen")
+        }
         for member in node.consortium.forkedMembers {
             lines.append("member \(member) has another history")
         }

@@ -177,8 +177,14 @@ package struct PeerResponder: HTTPResponder {
             try await PeerDirectory.check(
                 certificate, by: authority,
                 at: Date(timeIntervalSince1970: Double(clock()) / 1_000))
+            let isKnown = try invitations.requests().contains {
+                $0.member == Identifier(knock.admit.member.id)
+            }
             let (member, isAdmitted) = try invitations.knock(knock, transportKey: key)
-            logger.notice("received a join request", metadata: ["member": "\(member)"])
+            // A joining node asks several times a second, for as long as the vote takes.
+            if !isKnown, !isAdmitted {
+                logger.notice("received a join request", metadata: ["member": "\(member)"])
+            }
             return knockAnswer(member, isAdmitted: isAdmitted)
         }
     }

@@ -20,7 +20,9 @@ struct OrderingStatusLogger {
                 status.isConnected, status.problem, height: status.leaderHeight,
                 "following the ordering node", "cannot follow the ordering node")
         }
-        guard let status = node.consortium.status else { return }
+        guard let status = node.consortium.status, status.problem != Consortium.connecting else {
+            return
+        }
         if status.contradictions != contradictions, let why = status.contradiction {
             contradictions = status.contradictions
             logger.error("etcd contradicts the ledger", metadata: ["why": "\(why)"])

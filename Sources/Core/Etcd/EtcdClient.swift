@@ -25,6 +25,8 @@ package final class EtcdClient: Sendable {
     private static let patienceMs = 2_000
     /// Large requests get more time: a connection must carry 500 kB a second.
     private static let bytesPerMs = 500
+    /// etcd's default limit of a request, in base64.
+    private static let valueBytesMax = 2 << 20
     /// A watch that catches up sends up to a thousand revisions in one line.
     private static let answerBytesMax = 256 << 20
 
@@ -73,14 +75,17 @@ package final class EtcdClient: Sendable {
         return seconds * 1_000 + UInt64(max(0, (.now - at) / .milliseconds(1)))
     }
 
-    /// Reads keys, linearizably: it fails without a majority.
+    /// Reads keys, linearizably: it fails without a majority. A range of large values needs a
+    /// limit, which also gives it more time.
     package func range(
         _ range: EtcdRange, limit: Int? = nil, revision: Int64? = nil
     ) async throws -> EtcdPage {
         var request = Gateway.Range(range)
         request.limit = limit
         request.revision = revision.map { "\($0)" }
-        let answer = try await call("kv/range", request, as: Gateway.Answer.self)
+        let answer = try await call(
+            "kv/range", request, as: Gateway.Answer.self,
+            answerBytes: (limit ?? 0) * EtcdClient.valueBytesMax)
         return EtcdPage(
             entries: (answer.kvs ?? []).map(\.entry), hasMore: answer.more ?? false,
             revision: answer.revision)
@@ -172,10 +177,10 @@ package final class EtcdClient: Sendable {
 
     /// Asks one endpoint after the other, as long as the request surely had no effect.
     private func call<Answer: Decodable & Sendable>(
-        _ path: String, _ request: some Encodable, as: Answer.Type
+        _ path: String, _ request: some Encodable, as: Answer.Type, answerBytes: Int = 0
     ) async throws -> Answer {
         let body = try Gateway.encode(request)
-        let limitMs = EtcdClient.patienceMs + body.count / EtcdClient.bytesPerMs
+        let limitMs = EtcdClient.patienceMs + (body.count + answerBytes) / EtcdClient.bytesPerMs
         var attempts = endpoints.count
         while true {
             let endpoint = endpoint

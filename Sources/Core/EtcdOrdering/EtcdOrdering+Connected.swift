@@ -6,7 +6,7 @@ import Ordering
 extension EtcdOrdering {
     /// How long others wait for the cutter; each adds a random part, so that one is first.
     private static let takeoverMs = 500...750
-    /// How much longer a node waits whose clock disagrees with etcd's.
+    /// How much longer a node waits whose clock disagrees with etcd's and the other members'.
     private static let skewedMs = 1_500
     private static let probePause = Duration.milliseconds(500)
     /// Batches and history stay at least so long, for nodes that are a moment behind.
@@ -75,8 +75,11 @@ extension EtcdOrdering {
             // Submissions gather meanwhile, and a node that cannot keep up leaves it to others.
             try await ledger.waitUntilApplied(try mirror().position.height)
             let (mirror, status, nowMs) = (try mirror(), status, clock())
-            let patienceMs =
+            let isSkewed =
                 status.isClockSkewed
+                && !ledger.isConfirmed(timeMs: nowMs, withinMs: ConsortiumStatus.clockOffsetMsMax)
+            let patienceMs =
+                isSkewed
                 ? takeoverMs + EtcdOrdering.skewedMs
                 : shared.withLock { $0.isYielding } ? takeoverMs : 0
             let delay = mirror.delay(patience: .milliseconds(patienceMs), nowMs: nowMs)
@@ -88,7 +91,7 @@ extension EtcdOrdering {
             }
             guard ledger.height >= mirror.position.height else { continue }
             // Block times never decrease, so of two clocks that disagree the earlier one is safe.
-            let timeMs = status.isClockSkewed ? min(nowMs, log.client.timeMs ?? nowMs) : nowMs
+            let timeMs = isSkewed ? min(nowMs, log.client.timeMs ?? nowMs) : nowMs
             let (batch, keys) = mirror.cut(nowMs: nowMs, timeMs: timeMs)
             shared.withLock { $0.proposed = batch.position.batch }
             try await log.append(batch, dequeuing: keys)
@@ -135,13 +138,15 @@ extension EtcdOrdering {
 
     /// Deletes the batches that a quorum had a while ago. Whoever lacks them asks a peer.
     func compact() async throws {
-        var done: UInt64 = 0
+        var done: (height: UInt64, revision: Int64) = (0, 0)
         while true {
             let (height, revision) = (try ledger.finalHeight(), try mirror().revision)
             try await Task.sleep(for: EtcdOrdering.compactionPause)
-            guard height > done, shared.withLock({ $0.status.isCutter }) else { continue }
+            guard (height, revision) != done, shared.withLock({ $0.status.isCutter }) else {
+                continue
+            }
             try await log.compact(through: height, before: revision)
-            done = height
+            done = (height, revision)
         }
     }
 }

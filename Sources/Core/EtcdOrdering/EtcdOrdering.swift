@@ -18,7 +18,8 @@ package final class EtcdOrdering: Sendable {
         var status = ConsortiumStatus()
         /// `nil` between connections.
         var mirror: LogMirror?
-        /// When the last connection ended.
+        /// How many connections there have been, and when the last one ended.
+        var connections = 0
         var disconnectedAt = ContinuousClock.now
         /// The digest of the batch that this node last tried to append.
         var proposed: Digest?
@@ -70,14 +71,18 @@ package final class EtcdOrdering: Sendable {
             return .refused(reason: "the submission is too large for etcd")
         }
         // It is kept, and sent when the next connection stands.
-        guard shared.withLock({ $0.mirror != nil && $0.failure == nil }) else { return .uncertain }
+        let connection = shared.withLock {
+            $0.mirror != nil && $0.failure == nil ? $0.connections : nil
+        }
+        guard let connection else { return .uncertain }
         do {
             let revision = try await log.enqueue(bytes)
             shared.withLock { $0.expectedRevision = max($0.expectedRevision, revision) }
             return .taken
         } catch {
-            let failure = error as? EtcdError ?? .uncertain("the request was cancelled")
-            shared.change { $0.failure = failure }
+            if let failure = error as? EtcdError {
+                shared.change { if $0.connections == connection { $0.failure = failure } }
+            }
             return .uncertain
         }
     }
@@ -133,10 +138,19 @@ package final class EtcdOrdering: Sendable {
     /// One connection, from the comparison with the chain until it fails.
     private func connect() async throws {
         // Peers come first: an etcd that was restored to this node's height would look right.
-        try await ledger.catchUp()
+        let isConfirmed = try await ledger.catchUp()
         let header = try ledger.header()
         let own = LogPosition(height: header.height, batch: header.batch)
         var (entry, revision) = try await log.readHead()
+        // After a short break this node's own height is as good as its peers'.
+        let isBrief = shared.withLock {
+            $0.connections > 0 && $0.disconnectedAt + EtcdOrdering.grace > .now
+        }
+        guard isConfirmed || isBrief || entry?.value == EtcdLog.fenced else {
+            throw Waiting(
+                description:
+                    "too few other members are reachable to confirm that etcd's log is current")
+        }
         if entry == nil, header.height == 0 || header.ordering != .etcd {
             try await log.create(at: own)
             (entry, revision) = try await log.readHead()
@@ -153,6 +167,7 @@ package final class EtcdOrdering: Sendable {
             position: head, revision: revision, isSealed: ledger.isSealed, nowMs: clock())
         for entry in try await log.readQueue(at: revision) { mirror.enqueue(entry) }
         shared.change { [mirror] shared in
+            shared.connections += 1
             (shared.mirror, shared.failure, shared.expectedRevision) = (mirror, nil, 0)
             shared.status.isConnected = true
             shared.status.isRecovering = false

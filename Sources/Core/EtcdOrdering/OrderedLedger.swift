@@ -18,7 +18,12 @@ package protocol OrderedLedger: Sendable {
     func waitUntilApplied(_ height: UInt64) async throws
     /// Takes the blocks that reachable peers have and this node lacks, and waits until all that was
     /// delivered is applied.
-    func catchUp() async throws
+    ///
+    /// - Returns: whether so many members were reached that one of them is in every quorum: then
+    ///   this node has all blocks that were final when it asked.
+    func catchUp() async throws -> Bool
+    /// Whether another member's clock showed about this time when it last cosigned.
+    func isConfirmed(timeMs: UInt64, withinMs: UInt64) -> Bool
 }
 
 /// How ordering on etcd goes, as one node sees it.
@@ -46,8 +51,8 @@ package struct ConsortiumStatus: Sendable {
 
     /// Well below the minute by which a transaction's window and a cosigner's bound allow clocks to
     /// differ.
-    private static let clockOffsetMsMax: Int64 = 10_000
+    static let clockOffsetMsMax: UInt64 = 10_000
 
     /// Whether the two clocks disagree so much that one of them is wrong.
-    package var isClockSkewed: Bool { abs(clockOffsetMs) > ConsortiumStatus.clockOffsetMsMax }
+    package var isClockSkewed: Bool { clockOffsetMs.magnitude > ConsortiumStatus.clockOffsetMsMax }
 }

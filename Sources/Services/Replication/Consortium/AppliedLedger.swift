@@ -34,5 +34,17 @@ struct AppliedLedger: OrderedLedger {
         try await source.waitUntilApplied(height)
     }
 
-    func catchUp() async throws { try await source.run() }
+    func catchUp() async throws -> Bool {
+        let heard = try await source.run().union(source.forks.recentlyAgreed)
+        let members = try PeerDirectory(state: engine.state).members().filter { $0.until == nil }
+        let own = engine.keys.identity.member
+        let confirming = members.count { $0.id == own || heard.contains($0.id) }
+        return try confirming > members.count - finality.required()
+    }
+
+    func isConfirmed(timeMs: UInt64, withinMs: UInt64) -> Bool {
+        finality.othersLastSigned.map(CosignedTime.milliseconds).contains {
+            max($0, timeMs) - min($0, timeMs) <= withinMs
+        }
+    }
 }

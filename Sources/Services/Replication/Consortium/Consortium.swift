@@ -23,9 +23,12 @@ package final class Consortium: Sendable {
         var ordering: EtcdOrdering?
         var client: EtcdClient?
         /// Why there is no connection to begin with.
-        var problem = "not connected to etcd yet"
+        var problem = Consortium.connecting
+        var isListening = true
     }
 
+    /// The problem in the status until the first attempt to connect has ended.
+    package static let connecting = "not connected to etcd yet"
     private static let pause = Duration.milliseconds(100)
     private static let addressPause = Duration.seconds(1)
 
@@ -59,6 +62,9 @@ package final class Consortium: Sendable {
         if !status.isConnected, status.problem == nil { status.problem = problem }
         return status
     }
+
+    /// Whether other nodes can call this one. Two that cannot be called exchange nothing.
+    package var isListening: Bool { shared.withLock { $0.isListening } }
 
     /// Members whose ledger differs from this node's.
     package var forkedMembers: [Identifier] { catchUp.forks.members }
@@ -188,8 +194,9 @@ package final class Consortium: Sendable {
             Identifier(hex: String(entry.key.dropFirst(folder.count))).map { ($0, entry.text) }
         }
         peers.learn(published)
-        guard let url = await peers.dialer?.ownURL(),
-            !published.contains(where: { $0 == (engine.node, url) })
+        let url = await peers.dialer?.ownURL()
+        shared.withLock { $0.isListening = url != nil }
+        guard let url, !published.contains(where: { $0 == (engine.node, url) })
         else { return }
         try await client.transact(then: [.put("\(folder)\(engine.node)", Array(url.utf8))])
     }

@@ -126,6 +126,7 @@ final class CosignatureExchange: Sendable {
         }
         let newest =
             tip.log.size < offered.size ? try finality.offer() : try take(offered, from: node)
+        forks.noteOffer(of: node, isKnown: newest.size == offered.size)
         var answer = WireCheckpointAnswer()
         answer.newest = Array(newest.note.utf8).field
         if let final = finality.newestFinal, final.size > newest.size {

@@ -10,9 +10,27 @@ final class ForkWatch: Sendable {
     private let engine: LedgerEngine
     private let differing = Mutex<Set<Identifier>>([])
 
+    /// When a node last offered a checkpoint of this node's log.
+    private let offers = Mutex<[Identifier: ContinuousClock.Instant]>([:])
+
+    /// Peers offer one each second.
+    private static let recent = Duration.seconds(2)
+
     init(_ engine: LedgerEngine) { self.engine = engine }
 
     var members: [Identifier] { differing.withLock { $0.sorted() } }
+
+    /// Members that have just called with a checkpoint that this node has: those that do not listen
+    /// cannot be asked.
+    var recentlyAgreed: [Identifier] {
+        offers.withLock { $0.filter { $0.value + ForkWatch.recent > .now }.map(\.key) }
+            .compactMap { try? PeerDirectory(state: engine.state).node($0)?.member }
+    }
+
+    /// Takes note of a node's offer, and whether this node has that checkpoint.
+    func noteOffer(of node: Identifier, isKnown: Bool) {
+        offers.withLock { $0[node] = isKnown ? .now : nil }
+    }
 
     /// Takes note of a comparison with a node.
     func note(_ node: Identifier, agrees: Bool) throws {

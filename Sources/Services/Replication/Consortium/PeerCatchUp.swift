@@ -21,9 +21,13 @@ struct PeerCatchUp: Sendable {
     private struct Forked: Error {}
 
     /// Returns when this node has what the reachable peers had, and has applied it.
-    func run() async throws {
+    ///
+    /// - Returns: the members of which a node has nothing that this one lacks.
+    @discardableResult
+    func run() async throws -> Set<Identifier> {
         try await waitUntilApplied(queue.status.nextHeight - 1)
-        guard let dialer = peers.dialer else { return }
+        guard let dialer = peers.dialer else { return [] }
+        var level = Set<Identifier>()
         for (address, head) in await survey(dialer) {
             var agrees = true
             if head.height > engine.heads.height {
@@ -38,9 +42,12 @@ struct PeerCatchUp: Sendable {
             } else if let own = try reader.header(head.height) {
                 agrees = own == head
             }
-            if !agrees, let node = address.node { try forks.note(node, agrees: false) }
+            guard let id = address.node, let node = try reader.directory.node(id) else { continue }
+            if !agrees { try forks.note(id, agrees: false) }
+            if agrees, head.height <= engine.heads.height { level.insert(node.member) }
         }
         if let halted = engine.halted { throw halted }
+        return level
     }
 
     /// Waits until the block of a height is applied.

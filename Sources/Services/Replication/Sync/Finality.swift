@@ -74,6 +74,12 @@ package final class Finality: Sendable {
     /// The newest final checkpoint that is known, without signing a newer one.
     var newestFinal: Checkpoint? { shared.withLock { $0.final } }
 
+    /// When each other member last cosigned, by its own clock, in seconds since 1970.
+    var othersLastSigned: [UInt64] {
+        let own = [signer.origin, signer.memberKey.name]
+        return shared.withLock { $0.heard.filter { !own.contains($0.key) }.map(\.value) }
+    }
+
     /// How many members make the newest checkpoint final.
     func required() throws -> Int {
         try voters.quorum(size: .max).required(of: try voters.keys(size: .max).count)
