@@ -273,6 +273,32 @@ let testing: [Target] = [
     .testTarget(name: "TidyTests", swiftSettings: alwaysOptimised),
 ]
 
+/// Adds to each target's dependencies the targets that those depend on.
+///
+/// SwiftPM recompiles a target only when a direct dependency's module changes. If a struct grows
+/// further down, the code in between would keep the old layout, and the program crash.
+func closed(_ targets: [Target]) -> [Target] {
+    let byName = Dictionary(uniqueKeysWithValues: targets.map { ($0.name, $0) })
+    func direct(_ target: Target) -> [String] {
+        target.dependencies.compactMap { dependency in
+            switch dependency {
+            case .targetItem(let name, _), .byNameItem(let name, _): name
+            default: nil
+            }
+        }
+    }
+    for target in targets {
+        var (known, open) = (Set(direct(target)), direct(target))
+        while let next = open.popLast().flatMap({ byName[$0] }) {
+            for name in direct(next) where known.insert(name).inserted {
+                open.append(name)
+                target.dependencies.append(.target(name: name))
+            }
+        }
+    }
+    return targets
+}
+
 let package = Package(
     name: "cairn",
     products: [
@@ -300,5 +326,6 @@ let package = Package(
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
     ],
-    targets: [system, core, services, api, features.flatMap(\.targets), app, testing].flatMap { $0 }
+    targets: closed(
+        [system, core, services, api, features.flatMap(\.targets), app, testing].flatMap { $0 })
 )

@@ -8,6 +8,7 @@ import LedgerRuntime
 import LocalEtcd
 import NodeSupport
 @testable import NodeTestSupport
+import Replication
 import Testing
 
 /// The client and the log against a real etcd.
@@ -102,10 +103,12 @@ struct EtcdTests {
     @Test func aDecidedBatchIsKeptDespiteAFullDiskAndAWrongTime() async throws {
         try await withEtcd { settings, path in
             func open(reserveBytes: UInt64) async throws -> TestNode {
-                try await TestNode(path + "/node") {
-                    ($0.etcd, $0.founding.etcd) = (settings, settings.endpoints)
-                    $0.reserveBytes = reserveBytes
-                }
+                try await TestNode(
+                    path + "/node",
+                    configure: {
+                        ($0.etcd, $0.founding.etcd) = (settings, settings.endpoints)
+                        $0.reserveBytes = reserveBytes
+                    })
             }
             let full = try await open(reserveBytes: 1 << 60)
             try await TwoNodes.eventually("connected") {
