@@ -6,7 +6,7 @@ import Ordering
 extension EtcdOrdering {
     /// How long others wait for the cutter; each adds a random part, so that one is first.
     private static let takeoverMs = 500...750
-    /// How much longer a node waits whose clock disagrees with etcd's and the other members'.
+    /// How much longer a node waits whose clock disagrees with etcd's and most members'.
     private static let skewedMs = 1_500
     private static let probePause = Duration.milliseconds(500)
     /// Batches and history stay at least so long, for nodes that are a moment behind.
@@ -64,7 +64,9 @@ extension EtcdOrdering {
 
     private func mirror() throws -> LogMirror {
         try Task.checkCancellation()
-        guard let mirror = shared.withLock({ $0.mirror }) else { throw CancellationError() }
+        guard let mirror = shared.withLock({ $0.isRecent ? $0.mirror : nil }) else {
+            throw Waiting(description: "etcd was not heard for several seconds")
+        }
         return mirror
     }
 
@@ -116,6 +118,7 @@ extension EtcdOrdering {
                 throw behind(head, mirror.position.height)
             }
             let expected = shared.withLock { shared in
+                if shared.isRecent { shared.workedAt = .now }
                 shared.status.height = max(shared.status.height ?? 0, head.height)
                 return max(shared.expectedRevision, entry.revision)
             }

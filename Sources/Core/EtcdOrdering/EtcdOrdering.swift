@@ -18,9 +18,9 @@ package final class EtcdOrdering: Sendable {
         var status = ConsortiumStatus()
         /// `nil` between connections.
         var mirror: LogMirror?
-        /// How many connections there have been, and when the last one ended.
+        /// How many connections there have been, and when the last one was seen to work.
         var connections = 0
-        var disconnectedAt = ContinuousClock.now
+        var workedAt = ContinuousClock.now
         /// The digest of the batch that this node last tried to append.
         var proposed: Digest?
         /// Whether the last batch that was seen here was another node's.
@@ -29,6 +29,9 @@ package final class EtcdOrdering: Sendable {
         var expectedRevision: Int64 = 0
         /// Why a submission did not get through on this connection.
         var failure: EtcdError?
+
+        /// Whether that was only a moment ago. Not so after this process was paused, either.
+        var isRecent: Bool { workedAt + EtcdOrdering.grace > .now }
     }
 
     /// etcd's log is not the ledger's.
@@ -38,7 +41,7 @@ package final class EtcdOrdering: Sendable {
     struct Waiting: Error, CustomStringConvertible { let description: String }
 
     /// Writes wait so long for a new connection, as during an election, before they are refused.
-    private static let grace = Duration.seconds(4)
+    private static let grace = Duration.seconds(5)
     private static let retryPause = Duration.milliseconds(200)
 
     /// - Parameters:
@@ -116,7 +119,6 @@ package final class EtcdOrdering: Sendable {
     private func disconnect(_ problem: String, _ note: (inout ConsortiumStatus) -> Void = { _ in })
     {
         shared.change { shared in
-            if shared.mirror != nil { shared.disconnectedAt = .now }
             shared.mirror = nil
             shared.status.isConnected = false
             shared.status.problem = problem
@@ -128,7 +130,7 @@ package final class EtcdOrdering: Sendable {
         while true {
             try await Task.sleep(for: EtcdOrdering.retryPause)
             shared.withLock { shared in
-                guard shared.mirror == nil, shared.disconnectedAt + EtcdOrdering.grace < .now
+                guard shared.mirror == nil, !shared.isRecent
                 else { return }
                 queue.disconnected()
             }
@@ -144,7 +146,7 @@ package final class EtcdOrdering: Sendable {
         var (entry, revision) = try await log.readHead()
         // After a short break this node's own height is as good as its peers'.
         let isBrief = shared.withLock {
-            $0.connections > 0 && $0.disconnectedAt + EtcdOrdering.grace > .now
+            $0.connections > 0 && $0.isRecent
         }
         guard isConfirmed || isBrief || entry?.value == EtcdLog.fenced else {
             throw Waiting(
@@ -168,6 +170,7 @@ package final class EtcdOrdering: Sendable {
         for entry in try await log.readQueue(at: revision) { mirror.enqueue(entry) }
         shared.change { [mirror] shared in
             shared.connections += 1
+            shared.workedAt = .now
             (shared.mirror, shared.failure, shared.expectedRevision) = (mirror, nil, 0)
             shared.status.isConnected = true
             shared.status.isRecovering = false

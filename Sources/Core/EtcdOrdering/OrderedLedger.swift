@@ -22,7 +22,8 @@ package protocol OrderedLedger: Sendable {
     /// - Returns: whether so many members were reached that one of them is in every quorum: then
     ///   this node has all blocks that were final when it asked.
     func catchUp() async throws -> Bool
-    /// Whether another member's clock showed about this time when it last cosigned.
+    /// Whether most members' clocks, with this node's, showed about this time when they last
+    /// cosigned.
     func isConfirmed(timeMs: UInt64, withinMs: UInt64) -> Bool
 }
 

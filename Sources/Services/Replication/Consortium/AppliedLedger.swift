@@ -36,15 +36,20 @@ struct AppliedLedger: OrderedLedger {
 
     func catchUp() async throws -> Bool {
         let heard = try await source.run().union(source.forks.recentlyAgreed)
-        let members = try PeerDirectory(state: engine.state).members().filter { $0.until == nil }
+        let members = try members()
         let own = engine.keys.identity.member
         let confirming = members.count { $0.id == own || heard.contains($0.id) }
         return try confirming > members.count - finality.required()
     }
 
     func isConfirmed(timeMs: UInt64, withinMs: UInt64) -> Bool {
-        finality.othersLastSigned.map(CosignedTime.milliseconds).contains {
+        let others = finality.othersLastSigned.map(CosignedTime.milliseconds).count {
             max($0, timeMs) - min($0, timeMs) <= withinMs
         }
+        return others > 0 && (try? members().count < 2 * (others + 1)) == true
+    }
+
+    private func members() throws -> [PeerDirectory.Member] {
+        try PeerDirectory(state: engine.state).members().filter { $0.until == nil }
     }
 }
