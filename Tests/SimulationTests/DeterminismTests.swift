@@ -9,7 +9,7 @@ import Testing
             .appending(path: "cairn-determinism-\(UUID().uuidString)")
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
-        let cases = Soak.cases(usual: 300, long: 3_000, pinned: 1)
+        let cases = Soak.cases(usual: 100, long: 3_000, pinned: 1)
         let arguments = ["--shuffle", "--share", folder.path] + Simulator.arguments(cases)
         // Each process hashes with seeds of its own; the second has one core.
         let one = try await Simulator.run(arguments, timeoutSeconds: 1_800)

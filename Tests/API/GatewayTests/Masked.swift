@@ -6,11 +6,19 @@ enum Masked {
         var masked: [UInt8] = []
         var place = 0
         while place < bytes.count {
-            let length = own(bytes[place...])
+            let length = mayBeOwn(bytes, at: place) ? own(bytes[place...]) : 0
             masked.append(length > 0 ? UInt8(ascii: "#") : bytes[place])
             place += max(length, 1)
         }
         return String(decoding: masked, as: UTF8.self)
+    }
+
+    /// Rules out most places cheaply: `own` is slow in unoptimised code.
+    private static func mayBeOwn(_ bytes: [UInt8], at place: Int) -> Bool {
+        guard place + 2 < bytes.count else { return false }
+        let (first, second) = (bytes[place], bytes[place + 1])
+        if first == UInt8(ascii: "_") || first == UInt8(ascii: "u") { return true }
+        return isHex(first) && isHex(second) && isHex(bytes[place + 2])
     }
 
     /// How many bytes at the start are the server's own.
@@ -34,8 +42,8 @@ enum Masked {
     }
 
     private static func isHex(_ byte: UInt8) -> Bool {
-        (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(byte)
-            || (UInt8(ascii: "a")...UInt8(ascii: "f")).contains(byte)
+        byte >= UInt8(ascii: "0") && byte <= UInt8(ascii: "9")
+            || byte >= UInt8(ascii: "a") && byte <= UInt8(ascii: "f")
     }
 
     private static func isWord(_ byte: UInt8) -> Bool {

@@ -23,8 +23,11 @@ import Testing
                 let ends = ["events": "?blocks=1", "inboxEvents": "?seconds=0"]
                 let path = Self.path(route.pattern) + (ends[route.operation] ?? "")
                 let method = route.method.rawValue
-                let stranger = try await server.send(method, path, as: TestServer.Credential.none)
-                #expect((stranger.status == 401) == (row.who != "*"), "\(row.route)")
+                if role == Role.allCases.first {
+                    let stranger = try await server.send(
+                        method, path, as: TestServer.Credential.none)
+                    #expect((stranger.status == 401) == (row.who != "*"), "\(row.route)")
+                }
                 for isSigned in [false, true] {
                     let answer = try await server.send(
                         method, path, as: isSigned ? .wallet(key) : .token(token))

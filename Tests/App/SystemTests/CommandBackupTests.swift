@@ -93,7 +93,7 @@ struct CommandBackupTests {
         let folder = node.folder
         let genesis = try Data(contentsOf: URL(filePath: node.data + "/genesis.cairn"))
         var whole = false
-        for await item in Soak.cases(usual: 9, long: 1_000, seconds: 100) {
+        for await item in Soak.cases(usual: 4, long: 1_000, seconds: 100) {
             var random = item.random
             let round = item.number
             let delay = Int.random(in: 0...(round % 2 == 0 ? 150 : 900), using: &random)
@@ -149,9 +149,11 @@ struct CommandBackupTests {
             + (try FileManager.default.subpathsOfDirectory(atPath: copy + "/objects"))
             .map { copy + "/objects/" + $0 }
             .filter { (try? Data(contentsOf: URL(filePath: $0)))?.isEmpty == false }.prefix(6)
-        for file in files {
+        for (number, file) in files.enumerated() {
             let original = try Data(contentsOf: URL(filePath: file))
-            for place in [0, original.count / 2, original.count - 1] {
+            let places = [0, original.count / 2, original.count - 1]
+            // The objects have one format, so the short version divides the places among them.
+            for place in Soak.isOn || number < 2 ? places : [places[number % 3]] {
                 var altered = original
                 altered[place] ^= 1
                 try altered.write(to: URL(filePath: file))

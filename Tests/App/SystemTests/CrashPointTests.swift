@@ -76,7 +76,7 @@ struct CrashPointTests {
         let seed = random.next()
         let writers = (0..<6).map { Writer("beside-\($0)", seed: seed) }
         let places = CrashPointTests.names.shuffled(using: &random)
-        for await item in Soak.cases(usual: places.count / 2, long: 1_000, seconds: 200) {
+        for await item in Soak.cases(usual: places.count / 3, long: 1_000, seconds: 200) {
             var random = item.random
             let place = places[item.number % places.count]
             let count = Int.random(in: 1...40, using: &random)

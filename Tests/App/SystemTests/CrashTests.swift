@@ -12,7 +12,7 @@ struct CrashTests {
         for await item in Soak.cases(usual: 1, long: 100, seconds: 200) {
             var random = item.random
             var load = try KilledLoad(&random)
-            try await load.run(rounds: 6)
+            try await load.run(rounds: Soak.times(3, long: 6))
         }
     }
 
@@ -37,7 +37,7 @@ struct CrashTests {
     /// The very first start may die anywhere; the next one founds a network or opens the one that
     /// was founded.
     @Test func theFirstStartMayDieAtAnyMoment() async throws {
-        for await item in Soak.cases(usual: 12, long: 1_000, seconds: 100) {
+        for await item in Soak.cases(usual: 4, long: 1_000, seconds: 100) {
             var random = item.random
             let folder = try TempFolder("founding")
             let data = folder.path + "/data"

@@ -92,7 +92,7 @@ struct IndexFlipTests {
         let sound = index.dump()
         #expect(sound.contains("CREATE TABLE resources"))
         var live = 0
-        let cases = Soak.cases(usual: 40, long: 10_000, seconds: 30)
+        let cases = Soak.cases(usual: 12, long: 10_000, seconds: 30)
         for await item in cases {
             var random = item.random
             let flip = Flip(

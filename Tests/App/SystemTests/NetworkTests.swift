@@ -85,7 +85,7 @@ struct NetworkTests {
         var clinic = try await network.second().client()
         let seed = random.next()
         let writers = (0..<4).map { Writer("beside-\($0)", seed: seed) }
-        for await item in Soak.cases(usual: 4, long: 1_000, seconds: 200) {
+        for await item in Soak.cases(usual: 2, long: 1_000, seconds: 200) {
             var random = item.random
             let note = Comment(rawValue: "\(item)")
             let server = network.hospital

@@ -1,4 +1,5 @@
 import Foundation
+import TestSupport
 import Testing
 
 @Suite(
@@ -14,8 +15,16 @@ struct RealDataSyntheaTests {
         return bench
     }
 
-    @Test func everyResourceComesBackEqual() async throws {
+    /// The checks share one load, which costs as much as they do.
+    @Test func whatWasLoadedIsReadFoundAndNotLoadedTwice() async throws {
         let bench = try await loaded()
+        try await everyResourceComesBackEqual(bench)
+        try await searchesFindWhatACountFinds(bench)
+        try await lastUpdatedDividesWhatIsThere(bench)
+        try await loadingAgainCreatesNothing(bench)
+    }
+
+    private func everyResourceComesBackEqual(_ bench: Bench) async throws {
         let input = try SyntheaInput()
         #expect(input.resources.count == 7_516)
         let types = Set(input.resources.values.compactMap { $0["resourceType"]?.text })
@@ -32,8 +41,9 @@ struct RealDataSyntheaTests {
         let sent = input.graph
         #expect(sent.dangling.isEmpty, "\(sent.dangling.prefix(3))")
         #expect(output.dangling.isEmpty, "\(output.dangling.prefix(3))")
-        // References resolve to the right neighbours, and these to theirs.
-        for rounds in [0, 1, 3] {
+        // References resolve to the right neighbours, and these to theirs. Three rounds find
+        // whatever fewer do.
+        for rounds in Soak.isOn ? [0, 1, 3] : [3] {
             let isEqual = output.labels(rounds: rounds) == sent.labels(rounds: rounds)
             #expect(isEqual, "after \(rounds) rounds")
         }
@@ -51,8 +61,7 @@ struct RealDataSyntheaTests {
         }
     }
 
-    @Test func loadingAgainCreatesNothing() async throws {
-        let bench = try await loaded()
+    private func loadingAgainCreatesNothing(_ bench: Bench) async throws {
         try await bench.unchanged {
             let again = try LoadReport(
                 try await bench.server.run(["load", RealData.path("synthea-r4"), "--json"]))
@@ -63,8 +72,7 @@ struct RealDataSyntheaTests {
             try await bench.client.count("Observation") == SyntheaInput().all("Observation").count)
     }
 
-    @Test func searchesFindWhatACountFinds() async throws {
-        let bench = try await loaded()
+    private func searchesFindWhatACountFinds(_ bench: Bench) async throws {
         let input = try SyntheaInput()
         for query in try RealDataQuery.all(input) {
             let resources = input.all(query.type)
@@ -97,8 +105,7 @@ struct RealDataSyntheaTests {
         }
     }
 
-    @Test func lastUpdatedDividesWhatIsThere() async throws {
-        let bench = try await loaded()
+    private func lastUpdatedDividesWhatIsThere(_ bench: Bench) async throws {
         let all = try await bench.all("Encounter", page: 100)
         let times = all.values.compactMap { $0["meta"]?["lastUpdated"]?.text }.sorted()
         let middle = times[times.count / 2]

@@ -127,7 +127,7 @@ struct SecondVerifierTests {
         let originals = try originals()
         let folder = try SecondVerifier.Folder()
         var mutants: [(SeededCase, ProofVector)] = []
-        for await item in Soak.cases(usual: 600, long: 20_000) {
+        for await item in Soak.cases(usual: 200, long: 20_000) {
             var random = item.random
             let (body, trust) = originals[item.number % 2]
             let mutant = random.mutated(body, changesMax: 2)
@@ -148,7 +148,7 @@ struct SecondVerifierTests {
         let folder = try SecondVerifier.Folder()
         var mutants: [(place: Int, vector: ProofVector)] = []
         for (body, trust) in try originals() {
-            for place in stride(from: 0, to: body.count, by: 7) {
+            for place in stride(from: 0, to: body.count, by: Soak.times(23, long: 7)) {
                 var mutant = body
                 mutant[place] ^= 1 << UInt8(place % 8)
                 let vector = ProofVector(

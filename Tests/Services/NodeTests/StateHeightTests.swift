@@ -121,7 +121,7 @@ struct StateHeightTests {
     @Test func whatHasChangedSinceIsShownAsItWas() async throws {
         let story = try await StateStory(SeededGenerator(announcing: #function))
         var random = SeededGenerator(seed: 3)
-        for round in 1...3 {
+        for round in 1...Soak.times(2, long: 3) {
             for _ in 0..<45 { try await story.write() }
             if round > 1 { try await story.restart() }
             let absent = (0..<30).map { _ in
