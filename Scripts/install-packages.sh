@@ -27,6 +27,8 @@ if [ "${1:-}" = --tests ]; then
         zbar-tools:bin/zbarimg golang-go:bin/go softhsm2:bin/softhsm2-util xz-utils:bin/xz
         python3-aiosmtpd:lib/python3/dist-packages/aiosmtpd/smtp.py
         golang-golang-x-mod-dev:share/gocode/src/golang.org/x/mod/sumdb/note/note.go
+        etcd-server:bin/etcd etcd-client:bin/etcdctl prometheus:bin/promtool
+        python3-yaml:lib/python3/dist-packages/yaml/__init__.py
     )
 fi
 [ "${1:-}" != --ceph ] || needed+=(
@@ -68,7 +70,7 @@ done
 
 command -v apt-get >/dev/null || fail \
     "these libraries are missing and there is no apt-get to install them: ${missing[*]}" \
-    "install your system's packages for SQLite, RocksDB, ISA-L, libgfshare, libqrencode, zlib, Zstandard, libxml2, pkg-config, p11-kit, curl, OpenSSL, Chromium, ZBar, SoftHSM2, Go with golang.org/x/mod, and Python with venv and aiosmtpd, then run make again"
+    "install your system's packages for SQLite, RocksDB, ISA-L, libgfshare, libqrencode, zlib, Zstandard, libxml2, pkg-config, p11-kit, curl, OpenSSL, Chromium, ZBar, SoftHSM2, etcd, promtool, Go with golang.org/x/mod, and Python with venv, aiosmtpd and PyYAML, then run make again"
 
 as_root=()
 if [ "$(id -u)" -ne 0 ]; then
@@ -91,7 +93,34 @@ install() {
 
 echo "Installing ${missing[*]}"
 log=$(mktemp)
-trap 'rm -f "$log"' EXIT
+
+# Debian starts and enables the services of these packages, but tests start their own processes.
+# Only packages that were missing are concerned, so a service that somebody uses is left alone.
+services=()
+[[ " ${missing[*]} " != *" etcd-server "* ]] || services+=(etcd)
+[[ " ${missing[*]} " != *" prometheus "* ]] || services+=(prometheus)
+policy=/usr/sbin/policy-rc.d
+owns_policy=
+
+finish() {
+    rm -f "$log"
+    for service in "${services[@]}"; do
+        [ -e "/etc/init.d/$service" ] || continue
+        # This disables the systemd unit too. The stop is for a machine with a policy of its own.
+        "${as_root[@]}" /usr/sbin/update-rc.d "$service" disable >/dev/null 2>&1 &&
+            "${as_root[@]}" /usr/sbin/invoke-rc.d "$service" stop >/dev/null 2>&1 ||
+            echo "warning: the service $service may be enabled; Cairn does not need it" >&2
+    done
+    [ -z "$owns_policy" ] || "${as_root[@]}" rm -f "$policy"
+}
+trap finish EXIT
+if [ ${#services[@]} -gt 0 ] && [ ! -e "$policy" ]; then
+    # Exit code 101 forbids a package to start its service.
+    owns_policy=1
+    printf '#!/bin/sh\nexit 101\n' | "${as_root[@]}" tee "$policy" >/dev/null
+    "${as_root[@]}" chmod 755 "$policy"
+fi
+
 # The package lists of a fresh machine are empty or old: fetch them once where the first try fails.
 if ! install; then
     "${as_root[@]}" apt-get update -qq </dev/null >"$log" 2>&1 && install || {

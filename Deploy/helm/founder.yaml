@@ -1,0 +1,15 @@
+# Example values for the member that founds a network.
+image: registry.example.org/cairn:latest
+member: Hospital
+found: true
+etcd:
+  endpoints:
+    - https://etcd1.example.org:2379
+    - https://etcd2.example.org:2379
+    - https://etcd3.example.org:2379
+  tlsSecret: etcd-client
+peerURL: https://hospital.example.org:9443
+publicURL: https://records.hospital.example.org
+settings:
+  quorum: majority
+  reserveMiB: 256

@@ -1,0 +1,145 @@
+# promtool test rules alerts.test.yml
+# In each test, node `good` stays healthy and node `bad` fails from the first minute on.
+rule_files: [alerts.yml]
+evaluation_interval: 1m
+
+tests:
+  - name: CairnDown
+    interval: 1m
+    input_series:
+      - {series: 'up{job="cairn", instance="good"}', values: 1x20}
+      - {series: 'up{job="cairn", instance="bad"}', values: 1 0x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 2m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{labels: '{alertname="CairnDown", instance="bad"}', value: 1}]
+
+  - name: CairnLedgerHalted
+    interval: 1m
+    input_series:
+      - {series: 'cairn_ledger_halted{job="cairn", instance="good"}', values: 0x20}
+      - {series: 'cairn_ledger_halted{job="cairn", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 0m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{alertname="CairnLedgerHalted", instance="bad"}', value: 1}]
+
+  - name: CairnEtcdUnreachable
+    interval: 1m
+    input_series:
+      - {series: 'cairn_etcd_connected{job="cairn", instance="good"}', values: 1x20}
+      - {series: 'cairn_etcd_connected{job="cairn", instance="bad"}', values: 1 0x19}
+      - {series: 'cairn_etcd_recovering{job="cairn", instance="good"}', values: 0x20}
+      - {series: 'cairn_etcd_recovering{job="cairn", instance="bad"}', values: 0 0x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="CairnEtcdUnreachable", instance="bad"}', value: 1}]
+
+  - name: CairnEtcdRecovering
+    interval: 1m
+    input_series:
+      - {series: 'cairn_etcd_connected{job="cairn", instance="good"}', values: 1x20}
+      - {series: 'cairn_etcd_connected{job="cairn", instance="bad"}', values: 1 0x19}
+      - {series: 'cairn_etcd_recovering{job="cairn", instance="good"}', values: 0x20}
+      - {series: 'cairn_etcd_recovering{job="cairn", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="CairnEtcdRecovering", instance="bad"}', value: 1}]
+
+  - name: CairnBehindEtcd
+    interval: 1m
+    input_series:
+      - {series: 'cairn_etcd_blocks_behind{job="cairn", instance="good"}', values: 100x20}
+      - {series: 'cairn_etcd_blocks_behind{job="cairn", instance="bad"}', values: 100 101x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnBehindEtcd", instance="bad"}', value: 1}]
+
+  - name: CairnFinalityStalled
+    interval: 1m
+    input_series:
+      - {series: 'cairn_ledger_height{job="cairn", instance="good"}', values: 10+50x20}
+      - {series: 'cairn_finality_blocks_behind{job="cairn", instance="good"}', values: 3x20}
+      - {series: 'cairn_ledger_height{job="cairn", instance="bad"}', values: 10+50x20}
+      - {series: 'cairn_finality_blocks_behind{job="cairn", instance="bad"}', values: 0+50x20}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnFinalityStalled", instance="bad"}', value: 1}]
+
+  - name: CairnPeersSilent
+    interval: 1m
+    input_series:
+      - {series: 'cairn_peers_silent{job="cairn", instance="good"}', values: 0x20}
+      - {series: 'cairn_peers_silent{job="cairn", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnPeersSilent", instance="bad"}', value: 1}]
+
+  - name: CairnClockSkewed
+    interval: 1m
+    input_series:
+      - {series: 'cairn_etcd_clock_offset_seconds{job="cairn", instance="good"}', values: 1x20}
+      - {series: 'cairn_etcd_clock_offset_seconds{job="cairn", instance="bad"}', values: 1 -6x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnClockSkewed", instance="bad"}', value: 1}]
+
+  - name: CairnFollowerDisconnected
+    interval: 1m
+    input_series:
+      - {series: 'cairn_follower_connected{job="cairn", instance="good"}', values: 1x20}
+      - {series: 'cairn_follower_connected{job="cairn", instance="bad"}', values: 1 0x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 1m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="CairnFollowerDisconnected", instance="bad"}', value: 1}]
+
+  - name: CairnDiskLow
+    interval: 1m
+    input_series:
+      - {series: 'cairn_disk_free_bytes{job="cairn", instance="good"}', values: 5000000000x20}
+      - {series: 'cairn_disk_free_bytes{job="cairn", instance="bad"}', values: 5000000000 4100000000x19}
+      - {series: 'cairn_disk_reserve_bytes{job="cairn", instance="good"}', values: 4000000000x20}
+      - {series: 'cairn_disk_reserve_bytes{job="cairn", instance="bad"}', values: 4000000000 4000000000x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnDiskLow", instance="bad"}', value: 1}]
+
+  - name: CairnStorageBackendDown
+    interval: 1m
+    input_series:
+      - {series: 'cairn_provider_there{job="cairn", instance="good"}', values: 1x20}
+      - {series: 'cairn_provider_there{job="cairn", instance="bad"}', values: 1 0x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnStorageBackendDown", instance="bad"}', value: 1}]
+
+  - name: CairnScrubFailing
+    interval: 1m
+    input_series:
+      - {series: 'cairn_scrub_failing{job="cairn", instance="good"}', values: 0x20}
+      - {series: 'cairn_scrub_failing{job="cairn", instance="bad"}', values: 0 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 15m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples: [{labels: '{alertname="CairnScrubFailing", instance="bad"}', value: 1}]

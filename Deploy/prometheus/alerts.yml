@@ -1,0 +1,101 @@
+# Alerts for Cairn nodes that Prometheus scrapes as the job `cairn`.
+groups:
+  - name: cairn
+    rules:
+      - alert: CairnDown
+        expr: up{job="cairn"} == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The node cannot be scraped
+          description: Check the node, its proxy and whether the scraper's token is still renewed.
+
+      - alert: CairnLedgerHalted
+        expr: cairn_ledger_halted == 1
+        labels: {severity: critical}
+        annotations:
+          summary: The ledger is halted
+          description: The node serves only reads. /readyz names the cause.
+
+      - alert: CairnEtcdUnreachable
+        expr: cairn_etcd_connected == 0 unless cairn_etcd_recovering == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The node reaches no etcd majority
+          description: Writes get 503. Check etcd, the network and the certificates.
+
+      - alert: CairnEtcdRecovering
+        expr: cairn_etcd_recovering == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: etcd was restored or rewritten
+          description: Writes resume when every node has reported the same height.
+
+      - alert: CairnBehindEtcd
+        expr: cairn_etcd_blocks_behind > 100
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node lags behind etcd
+          description: Its reads are stale and its writes wait. Check its CPU and disk.
+
+      # A busy ledger always has blocks that are not final yet, so ask whether finality moves.
+      - alert: CairnFinalityStalled
+        expr: >-
+          cairn_finality_blocks_behind > 0
+          and changes((cairn_ledger_height - cairn_finality_blocks_behind)[2m:30s]) == 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Blocks are not becoming final
+          description: Too few members cosign. Check their nodes, clocks and peer connections.
+
+      - alert: CairnPeersSilent
+        expr: cairn_peers_silent > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Other nodes do not answer
+          description: The console's network page names them.
+
+      - alert: CairnClockSkewed
+        expr: abs(cairn_etcd_clock_offset_seconds) > 5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The node's clock differs from etcd's
+          description: Check NTP on this node and on the etcd servers.
+
+      - alert: CairnFollowerDisconnected
+        expr: cairn_follower_connected == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The node does not reach the ordering node
+          description: With local ordering, writes get 503 until it does.
+
+      - alert: CairnDiskLow
+        expr: cairn_disk_free_bytes - cairn_disk_reserve_bytes < 512 * 1024 * 1024
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk is within 512 MiB of its reserve
+          description: Below the reserve, writes get 507. Add space or move fragments.
+
+      - alert: CairnStorageBackendDown
+        expr: cairn_provider_there == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A storage backend does not answer
+          description: With the default erasure code, writes stop when a second one fails.
+
+      - alert: CairnScrubFailing
+        expr: cairn_scrub_failing == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The scrub is failing
+          description: Damaged fragments may go unrepaired. Run cairn vault scrub to see why.

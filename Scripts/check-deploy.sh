@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# Checks the files in Deploy without a Docker daemon or a cluster.
+#
+# usage: Scripts/check-deploy.sh            promtool, helm lint, helm template, docker compose config
+#        Scripts/check-deploy.sh --prepare  only install Helm and Compose below .build, which needs
+#                                           micromamba and a network once
+#        Scripts/check-deploy.sh CAIRN      start their commands as local processes, with this program
+# Exits with 3 where Helm and Compose cannot be installed.
+set -euo pipefail
+root=$(cd "$(dirname "$0")/.." && pwd)
+helm_version=4.2.0
+compose_version=5.5.1
+tools=$root/.build/helm-$helm_version-compose-$compose_version
+export PATH=$tools/bin:$PATH
+
+prepare() {
+    [ ! -e "$tools/ready" ] || return 0
+    rm -rf "$tools"
+    if ! command -v micromamba >/dev/null || ! micromamba create --quiet --yes --prefix "$tools" \
+        --channel conda-forge "kubernetes-helm=$helm_version" "docker-compose=$compose_version" >&2
+    then
+        echo "error: Helm and Docker Compose cannot be installed" >&2
+        echo "hint: it needs micromamba, and a network" >&2
+        exit 3
+    fi
+    touch "$tools/ready"
+}
+
+if [ $# -gt 0 ]; then
+    prepare
+    [ "$1" != --prepare ] || exit 0
+    # Debian's Python, for python3-yaml.
+    exec /usr/bin/python3 -B "$root/Tests/Deployment/start.py" "$1"
+fi
+
+cd "$root/Deploy"
+promtool check config --syntax-only prometheus/prometheus.yml
+promtool check rules prometheus/alerts.yml
+promtool test rules prometheus/alerts.test.yml
+
+prepare
+docker-compose --file compose/compose.yaml config --quiet
+for values in helm/founder.yaml helm/joiner.yaml; do
+    helm lint --strict --quiet helm/cairn --values "$values"
+    helm template cairn helm/cairn --values "$values" >/dev/null
+done
+# Values with which a node would found a network by accident, or could not start.
+for wrong in found=false invitationSecret=both etcd.endpoints=null etcd.tlsSecret= member= peerURL=; do
+    if helm template cairn helm/cairn --values helm/founder.yaml --set "$wrong" &>/dev/null; then
+        echo "error: the chart accepts the founder's values with $wrong" >&2
+        exit 1
+    fi
+done
+echo "The compose file and the chart are valid."

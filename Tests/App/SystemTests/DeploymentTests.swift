@@ -1,0 +1,26 @@
+import Foundation
+import Testing
+
+/// The files in `Deploy` and the Dockerfile, with local processes in place of containers.
+@Suite("Deployment files")
+struct DeploymentTests {
+    private static let secondsMax = 900.0
+
+    private static func check(_ argument: String) async throws -> CommandResult {
+        let script = CairnBinary.repository.appending(path: "Scripts/check-deploy.sh").path
+        return try await ChildProcess(script, [argument]).result(timeoutSeconds: secondsMax)
+    }
+
+    /// In CI the test always runs, so a missing tool fails there.
+    private static func isPossible() async throws -> Bool {
+        if ProcessInfo.processInfo.environment["CI"]?.isEmpty == false { return true }
+        guard EtcdNetwork.isPossible else { return false }
+        return try await check("--prepare").exit != 3
+    }
+
+    @Test(.enabled("needs etcd, and micromamba for Helm and Compose", isPossible))
+    func theirCommandsStartNetworksThatExposeTheAlertsMetrics() async throws {
+        let result = try await Self.check(try CairnBinary.path())
+        #expect(result.exit == 0, "\(result)")
+    }
+}

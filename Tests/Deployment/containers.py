@@ -1,0 +1,150 @@
+"""Runs a container's command as a local process.
+
+Mount points become folders in a scratch directory, and HOST:PORT pairs become free ports on
+loopback. Images, users, name resolution and the container runtime are not exercised.
+"""
+
+import json
+import os
+import random
+import re
+import shlex
+import socket
+import subprocess
+import time
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Callable, Optional, TypeVar
+
+ROOT = Path(__file__).resolve().parents[2]
+# Generous, because the tests share the machine.
+PATIENCE_SECONDS = 180
+
+T = TypeVar("T")
+
+
+@dataclass
+class Image:
+    """What a stage of the Dockerfile declares."""
+
+    entrypoint: list[str] = field(default_factory=list)
+    command: list[str] = field(default_factory=list)
+    environment: dict[str, str] = field(default_factory=dict)
+    volumes: list[str] = field(default_factory=list)
+
+    @staticmethod
+    def read(stage: str) -> "Image":
+        text = (ROOT / "Dockerfile").read_text().split(f" AS {stage}\n")[1].split("\nFROM ")[0]
+        image = Image()
+        for instruction, rest in re.findall(r"^([A-Z]+) (.*)$", text, re.M):
+            if instruction == "ENTRYPOINT":
+                image.entrypoint = json.loads(rest)
+            elif instruction == "CMD":
+                image.command = json.loads(rest)
+            elif instruction == "ENV":
+                image.environment.update(pair.split("=", 1) for pair in shlex.split(rest))
+            elif instruction == "VOLUME":
+                image.volumes.append(rest)
+        return image
+
+
+class Machine:
+    """The scratch directory, the ports and the processes."""
+
+    def __init__(self, folder: Path, cairn: Path) -> None:
+        self.folder = folder
+        self.hosts: set[str] = set()
+        self.ports: dict[tuple[str, int], int] = {}
+        self.containers: list["Container"] = []
+        (self.volume("bin") / "cairn").symlink_to(cairn)
+
+    def volume(self, name: str) -> Path:
+        path = self.folder / name
+        path.mkdir(exist_ok=True)
+        return path
+
+    def address(self, host: str, port: int) -> str:
+        while (host, port) not in self.ports:
+            # Below the ports of outgoing connections, and those that the other tests choose.
+            candidate = random.randrange(12_000, 20_000)
+            with socket.socket() as probe:
+                try:
+                    probe.bind(("127.0.0.1", candidate))
+                except OSError:
+                    continue
+            if candidate not in self.ports.values():
+                self.ports[host, port] = candidate
+        return f"127.0.0.1:{self.ports[host, port]}"
+
+    def eventually(self, what: str, ask: Callable[[], Optional[T]]) -> T:
+        """Asks until there is an answer. Fails as soon as any container has failed."""
+        end = time.monotonic() + PATIENCE_SECONDS
+        while not (answer := ask()):
+            for container in self.containers:
+                assert not container.process.poll(), f"{container.host} failed"
+            assert time.monotonic() < end, f"timed out: {what}"
+            time.sleep(0.2)
+        return answer
+
+    def kill(self) -> None:
+        for container in self.containers:
+            container.process.kill()
+            container.process.wait()
+
+
+@dataclass
+class Container:
+    machine: Machine
+    host: str
+    environment: dict[str, str]
+    mounts: dict[str, Path]
+    # The path and port of each HTTP probe.
+    probes: list[tuple[str, int]] = field(default_factory=list)
+    process: subprocess.Popen = field(init=False)
+
+    def localise(self, text: str) -> str:
+        """Replaces mount points and addresses. Refuses a host that is not part of the test."""
+
+        def replace(match: re.Match) -> str:
+            if match["path"]:
+                return str(self.mounts[match["path"]])
+            host = self.host if match["host"] in ("0.0.0.0", "localhost") else match["host"]
+            if host == "127.0.0.1":
+                return match[0]
+            assert host in self.machine.hosts, f"{self.host} names the unknown host {host}"
+            return self.machine.address(host, int(match["port"]))
+
+        paths = "|".join(map(re.escape, sorted(self.mounts, key=len, reverse=True)))
+        pattern = rf"(?<![\w/])(?P<path>{paths})\b|(?P<host>[\w.]+):(?P<port>\d{{4}})\b"
+        return re.sub(pattern, replace, text)
+
+    def variables(self) -> dict[str, str]:
+        path = f"{self.machine.volume('bin')}:{os.environ['PATH']}"
+        # etcd 3.4 needs this on processors other than amd64.
+        kept = {name: value for name, value in os.environ.items() if name == "ETCD_UNSUPPORTED_ARCH"}
+        return {"PATH": path, **kept, **{k: self.localise(v) for k, v in self.environment.items()}}
+
+    @property
+    def log(self) -> Path:
+        return self.machine.folder / f"{self.host}.log"
+
+    def start(self, command: list[str]) -> None:
+        # Only PID 1 needs an init process.
+        command = command[2:] if command[:2] == ["tini", "--"] else command
+        with self.log.open("w") as log:
+            self.process = subprocess.Popen(
+                [self.localise(word) for word in command], env=self.variables(), stdout=log,
+                stderr=log, stdin=subprocess.DEVNULL)
+        self.machine.containers.append(self)
+
+    def cairn(self, *arguments: str) -> str:
+        """As `docker exec` and `kubectl exec` run it."""
+        result = subprocess.run(
+            ["cairn", *map(self.localise, arguments)], env=self.variables(), text=True,
+            capture_output=True, timeout=PATIENCE_SECONDS)
+        assert result.returncode == 0, f"{self.host}: {arguments}: {result.stderr}"
+        return result.stdout.strip()
+
+    def stop(self) -> None:
+        self.process.terminate()
+        assert self.process.wait(PATIENCE_SECONDS) == 0, f"{self.host} did not stop cleanly"

@@ -1,0 +1,209 @@
+"""Starts what the Dockerfile, the compose file and the Helm chart describe, with real programs,
+and checks that nodes expose every metric that the alert rules use.
+
+usage: Scripts/check-deploy.sh CAIRN
+"""
+
+import json
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import urllib.error
+import urllib.request
+from pathlib import Path
+from typing import Optional
+
+import yaml
+from containers import PATIENCE_SECONDS, ROOT, Container, Image, Machine
+
+DEPLOY = ROOT / "Deploy"
+CAIRN = Image.read("cairn")
+
+
+def output(*command: object) -> str:
+    return subprocess.run(list(map(str, command)), check=True, stdout=subprocess.PIPE, text=True).stdout
+
+
+def get(node: Container, path: str, token: str = "", port: int = 8080) -> str:
+    """The body of a 200 response, or nothing."""
+    url = f"http://{node.machine.address(node.host, port)}{path}"
+    request = urllib.request.Request(url, headers={"Authorization": f"Bearer {token}"} if token else {})
+    try:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as answer:
+            return answer.read().decode()
+    except (urllib.error.URLError, OSError):
+        return ""
+
+
+def wait_for(node: Container, words: str) -> None:
+    node.machine.eventually(f"{node.host} says {words!r}", lambda: words in get(node, "/readyz"))
+
+
+def admit(inviter: Container) -> None:
+    request = inviter.machine.eventually("a join request", lambda: inviter.cairn("network", "requests"))
+    inviter.cairn("network", "admit", request.split()[0], "--yes")
+
+
+def expect_one_ledger(nodes: list[Container]) -> None:
+    """The last node writes, and all come to the same block."""
+    nodes[-1].cairn("person", "enrol", "--role", "nurse")
+    nodes[0].machine.eventually(
+        "one head", lambda: len({json.loads(node.cairn("head", "--json"))["hash"] for node in nodes}) == 1)
+
+
+def metrics(node: Container) -> set[str]:
+    """Scrapes as docs/operations/consortium.md says."""
+    wallet = "/var/lib/cairn/metrics.wallet"
+    node.cairn("wallet", "new", "--out", wallet, "--label", "Prometheus")
+    node.cairn("person", "enrol", "--wallet-public", wallet, "--role", "auditor")
+    return set(re.findall(r"^\w+", get(node, "/metrics", node.cairn("token", "--wallet", wallet)), re.M))
+
+
+def start_service(machine: Machine, name: str, service: dict) -> Container:
+    image = Image.read(service["build"]["target"])
+    mounts = {
+        volume["target"]: machine.volume(volume["source"] if volume["type"] == "volume" else f"{name}-bind")
+        for volume in service["volumes"]
+    }
+    container = Container(machine, name, image.environment | service.get("environment", {}), mounts)
+    if any(target.startswith("/members/") for target in mounts):
+        # admit.sh composes these paths from a variable.
+        mounts["/members"] = machine.volume("members")
+        for target in [target for target in mounts if target.startswith("/members/")]:
+            (mounts["/members"] / Path(target).name).symlink_to(mounts[target])
+    for volume in service["volumes"]:
+        if volume["type"] == "bind":
+            copy = shutil.copytree(volume["source"], mounts[volume["target"]], dirs_exist_ok=True)
+            for script in Path(copy).glob("compose/*.sh"):
+                if script.name in " ".join(service["entrypoint"]):
+                    script.write_text(container.localise(script.read_text()))
+    # An entrypoint in the compose file discards the image's command.
+    default = [] if service.get("entrypoint") else image.command
+    container.start((service.get("entrypoint") or image.entrypoint) + (service.get("command") or default))
+    return container
+
+
+def compose(machine: Machine) -> set[str]:
+    """Leaves etcd running. Returns a member's metrics."""
+    text = output("docker-compose", "--file", DEPLOY / "compose/compose.yaml", "config", "--format", "json")
+    services = json.loads(text)["services"]
+    machine.hosts.update(services)
+    started: dict[str, Container] = {}
+
+    def start(name: str) -> Container:
+        if name not in started:
+            for other, need in services[name].get("depends_on", {}).items():
+                process = start(other).process
+                if need["condition"] == "service_completed_successfully":
+                    assert process.wait(PATIENCE_SECONDS) == 0, f"{other} failed"
+            started[name] = start_service(machine, name, services[name])
+        return started[name]
+
+    for name in services:
+        start(name)
+    machine.eventually("admit ends", lambda: started["admit"].process.poll() == 0)
+    members = [started[name] for name in ("hospital", "clinic", "laboratory")]
+    for member in members:
+        wait_for(member, "ordering on etcd")
+    expect_one_ledger(members)
+    exposed = metrics(members[1])
+    for member in members:
+        member.stop()
+    return exposed
+
+
+def start_pod(machine: Machine, example: str, link: Optional[str] = None) -> Container:
+    """Renders the chart with example values, but with the etcd cluster of the compose file."""
+    values = DEPLOY / f"helm/{example}.yaml"
+    given = yaml.safe_load(values.read_text())
+    host = re.search(r"//([^:]+)", given["peerURL"])[1]
+    machine.hosts.add(host)
+    endpoints = ",".join(f"https://etcd{number}:2379" for number in (1, 2, 3))
+    options = [] if link else ["--set", f"etcd.endpoints={{{endpoints}}}"]
+    text = output("helm", "template", example, DEPLOY / "helm/cairn", "--values", values, *options)
+    objects = {item["kind"]: item for item in yaml.safe_load_all(text)}
+    pod = objects["StatefulSet"]["spec"]["template"]["spec"]
+    (spec,) = pod["containers"]
+    folders = {mount["name"]: machine.volume(f"{example}-{mount['name']}") for mount in spec["volumeMounts"]}
+    mounts = {mount["mountPath"]: folders[mount["name"]] for mount in spec["volumeMounts"]}
+    container = Container(machine, host, CAIRN.environment, mounts)
+
+    certificates = machine.volume("certificates")
+    output(DEPLOY / "etcd-certificates.sh", certificates, "client", example)
+    secret = {"ca.crt": "ca.pem", "tls.crt": f"{example}.pem", "tls.key": f"{example}.key"}
+    for volume in pod["volumes"]:
+        folder = folders[volume["name"]]
+        if "configMap" in volume:
+            for name, content in objects["ConfigMap"]["data"].items():
+                (folder / name).write_text(container.localise(content))
+        elif "secret" in volume:
+            for name, source in secret.items():
+                shutil.copy(certificates / source, folder / name)
+                (folder / name).chmod(volume["secret"]["defaultMode"])
+
+    arguments = spec["args"]
+    for variable in spec.get("env", []):
+        value = {"link": link}[variable["valueFrom"]["secretKeyRef"]["key"]]
+        arguments = [word.replace(f"$({variable['name']})", value) for word in arguments]
+    container.start(CAIRN.entrypoint + arguments)
+    ports = {port["name"]: port["containerPort"] for port in spec["ports"]}
+    container.probes = [
+        (probe["httpGet"]["path"], ports[probe["httpGet"]["port"]])
+        for name, probe in spec.items() if name.endswith("Probe")
+    ]
+    return container
+
+
+def chart(machine: Machine) -> None:
+    founder = start_pod(machine, "founder")
+    wait_for(founder, "ordering on etcd")
+    joiner = start_pod(machine, "joiner", founder.cairn("network", "invite"))
+    admit(founder)
+    wait_for(joiner, "ordering on etcd")
+    expect_one_ledger([founder, joiner])
+    for pod in (founder, joiner):
+        assert pod.probes and all(get(pod, path, port=port) for path, port in pod.probes), pod.probes
+        pod.stop()
+
+
+def image(machine: Machine) -> set[str]:
+    """The image's own command, which orders locally. Returns a follower's metrics."""
+
+    def start(host: str, *options: str) -> Container:
+        machine.hosts.add(host)
+        mounts = {path: machine.volume(host) for path in CAIRN.volumes}
+        container = Container(machine, host, CAIRN.environment, mounts)
+        container.start(CAIRN.entrypoint + CAIRN.command + list(options))
+        return container
+
+    leader = start("leader", "--peer-listen", "leader:9443")
+    wait_for(leader, "ready")
+    follower = start("follower", "--member", "Follower", "--join", leader.cairn("network", "invite"))
+    admit(leader)
+    wait_for(follower, "following")
+    return metrics(follower)
+
+
+def main(cairn: Path) -> None:
+    rules = yaml.safe_load((DEPLOY / "prometheus/alerts.yml").read_text())["groups"][0]["rules"]
+    used = {name for rule in rules for name in re.findall(r"\b(?:cairn|process)_\w+", rule["expr"])}
+    with tempfile.TemporaryDirectory(prefix="cairn-deploy-") as folder:
+        machine = Machine(Path(folder), cairn)
+        try:
+            exposed = compose(machine)
+            chart(machine)
+            exposed |= image(machine)
+        except Exception:
+            for container in machine.containers:
+                print(f"== {container.host}\n{container.log.read_text()[-1500:]}", file=sys.stderr)
+            raise
+        finally:
+            machine.kill()
+    assert used and used <= exposed, f"no node exposes {sorted(used - exposed)}"
+    print(f"Everything started, and nodes expose the {len(used)} metrics of the alert rules.")
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]).resolve())
