@@ -5,4 +5,4 @@ cd "$(dirname "$0")/.."
 . Scripts/build-flags
 Scripts/check-swift.sh
 Scripts/install-packages.sh
-swift build "${build_flags[@]}" --product cairn
+tuned_swift build "${build_flags[@]}" --product cairn

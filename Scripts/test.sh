@@ -8,34 +8,78 @@ cd "$(dirname "$0")/.."
 step() { printf '\n== %s (%ds)\n' "$1" "$SECONDS"; }
 
 Scripts/check-swift.sh || exit 1
-Scripts/install-packages.sh --tests || exit 1
+Scripts/install-packages.sh || exit 1
+
+# Fetching dependencies and installing the tests' packages leave the cores mostly idle, so they run
+# beside the format check. The build repeats a fetch that failed, and says why.
+step "set-up and format"
+[ -d .build/checkouts ] || tuned_swift package resolve &>/dev/null &
+fetching=$!
+Scripts/lint.sh &
+linting=$!
+failed=0
+Scripts/install-packages.sh --tests || failed=1
+wait "$linting" || failed=1
+wait "$fetching"
+[ "$failed" -eq 0 ] || exit 1
 
 # Installs the Python tools of the tests, beside the build. Tests whose tool cannot be installed are
 # skipped; in CI none may be.
 install_python_tools() {
     local code=0
     Scripts/verifier-python.sh >/dev/null || code=1
-    for tool in check-openapi check-smart s3-server; do "Scripts/$tool.sh" --prepare || code=1; done
+    for tool in check-openapi check-smart check-fhirclient s3-server; do
+        "Scripts/$tool.sh" --prepare || code=1
+    done
     return "$code"
 }
 install_python_tools &
 installing=$!
-
-step "format"
-Scripts/lint.sh || exit 1
+mkdir -p .build
+Scripts/check-deploy.sh &>.build/check-deploy.out &
+checking=$!
 
 step "build"
-swift build "${build_flags[@]}" --build-tests --disable-xctest || exit 1
+tuned_swift build "${build_flags[@]}" --build-tests --disable-xctest || exit 1
 wait "$installing" || [ -z "${CI:-}" ] || exit 1
+
+step "deployment files"
+wait "$checking"
+code=$?
+cat .build/check-deploy.out
+if [ "$code" -eq 3 ] && [ -z "${CI:-}" ]; then
+    echo "skipped: the checks of the Helm chart and the compose file"
+elif [ "$code" -ne 0 ]; then
+    exit 1
+fi
+
+# Whether /dev/shm has memory to spare for the tests' files, and lets them run what they compile.
+memory_suffices() {
+    local needed_kib=$((8 << 20))
+    [ -w /dev/shm ] && ! grep -q '^[^ ]* /dev/shm .*noexec' /proc/mounts &&
+        [ "$(df --output=avail -k /dev/shm | tail -n 1)" -ge "$needed_kib" ] &&
+        [ "$(awk '$1 == "MemAvailable:" { print $2 }' /proc/meminfo)" -ge $((2 * needed_kib)) ]
+}
+
+# A killed process loses nothing that it wrote, synced or not, so waiting for a disk proves nothing
+# here. `make soak` and the vault's own tests use the disk all the same, and so does a set TMPDIR.
+scratch=
+fuzzing=
+trap '[ -z "$fuzzing" ] || kill -- "-$fuzzing" 2>/dev/null; [ -z "$scratch" ] || rm -rf "$scratch"' EXIT
+trap 'exit 130' INT TERM
+if [ -z "${TMPDIR:-}${CAIRN_SOAK:-}" ] && memory_suffices; then
+    scratch=$(mktemp -d /dev/shm/cairn.XXXXXX) && chmod 1777 "$scratch" && export TMPDIR=$scratch
+fi
+[ -t 1 ] || export NO_COLOR=1
 
 # Runs tests and says what came of it. Their own exit code decides; no report, or an empty one, is a
 # failure as well.
 run_tests() {
     local report=.build/test-report.xml code summary
     rm -f "$report"
-    swift test "${build_flags[@]}" --skip-build --disable-xctest --enable-swift-testing \
-        --xunit-output "$report" "$@" \
-        </dev/null
+    # `swift test` would first load the package graph again, for up to 17 seconds.
+    .build/release/cairnPackageTests.xctest --testing-library swift-testing \
+        --xunit-output "$report" "$@" </dev/null
     code=$?
     step "result"
     Scripts/summarise-tests.py "$report"
@@ -66,13 +110,10 @@ divided() {
 # processes, which mostly wait: with the lowest priority it takes what they leave of two cores. A
 # process group of its own, to be ended whole.
 fuzz() {
-    mkdir -p .build
     set -m
     nice -n 19 Tests/Fuzzing/run.sh "$1" </dev/null >.build/fuzz.out 2>&1 &
     fuzzing=$!
     set +m
-    trap 'kill -- "-$fuzzing" 2>/dev/null' EXIT
-    trap 'exit 130' INT TERM
 }
 
 # Waits for that, and says what came of it.
@@ -81,7 +122,7 @@ end_fuzzing() {
     step "$1"
     wait "$fuzzing"
     code=$?
-    trap - EXIT
+    fuzzing=
     tail -n 60 .build/fuzz.out
     return "$code"
 }
@@ -95,7 +136,6 @@ if [ -n "${TEST_FILTER:-}" ]; then
     run_tests --filter "$TEST_FILTER"
 else
     # Apart, so that long calculations keep no process waiting for its test.
-    failed=0
     [ -z "${CAIRN_SOAK:-}" ] || fuzz build
     if [[ ${SOAK_PART:-1/1} == 1/* ]]; then
         run_tests --skip SystemTests --skip "$timed" || failed=1
