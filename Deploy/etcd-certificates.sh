@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Issues TLS certificates for an etcd cluster and its clients, from a private authority.
 #
-# usage: Deploy/etcd-certificates.sh FOLDER server|client NAME...
+# usage: Deploy/etcd-certificates.sh FOLDER server|client|revoke NAME...
 # Writes FOLDER/NAME.pem and NAME.key, and ca.pem and ca.key if they are missing. A server's NAME is
 # its DNS name or IPv4 address. Existing certificates are kept: delete one to renew it.
+# `revoke` adds clients' certificates to FOLDER/crl.pem, for etcd's --client-crl-file.
 set -euo pipefail
 umask 077
 authority_days=3650
@@ -11,13 +12,13 @@ leaf_days=730
 
 fail() {
     echo "error: $1" >&2
-    echo "hint: $0 FOLDER server|client NAME..." >&2
+    echo "hint: $0 FOLDER server|client|revoke NAME..." >&2
     exit 2
 }
 [ $# -ge 3 ] || fail "expected a folder, a kind and at least one name"
 folder=$1 kind=$2
 shift 2
-[[ $kind == server || $kind == client ]] || fail "the kind is $kind; expected server or client"
+[[ $kind =~ ^(server|client|revoke)$ ]] || fail "the kind is $kind; expected server, client or revoke"
 for name in "$@"; do
     [[ $name =~ ^[A-Za-z0-9][A-Za-z0-9.-]{0,63}$ && $name != ca ]] ||
         fail "the name is $name; expected up to 64 letters, digits, dots and hyphens, other than ca"
@@ -34,8 +35,27 @@ issue() {
         { echo "$output" >&2; exit 1; }
 }
 
+# Runs `openssl ca` with revoked.txt as its database.
+authority() {
+    openssl ca -config <(printf '[revocations]\ndatabase = revoked.txt\nunique_subject = no\n') \
+        -name revocations -cert ca.pem -keyfile ca.key -md sha256 "$@"
+}
+
+if [ "$kind" = revoke ]; then
+    touch revoked.txt
+    for name in "$@"; do
+        [ -e "$name.pem" ] || fail "$folder/$name.pem does not exist"
+    done
+    for name in "$@"; do
+        serial=$(openssl x509 -in "$name.pem" -noout -serial)
+        grep -q "${serial#serial=}" revoked.txt || authority -revoke "$name.pem"
+    done
+    authority -gencrl -crldays "$authority_days" -out crl.pem
+    exit
+fi
+
 [ -e ca.pem ] || issue ca "$authority_days" \
-    -addext basicConstraints=critical,CA:TRUE -addext keyUsage=critical,keyCertSign
+    -addext basicConstraints=critical,CA:TRUE -addext keyUsage=critical,keyCertSign,cRLSign
 
 for name in "$@"; do
     [ ! -e "$name.pem" ] || continue
