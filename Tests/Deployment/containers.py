@@ -100,6 +100,7 @@ class Container:
     mounts: dict[str, Path]
     # The path and port of each HTTP probe.
     probes: list[tuple[str, int]] = field(default_factory=list)
+    command: list[str] = field(init=False)
     process: subprocess.Popen = field(init=False)
 
     def localise(self, text: str) -> str:
@@ -129,6 +130,7 @@ class Container:
         return self.machine.folder / f"{self.host}.log"
 
     def start(self, command: list[str]) -> None:
+        self.command = command
         # Only PID 1 needs an init process.
         command = command[2:] if command[:2] == ["tini", "--"] else command
         with self.log.open("w") as log:

@@ -162,6 +162,10 @@ def chart(machine: Machine) -> None:
     joiner = start_pod(machine, "joiner", founder.cairn("network", "invite"))
     admit(founder)
     wait_for(joiner, "ordering on etcd")
+    # A pod restarts with the same arguments, the used invitation included.
+    joiner.stop()
+    joiner.start(joiner.command)
+    wait_for(joiner, "ordering on etcd")
     expect_one_ledger([founder, joiner])
     for pod in (founder, joiner):
         assert pod.probes and all(get(pod, path, port=port) for path, port in pod.probes), pod.probes
