@@ -75,7 +75,8 @@ func tests(_ folder: String, _ name: String, _ dependencies: [Target.Dependency]
         swiftSettings: unoptimised)
 }
 
-let unoptimised = strict + [.unsafeFlags(["-Onone"])]
+/// A separate job for the module would expand every `@Test` twice.
+let unoptimised = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 
 /// A folder under Sources/Features.
 struct Feature {
