@@ -3,7 +3,8 @@
 #
 # usage: Deploy/etcd-certificates.sh FOLDER server|client|revoke NAME...
 # Writes FOLDER/NAME.pem and NAME.key, and ca.pem and ca.key if they are missing. A server's NAME is
-# its DNS name or IPv4 address. Existing certificates are kept: delete one to renew it.
+# its DNS name or IPv4 address. Existing certificates are kept. To renew one, rename NAME.pem,
+# for example to NAME-2027.pem: revoking it needs the file.
 # `revoke` adds clients' certificates to FOLDER/crl.pem, for etcd's --client-crl-file.
 set -euo pipefail
 umask 077
