@@ -50,7 +50,9 @@ private struct ShareWakeUp: BlockObserver {
 extension ShareExchange: BackgroundWorker {
     package func run(_ environment: WorkerEnvironment) async {
         await withTaskExecutorPreference(SerialThread("cairn.share")) {
-            await run(environment.partners, mayGive: environment.servesRecords)
+            await run(
+                environment.peers, partners: environment.partners,
+                mayGive: environment.servesRecords)
         }
     }
 }

@@ -8,27 +8,13 @@ import NodeSupport
 import Sharing
 import Synchronization
 
-/// The ways to nodes of members with whom this one shares records: the node that orders, where it
-/// follows one, and those that `--partner` names.
+/// Connections to the nodes that `--partner` names. Sharing finds all others by `PeerNetwork`.
 final class PartnerClients: Sendable {
     let transports: [SharingTransport]
-    /// Those of `--partner` alone.
     private let clients: [PeerClient]
 
-    /// - Parameter leader: the way to the node that orders.
-    init(_ node: CairnNode, leader: PeerClient?, urls: [ServerAddress], hosts: [String]) throws {
+    init(_ node: CairnNode, urls: [ServerAddress], hosts: [String]) throws {
         var transports: [SharingTransport] = []
-        if let leader {
-            transports.append(
-                PartnerClients.transport(leader) {
-                    [peers = node.peers, leader = node.identity.leader] in
-                    let found = try peers.nodes().first { !$0.isRetired && $0.id == leader }
-                    guard let found else {
-                        throw PeerRefusal(.unknownKey, "the ledger has no ordering node")
-                    }
-                    return found
-                })
-        }
         var clients: [PeerClient] = []
         for url in urls {
             let certificates = try PeerWiring.certificates(node.identity, hosts: hosts)
@@ -93,6 +79,6 @@ final class PartnerClients: Sendable {
         }
     }
 
-    /// Closes the connections that are its own.
+    /// Closes all connections.
     func shutdown() async { for client in clients { await client.shutdown() } }
 }

@@ -9,7 +9,7 @@ package struct PartnerOptions: ParsableArguments {
         help: ArgumentHelp(
             """
             The https URL of another member's node to share records with. Repeatable. Needed only \
-            if neither node is the ordering node.
+            on local ordering, if neither node is the ordering node.
             """, valueName: "url"))
     var partner: [String] = []
 

@@ -11,6 +11,7 @@ import LedgerRuntime
 import NodeSupport
 import Ordering
 import RecordStore
+import Replication
 import Synchronization
 import Vault
 
@@ -27,8 +28,16 @@ package final class ShareExchange: Sendable {
     private let orders: Orders
     let relationships: Relationships
     private let receipts: OthersReceipts
-    /// What does not go on, by the number of the work.
-    private let problems = Mutex<[Int: String]>([:])
+    /// What does not go on.
+    private let problems = Mutex<[Job: String]>([:])
+
+    /// The loops that run side by side, in the order in which their problems are reported.
+    private enum Job: Hashable, Comparable {
+        case settling
+        case member(Identifier)
+        case partner(Int)
+        case orders, labels, relationships
+    }
 
     /// How often the others are asked at most, and at least: that bounds how soon a change arrives
     /// that no block told of here.
@@ -39,6 +48,9 @@ package final class ShareExchange: Sendable {
     private static let turn = Duration.seconds(10)
     /// After a failure.
     private static let retryMs = 1_000
+    /// Members asked for directory listings in a second, at most. Listings are passed on, so a
+    /// large network need not ask each member often.
+    private static let listingsPerSecond = 8
 
     init(_ context: NodeContext) throws {
         let (records, identity, clock) = (context.records, context.identity, context.clock)
@@ -77,48 +89,89 @@ package final class ShareExchange: Sendable {
     /// Works in the background until it is cancelled. A node that answers slowly, or never, keeps
     /// neither the others waiting nor what is over.
     ///
-    /// - Parameter mayGive: whether this node knows what may go out; after a restore it has to
-    ///   catch up first.
-    func run(_ peers: [SharingTransport], mayGive: @escaping @Sendable () -> Bool) async {
+    /// - Parameters:
+    ///   - partners: nodes that the operator named, beside those that `peers` knows.
+    ///   - mayGive: whether this node knows what may go out; after a restore it has to catch up
+    ///     first.
+    func run(
+        _ peers: PeerNetwork, partners: [SharingTransport],
+        mayGive: @escaping @Sendable () -> Bool
+    ) async {
         await withTaskGroup(of: Void.self) { group in
-            group.addTask { [self] in await repeating(0) { try await settle() } }
+            group.addTask { [self] in await repeating(.settling) { try await settle() } }
             group.addTask { [self] in
-                await repeating(peers.count + 1) {
-                    try await orders.carry(hasCopies: table.mayHaveCopies)
-                }
+                await repeating(.orders) { try await orders.carry(hasCopies: table.mayHaveCopies) }
             }
+            group.addTask { [self] in await repeating(.labels) { try await access.followLabels() } }
             group.addTask { [self] in
-                await repeating(2 * peers.count + 2) { try await access.followLabels() }
-            }
-            group.addTask { [self] in
-                await repeating(2 * peers.count + 3) {
+                await repeating(.relationships) {
                     // A restored node knows neither all visits nor who objects.
                     if mayGive() { try await relationships.carry() }
                 }
             }
-            for (index, peer) in peers.enumerated() {
+            for (index, partner) in partners.enumerated() {
                 // Nor does what takes its time for another member.
                 group.addTask(executorPreference: SerialThread("cairn.partner")) { [self] in
-                    await repeating(index + 1, isCalled: true) {
-                        try await exchange(with: peer, mayGive: mayGive)
+                    await repeating(.partner(index), isCalled: true) {
+                        try await exchange(with: partner, mayGive: mayGive)
                     }
                 }
                 group.addTask { [self] in
-                    await repeating(peers.count + 2 + index, restMs: ShareExchange.idleMs) {
-                        // Where it fails, nothing that is shared waits.
-                        try? await access.listings.exchange(with: peer)
+                    await repeatListings { try await access.listings.exchange(with: partner) }
+                }
+            }
+            let routes = MemberRoutes(peers, sender.state, own: sender.identity.member)
+            await followMembers(routes, mayGive: mayGive)
+        }
+    }
+
+    /// Exchanges listings with each member from when its address is known, and records from the
+    /// first share with it.
+    private func followMembers(
+        _ routes: MemberRoutes, mayGive: @escaping @Sendable () -> Bool
+    ) async {
+        await withDiscardingTaskGroup { group in
+            var (listing, sharing) = (Set<Identifier>(), Set<Identifier>())
+            while !Task.isCancelled {
+                let calls = table.news.withLock { $0.calls }
+                let members = (try? routes.refresh()) ?? []
+                for member in members where listing.insert(member).inserted {
+                    group.addTask { [self] in
+                        await repeatListings(among: { routes.count }) {
+                            try await routes.reach(member, access.listings.exchange)
+                        }
                     }
+                }
+                for member in members
+                where table.isPartner(member) && sharing.insert(member).inserted {
+                    group.addTask(executorPreference: SerialThread("cairn.partner")) { [self] in
+                        await repeating(.member(member), isCalled: true) {
+                            try await routes.reach(member) {
+                                try await exchange(with: $0, mayGive: mayGive)
+                            }
+                        }
+                    }
+                }
+                await table.news.wait(atMost: .milliseconds(ShareExchange.idleMs)) {
+                    $0.calls == calls
                 }
             }
         }
     }
 
-    /// - Parameters:
-    ///   - restMs: between two turns, at least.
-    ///   - isCalled: whether emergencies do not wait for the next turn.
+    private func repeatListings(among members: () -> Int = { 1 }, _ work: () async throws -> Void)
+        async
+    {
+        while !Task.isCancelled {
+            // Where it fails, nothing that is shared waits.
+            try? await work()
+            try? await Task.sleep(for: .seconds(1 + members() / ShareExchange.listingsPerSecond))
+        }
+    }
+
+    /// - Parameter isCalled: whether emergencies do not wait for the next turn.
     private func repeating(
-        _ number: Int, restMs: Int = ShareExchange.pauseMs, isCalled: Bool = false,
-        _ work: () async throws -> Void
+        _ job: Job, isCalled: Bool = false, _ work: () async throws -> Void
     ) async {
         while !Task.isCancelled {
             let start = ContinuousClock.now
@@ -126,10 +179,10 @@ package final class ShareExchange: Sendable {
             let before = table.news.withLock { $0 }
             var problem: String?
             do { try await work() } catch { problem = ShareExchange.words(error) }
-            problems.withLock { [problem] in $0[number] = problem }
+            problems.withLock { [problem] in $0[job] = problem }
             let isUrgent = isCalled && access.emergencies.isUrgent
             // Where there is much to look through, most of the time is left to others.
-            var pause = max(.milliseconds(restMs), (ContinuousClock.now - start) * 4)
+            var pause = max(.milliseconds(ShareExchange.pauseMs), (ContinuousClock.now - start) * 4)
             // What takes long between nodes is the way, and nothing that comes next waits for that.
             if isCalled { pause = min(pause, .milliseconds(ShareExchange.idleMs)) }
             await table.news.wait(
@@ -176,7 +229,8 @@ package final class ShareExchange: Sendable {
         // Nobody is bothered who shares nothing with this member.
         guard table.hasPartners else { return }
         let peer = try await transport.peer()
-        guard table.isPartner(peer.member) else { return }
+        guard table.isPartner(peer.member), try sender.state.member(peer.member)?.isStruck != true
+        else { return }
         // What cannot be taken keeps nothing back that this member gives, or its patients forbid.
         var problem: (any Error)?
         do { try await fetch(from: peer, transport) } catch { problem = error }

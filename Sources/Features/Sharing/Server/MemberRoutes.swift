@@ -1,0 +1,94 @@
+import Contracts
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Replication
+import Synchronization
+
+/// Reaches other members at the addresses that are known at the moment.
+///
+/// Of a member's nodes only the primary shares. It is found by trying them, beginning with the one
+/// that answered last.
+final class MemberRoutes: Sendable {
+    private let peers: PeerNetwork
+    private let state: LedgerState
+    private let own: Identifier
+    private let known = Mutex(Known())
+
+    private struct Known {
+        var nodes: [Identifier: [Identifier]] = [:]
+        var answered: [Identifier: Identifier] = [:]
+    }
+
+    /// A failure this quick may be an idle connection that the other side has just closed.
+    private static let retryWithin = Duration.milliseconds(500)
+
+    init(_ peers: PeerNetwork, _ state: LedgerState, own member: Identifier) {
+        (self.peers, self.state, own) = (peers, state, member)
+    }
+
+    /// How many members have an address.
+    var count: Int { known.withLock { $0.nodes.count } }
+
+    /// Looks up the addresses anew, and gives the members that have one.
+    func refresh() throws -> [Identifier] {
+        var nodes: [Identifier: [Identifier]] = [:]
+        for node in peers.nodes() {
+            guard let member = try PeerDirectory(state: state).node(node)?.member, member != own
+            else { continue }
+            nodes[member, default: []].append(node)
+        }
+        known.withLock { [nodes] in $0.nodes = nodes }
+        return Array(nodes.keys)
+    }
+
+    /// Runs `work` with one node of a member after another, until it succeeds. Does nothing once
+    /// that member or this one has been removed.
+    ///
+    /// - Throws: the first failure, if all nodes fail.
+    func reach(_ member: Identifier, _ work: (SharingTransport) async throws -> Void) async throws {
+        let nodes = known.withLock { known in
+            let (nodes, last) = (known.nodes[member] ?? [], known.answered[member])
+            return nodes.filter { $0 == last } + nodes.filter { $0 != last }
+        }
+        var failure: (any Error)?
+        for node in nodes where try !Task.isCancelled && takesPart(member) {
+            do {
+                try await work(transport(node))
+                return known.withLock { $0.answered[member] = node }
+            } catch {
+                failure = failure ?? error
+            }
+        }
+        if let failure, try takesPart(member) { throw failure }
+    }
+
+    private func takesPart(_ member: Identifier) throws -> Bool {
+        try [member, own].allSatisfy { try state.member($0)?.isStruck != true }
+    }
+
+    private func transport(_ node: Identifier) -> SharingTransport {
+        SharingTransport(
+            peer: { [state] in
+                guard let found = try PeerDirectory(state: state).node(node) else {
+                    throw NodeError(.notFound, "the ledger does not know node \(node)")
+                }
+                return found
+            },
+            fetch: { try await self.post($0, to: node, "/peer/v1/shares") },
+            hand: { try await self.post($0, to: node, "/peer/v1/copies") },
+            list: { try await self.post($0, to: node, "/peer/v1/directory") })
+    }
+
+    /// Every message may arrive twice.
+    private func post(_ body: [UInt8], to node: Identifier, _ path: String) async throws -> [UInt8]
+    {
+        let (start, limit) = (ContinuousClock.now, ShareSender.messageBytesMax)
+        do {
+            return try await peers.post(node, path, body, answerBytesMax: limit)
+        } catch is NodeError where ContinuousClock.now < start + MemberRoutes.retryWithin {
+            return try await peers.post(node, path, body, answerBytesMax: limit)
+        }
+    }
+}
