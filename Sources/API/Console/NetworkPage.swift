@@ -1,4 +1,5 @@
 import ConsoleKit
+import Contracts
 import FHIR
 import FeatureKit
 import HTTPKit
@@ -18,6 +19,7 @@ extension Handlers {
         let head = try node.head()
         let directory = node.reader.directory
         let cosigners = head.checkpoint.cosigners(try directory.members())
+        let required = try Consensus.quorum(node.engine.state.overlay).required(of: cosigners.count)
         let nodes = try directory.nodes()
         let newest = try newestBlocks(to: head.header.height)
         let behind = try node.finality.blocksBehind()
@@ -29,7 +31,7 @@ extension Handlers {
             page.html { html in
                 html.element("h1", body.name)
                 html.element("p", [("class", "lead"), ("data-live", "sentence")]) { html in
-                    html.text(NetworkPage.sentence(head, cosigners))
+                    html.text(NetworkPage.sentence(head, cosigners, required: required))
                 }
                 if let status = node.follower?.status {
                     html.element(
@@ -39,9 +41,9 @@ extension Handlers {
                             status, waits: node.engine.isWaitingForSpace,
                             halted: node.engine.halted))
                 }
+                for section in sections { section(&html) }
                 NetworkPage.members(
                     &html, cosigners, nodes, own: node.identity.node, behind: behind)
-                for section in sections { section(&html) }
                 NetworkPage.blocks(&html, newest)
                 NetworkPage.storage(&html, storage)
                 NetworkPage.facts(
@@ -77,11 +79,11 @@ enum NetworkPage {
     /// As many as the page's script keeps.
     static let blocksShown: UInt64 = 12
 
-    static func sentence(_ head: ChannelHead, _ cosigners: [Cosigner]) -> String {
+    static func sentence(_ head: ChannelHead, _ cosigners: [Cosigner], required: Int) -> String {
         let signed = cosigners.count { $0.atSeconds != nil }
         let all = cosigners.count
         let state =
-            signed * 2 > all
+            signed >= required
             ? "It is final: \(signed) of \(all) \(all == 1 ? "member" : "members") signed it."
             : "It is not final yet: \(signed) of \(all) members signed it."
         return "The ledger is at block \(head.header.height). \(state)"
@@ -200,14 +202,15 @@ enum NetworkPage {
                                 "td", [("class", "figures")],
                                 counted.map { "\($0.fragments)" } ?? "–")
                             html.element(
-                                "td", [("class", "figures")], counted.map { size($0.bytes) } ?? "–")
+                                "td", [("class", "figures")],
+                                counted.map { ByteSize.text($0.bytes) } ?? "–")
                         }
                     }
                 }
             }
             scrub(&html, storage.scrub)
             if let free = storage.freeBytes {
-                html.element("p", [("class", "quiet")], "\(size(free)) free on this disk.")
+                html.element("p", [("class", "quiet")], "\(ByteSize.text(free)) free on this disk.")
             }
         }
     }
@@ -272,19 +275,5 @@ enum NetworkPage {
                 for name in names { html.element("th", [("scope", "col")], name) }
             }
         }
-    }
-
-    /// Bytes as people read them.
-    static func size(_ bytes: UInt64) -> String {
-        let units = ["bytes", "kB", "MB", "GB", "TB"]
-        var value = Double(bytes)
-        var unit = 0
-        while value >= 1_000, unit < units.count - 1 {
-            value /= 1_000
-            unit += 1
-        }
-        let rounded = value >= 10 || unit == 0 ? value.rounded() : (value * 10).rounded() / 10
-        let text = rounded == rounded.rounded() ? "\(Int(rounded))" : "\(rounded)"
-        return "\(text) \(units[unit])"
     }
 }

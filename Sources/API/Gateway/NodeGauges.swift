@@ -1,6 +1,6 @@
+import Contracts
+import EtcdOrdering
 import FeatureKit
-import FoundationEssentials
-import Glibc
 import HTTPKit
 import Identity
 import LedgerCore
@@ -24,6 +24,7 @@ enum NodeGauges {
                     Double(header.logSize) + 1)
             }
             follower(registry, node, nowMs: clock())
+            ordering(registry, node)
             cosigners(registry, node)
             outside(registry, node)
             for hold in node.holds {
@@ -45,7 +46,7 @@ enum NodeGauges {
             registry.gauge("cairn_request_nonces_remembered").set(
                 Double(authenticator.replays.count))
             registry.gauge("cairn_tokens_cached").set(Double(authenticator.tokens.cachedCount))
-            if let bytes = residentBytes() {
+            if let bytes = ProcessMemory.residentBytes {
                 registry.gauge("process_resident_memory_bytes").set(Double(bytes))
             }
         }
@@ -66,6 +67,21 @@ enum NodeGauges {
         registry.gauge("cairn_follower_seconds_behind").set(Double(ms) / 1_000)
         registry.gauge("cairn_follower_silence_seconds").set(
             Double(nowMs - min(status.heardMs, nowMs)) / 1_000)
+    }
+
+    /// Whether the ledger goes on and becomes final; etcd's figures only where etcd orders.
+    private static func ordering(_ registry: PrometheusRegistry, _ node: CairnNode) {
+        let head = node.engine.head.tip.height
+        registry.gauge("cairn_ledger_halted").set(node.engine.halted == nil ? 0 : 1.0)
+        let final = try? node.finality.final().flatMap {
+            try node.reader.height(sealedBySize: $0.size)
+        }
+        registry.gauge("cairn_finality_blocks_behind").set(Double(head - min(final ?? 0, head)))
+        guard let etcd = node.consortium.status else { return }
+        registry.gauge("cairn_etcd_connected").set(etcd.isConnected ? 1.0 : 0)
+        registry.gauge("cairn_etcd_recovering").set(etcd.isRecovering ? 1.0 : 0)
+        registry.gauge("cairn_etcd_blocks_behind").set(Double(max(etcd.height ?? 0, head) - head))
+        registry.gauge("cairn_etcd_clock_offset_seconds").set(Double(etcd.clockOffsetMs) / 1_000)
     }
 
     /// How each place that keeps fragments has answered since the start.
@@ -115,15 +131,5 @@ enum NodeGauges {
         registry.gauge("cairn_timestamp_pending_seconds").set(Double(status.pendingMs) / 1_000)
         registry.gauge("cairn_timestamp_late").set(status.isLate ? 1.0 : 0)
         registry.gauge("cairn_timestamp_failures").set(Double(status.failures))
-    }
-
-    /// The second number of /proc/self/statm, in pages.
-    static func residentBytes() -> Int? {
-        guard let data = FileManager.default.contents(atPath: "/proc/self/statm") else {
-            return nil
-        }
-        let parts = String(decoding: data, as: UTF8.self).split(separator: " ")
-        guard parts.count > 1, let pages = Int(parts[1]) else { return nil }
-        return pages * sysconf(Int32(_SC_PAGESIZE))
     }
 }

@@ -1,0 +1,59 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+
+/// `cairn network status`
+struct NetworkStatusCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "status",
+        abstract: "Show ordering health, and each node's lag, CPU, memory and storage.",
+        discussion: """
+            Nodes report their own figures every few seconds. A node is silent if the one you ask \
+            has had no report from it for ten seconds. CPU is in percent of one core.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn network status
+                          cairn network status --json
+                        """))
+
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        let body = try await server.withClient { client, _ in
+            try await client.send(ClientRequest(.get, "/api/v1/network/status")).body
+        }
+        let report = try JSONDocument(parsing: body).root
+        guard !output.json else { return Output.json(body) }
+        for name in ["ordering", "finality"] {
+            guard let part = report[name] else { continue }
+            Output.line(part.text("summary"))
+            for problem in part.list("problems") { Output.line("  \(problem.string ?? "")") }
+        }
+        let heading = [
+            "member", "node", "state", "release", "height", "lag", "cpu", "memory", "used", "free",
+        ]
+        let rows = report.list("nodes").map(NetworkStatusCommand.row)
+        ([""] + TextTable.lines([heading] + rows, figuresFrom: 4)).forEach(Output.line)
+    }
+
+    private static func row(_ node: JSONView) -> [String] {
+        let state = node.text("state")
+        let age = node.figure("ageSeconds").flatMap { state == "silent" ? " for \($0) s" : nil }
+        // A silent node's CPU and memory are no longer true; its ledger and disk probably are.
+        let (last, live) = (node["status"], state == "silent" ? nil : node["status"])
+        let figures = [
+            last?.text("release"), last?.text("height"), last?.text("blocksBehind"),
+            live.map { $0.text("cpuPercent") + "%" }, live?.size("memoryBytes"),
+            last?.size("storageUsedBytes"), last?.size("storageFreeBytes"),
+        ]
+        return [node.text("name"), String(node.text("node").prefix(8)), state + (age ?? "")]
+            + figures.map { $0 ?? "-" }
+    }
+}

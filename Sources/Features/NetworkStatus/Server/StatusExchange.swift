@@ -1,0 +1,117 @@
+import CLIKit
+import Contracts
+import EtcdOrdering
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Ordering
+import RecordStore
+import Replication
+import Synchronization
+
+/// Swaps statuses with every node whose address is known. Those relay the statuses of the others,
+/// which on `local` ordering is how followers learn of each other.
+final class StatusExchange: Sendable {
+    private let engine: LedgerEngine
+    private let directory: PeerDirectory
+    private let meter: ResourceMeter
+    private let shared = Mutex(StatusTable())
+
+    private static let interval = Duration.seconds(3)
+    /// A node that hangs delays the next round by so much at most, well short of the silence.
+    private static let timeout = Duration.seconds(4)
+
+    init(_ context: NodeContext) {
+        engine = context.records.committer.engine
+        directory = PeerDirectory(state: engine.state)
+        meter = ResourceMeter(context.configuration.directory)
+    }
+
+    var table: StatusTable { shared.withLock { $0 } }
+
+    /// This node's status. It lags by what etcd, or the ordering node when last heard, has more.
+    func own(_ consortium: Consortium) -> NodeStatus {
+        let height = engine.head.tip.height
+        let leader = engine.keys.identity.leader
+        let newest =
+            consortium.status.map { $0.height ?? 0 }
+            ?? leader.flatMap { table.entries[$0]?.status.height } ?? 0
+        return meter.status(
+            height: height, blocksBehind: min(newest - min(height, newest), NodeStatus.numberMax),
+            release: Installation.release)
+    }
+
+    /// The nodes that are not retired and whose member takes part, this one included.
+    func nodesInService() throws -> [PeerDirectory.Node] {
+        try directory.nodes().filter {
+            try !$0.isRetired && engine.state.member($0.member)?.isStruck == false
+        }
+    }
+
+    /// How many other nodes in service have sent no status lately.
+    func silentCount() throws -> Int {
+        let (table, now) = (table, ContinuousClock.now)
+        return try nodesInService().count { $0.id != engine.node && table.isSilent($0.id, at: now) }
+    }
+
+    /// Takes a peer's status, and answers with this node's.
+    func answer(_ request: [UInt8], from node: Identifier, _ consortium: Consortium) throws
+        -> [UInt8]
+    {
+        let (message, height) = (try StatusMessage(bytes: request), engine.head.tip.height)
+        let relayed = shared.withLock { table in
+            table.take(message, from: node, height: height, at: .now)
+            return table.relay(message.wanted, at: .now)
+        }
+        return try StatusMessage(status: own(consortium), relayed: relayed).bytes
+    }
+
+    private func exchange(_ consortium: Consortium) async throws {
+        let (peers, known) = (consortium.peers, consortium.peers.nodes())
+        var others = Set(try nodesInService().map(\.id))
+        // A node that is out of service would only be refused.
+        guard others.remove(engine.node) != nil else { return }
+        let (table, now) = (table, ContinuousClock.now)
+        let wanted = Set(
+            others.subtracting(known).filter { !table.isHeardDirectly($0, at: now) }.sorted()
+                .prefix(StatusMessage.nodesMax))
+        let request = try StatusMessage(status: own(consortium), wanted: wanted.map { "\($0)" })
+            .bytes
+        await withDiscardingTaskGroup { group in
+            for node in known {
+                group.addTask { [self] in
+                    let height = engine.head.tip.height
+                    let answer = try? await withTimeout(StatusExchange.timeout) {
+                        try await peers.post(
+                            node, "/peer/v1/status", request, answerBytesMax: StatusMessage.bytesMax
+                        )
+                    }
+                    guard let answer, let message = try? StatusMessage(bytes: answer) else {
+                        return
+                    }
+                    shared.withLock {
+                        $0.take(message, from: node, wanted: wanted, height: height, at: .now)
+                    }
+                }
+            }
+        }
+    }
+}
+
+extension StatusExchange: BackgroundWorker {
+    func run(_ environment: WorkerEnvironment) async {
+        await withDiscardingTaskGroup { group in
+            group.addTask(executorPreference: SerialThread("cairn.measure")) { [meter] in
+                await meter.measureStorage()
+            }
+            while !Task.isCancelled {
+                let next = ContinuousClock.now + StatusExchange.interval
+                meter.sampleCPU()
+                // What fails shows as a silent node.
+                try? await exchange(environment.consortium)
+                try? await Task.sleep(until: next)
+            }
+        }
+    }
+}
