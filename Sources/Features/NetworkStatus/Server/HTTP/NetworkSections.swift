@@ -117,11 +117,12 @@ private enum NetworkSections {
         html.element("span", isGood ? [] : [("class", "bad")], " " + words)
     }
 
+    /// A no-break space keeps the unit with its number.
     private static func span(_ seconds: UInt64) -> String {
         switch seconds {
-        case ..<120: "\(seconds) s"
-        case ..<7_200: "\(seconds / 60) min"
-        default: "\(seconds / 3_600) h"
+        case ..<120: "\(seconds)\u{a0}s"
+        case ..<7_200: "\(seconds / 60)\u{a0}min"
+        default: "\(seconds / 3_600)\u{a0}h"
         }
     }
 }
