@@ -11,7 +11,7 @@ package enum PageSlot: Sendable {
     /// On the page of a patient whom the caller may not see, or who does not exist. What stands
     /// there must be the same in both cases.
     case refusedPatient(id: String)
-    /// On the page of the network, below its members.
+    /// On the page of the network, above its members.
     case network
 }
 
