@@ -130,6 +130,7 @@ let features = [
     Feature("Directory", [.tests]),
     Feature("Erasure", [.tests]),
     Feature("FHIROperations", uses: ["FHIRPath"]),
+    Feature("NetworkStatus", [.tests]),
     Feature("Reindexing"),
     Feature("Releases", [.contract, .assets, .tests]),
     Feature("Terminology"),

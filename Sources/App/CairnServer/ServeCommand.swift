@@ -176,8 +176,7 @@ package struct ServeCommand: AsyncParsableCommand {
             onReady: { ready.port($0) })
         let listener = try peers.server(node, logger)
         let client = try LeaderClients(node, hosts: peers.hosts)
-        let partners = try PartnerClients(
-            node, leader: client?.known, urls: urls, hosts: peers.hosts)
+        let partners = try PartnerClients(node, urls: urls, hosts: peers.hosts)
         let service = NodeService(
             node: node, client: client, partners: partners,
             peers: try PeerClients(node, listening: peers), outside: outside, logger: logger)

@@ -9,6 +9,7 @@ import FHIROperations
 package import FeatureKit
 import KeyEscrow
 package import LedgerRuntime
+import NetworkStatus
 package import NodeSupport
 import Notifications
 import Reindexing
@@ -32,6 +33,7 @@ package enum StandardFeatures {
         NotificationsFeature.self,
         AuditReportsFeature.self,
         FHIROperationsFeature.self,
+        NetworkStatusFeature.self,
         TerminologyFeature.self,
         BulkExportFeature.self,
     ]

@@ -65,6 +65,8 @@ import Testing
         ("GET /api/v1/erasures/{id}", "h"),
         ("GET /api/v1/erasures/{id}/certificate", "h"),
         ("GET /api/v1/erasures/{id}/absence", "*"),
+        ("GET /api/v1/network/status", "au"),
+        ("GET /api/v1/network/usage", "au"),
         ("GET /api/v1/storage", "au"),
         ("POST /api/v1/storage/scrub", "a"),
         ("GET /api/v1/storage/places", "aopc"),

@@ -202,7 +202,7 @@ struct Question: Sendable {
         "closeSession", "logInChallenge", "logInByPasskey", "leaveToSignIn", "returnFromSignIn",
         "smartConfiguration", "fhirSmartConfiguration", "openIDConfiguration", "signingKeys",
         "authorize", "applicationToken", "introspect", "revoke", "applications", "endApplication",
-        "authorizeForm", "storage", "scrub", "reindexStatus",
+        "authorizeForm", "storage", "scrub", "reindexStatus", "networkStatus", "networkUsage",
         // What the ledger shows every member: docs/design/threat-model.md, "What the metadata
         // says".
         "genesis", "head", "contracts", "proposals", "proposal", "submit", "transaction", "blocks",

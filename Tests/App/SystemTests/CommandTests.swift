@@ -34,7 +34,7 @@ struct CommandTests {
         ["vault", "provider", "drain"], ["vault", "provider", "remove"], ["vault", "rebuild"],
         ["seal"], ["open"], ["fhirpath"], ["wallet", "card"], ["wallet", "print"],
         ["wallet", "restore"],
-        ["network", "keys"], ["hand-over"],
+        ["network", "status"], ["network", "usage"], ["hand-over"],
         ["hand-over", "accept"], ["access-log", "report"],
         ["client"], ["client", "add"], ["client", "list"], ["client", "remove"],
         ["release"], ["release", "ask"], ["release", "list"], ["release", "fetch"],

@@ -24,6 +24,7 @@ struct NetworkCommand: ParsableCommand {
                       cairn network approve 9ac1…
                     """),
         subcommands: [
+            NetworkStatusCommand.self, NetworkUsageCommand.self,
             NetworkInviteCommand.self, NetworkRequestsCommand.self, NetworkAdmitCommand.self,
             NetworkContractsCommand.self, NetworkActivateCommand.self, NetworkCancelCommand.self,
             NetworkPauseCommand.self, NetworkResumeCommand.self, NetworkProposalsCommand.self,

@@ -28,7 +28,7 @@ function block(data) {
 
 function checkpoint(data) {
   const signed = data.members.filter((member) => member.atMs);
-  const isFinal = signed.length * 2 > data.members.length;
+  const isFinal = signed.length >= data.required;
   Object.assign(live, { size: data.size, root: data.root, members: data.members });
   const count = `${signed.length} of ${data.members.length} signed`;
   set(all("signers"), `· ${count}`);

@@ -1,3 +1,4 @@
+import Contracts
 import FHIR
 import FeatureKit
 import HTTPKit
@@ -133,6 +134,9 @@ struct LiveFollower: Sendable {
         writer.key("size")
         writer.integer(Int(clamping: checkpoint.size))
         writer.member("root", "\(checkpoint.root)")
+        let quorum = try Consensus.quorum(node.engine.state.overlay)
+        writer.key("required")
+        writer.integer(quorum.required(of: cosigners.count))
         writer.key("members")
         writer.beginArray()
         for cosigner in cosigners {

@@ -88,7 +88,7 @@ struct OrderingHealth: Encodable, Sendable {
             summary = "This node has halted. It serves reads but refuses writes."
         } else if status?.isRecovering == true {
             state = .recovering
-            summary = "etcd contradicted the ledger. Writes resume once all members agree."
+            summary = "etcd contradicted the ledger. Writes resume once all nodes agree."
         } else if refusal != nil || follows?.isConnected == false {
             state = .unavailable
             summary = "Ordering by \(orderer) is unavailable here. Reads work; writes are refused."

@@ -46,8 +46,12 @@ final class MemberRoutes: Sendable {
     /// Runs `work` with one node of a member after another, until it succeeds. Does nothing once
     /// that member or this one has been removed.
     ///
+    /// - Parameter needsPrimary: whether only the primary succeeds, which is then tried first.
     /// - Throws: the first failure, if all nodes fail.
-    func reach(_ member: Identifier, _ work: (SharingTransport) async throws -> Void) async throws {
+    func reach(
+        _ member: Identifier, needsPrimary: Bool = true,
+        _ work: (SharingTransport) async throws -> Void
+    ) async throws {
         let nodes = known.withLock { known in
             let (nodes, last) = (known.nodes[member] ?? [], known.answered[member])
             return nodes.filter { $0 == last } + nodes.filter { $0 != last }
@@ -56,7 +60,7 @@ final class MemberRoutes: Sendable {
         for node in nodes where try !Task.isCancelled && takesPart(member) {
             do {
                 try await work(transport(node))
-                return known.withLock { $0.answered[member] = node }
+                return known.withLock { if needsPrimary { $0.answered[member] = node } }
             } catch {
                 failure = failure ?? error
             }

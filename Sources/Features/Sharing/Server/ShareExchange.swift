@@ -138,7 +138,8 @@ package final class ShareExchange: Sendable {
                 for member in members where listing.insert(member).inserted {
                     group.addTask { [self] in
                         await repeatListings(among: { routes.count }) {
-                            try await routes.reach(member, access.listings.exchange)
+                            try await routes.reach(
+                                member, needsPrimary: false, access.listings.exchange)
                         }
                     }
                 }
