@@ -19,6 +19,11 @@ package struct BenchCommand: AsyncParsableCommand {
               submit  transactions per second over HTTP, each a P-256 signed, encrypted 256-byte \
             record acknowledged with a receipt: in batches of 500, or with --single one per \
             request on 256 connections. The bound is P-256 verification alone, on all cores.
+              consortium
+                      final transactions per second of three members and three etcd processes, \
+            each transaction as in submit. Also the latency at half load, the rate with the \
+            founder killed, and CPU time and bytes per transaction. The bound is three members on \
+            local ordering. Needs etcd, and runs five loads of --seconds each.
               read    resources read per second over HTTP with a token on 64 connections, and the \
             cost of their audit events (alternating runs with and without). --ledger reads \
             transactions by id, and their proofs. The bound is /livez on 64 connections.
@@ -62,11 +67,12 @@ package struct BenchCommand: AsyncParsableCommand {
                           cairn bench ledger
                           cairn bench load --seconds 20 --json
                           cairn bench submit --single
+                          cairn bench consortium --seconds 3
                         """))
 
     /// What can be measured.
     enum Name: String, ExpressibleByArgument, CaseIterable {
-        case ledger, catchup, load, submit, read
+        case ledger, catchup, load, submit, consortium, read
         case vaultPut = "vault-put"
         case vaultGet = "vault-get"
         case vaultRepair = "vault-repair"
@@ -80,13 +86,16 @@ package struct BenchCommand: AsyncParsableCommand {
 
     @Argument(
         help: """
-            ledger, catchup, load, submit, read, vault-put, vault-get, vault-repair, file, \
-            vault-small, vault-share, vault-erase, receipts, decision or timing.
+            ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
+            file, vault-small, vault-share, vault-erase, receipts, decision or timing.
             """)
     var name: Name
 
     @Flag(help: "With submit: send one transaction per request.")
     var single = false
+
+    @Option(help: "With consortium: transactions per request.")
+    var batch = ConsortiumBench.batchUsual
 
     @Flag(help: "With read: read ledger transactions instead of resources.")
     var ledger = false
@@ -114,6 +123,12 @@ package struct BenchCommand: AsyncParsableCommand {
         }
         guard !single || name == .submit else {
             throw ValidationError("--single only applies to submit")
+        }
+        guard name == .consortium || batch == ConsortiumBench.batchUsual else {
+            throw ValidationError("--batch only applies to consortium")
+        }
+        guard (1...ConsortiumBench.batchMax).contains(batch) else {
+            throw ValidationError("--batch must be from 1 to \(ConsortiumBench.batchMax)")
         }
         guard !ledger || name == .read else {
             throw ValidationError("--ledger only applies to read")
@@ -147,6 +162,8 @@ package struct BenchCommand: AsyncParsableCommand {
             case .load: try await LoadBench.run(seconds: seconds, folder: folder)
             case .submit:
                 try await SubmitBench.run(seconds: seconds, single: single, folder: folder)
+            case .consortium:
+                try await ConsortiumBench(seconds: seconds, batch: batch).run(folder: folder)
             case .read:
                 try await ReadBench.run(seconds: seconds, ofLedger: ledger, folder: folder)
             case .vaultPut: try await VaultBench.put(seconds: seconds, folder: folder)
@@ -184,6 +201,8 @@ struct BenchResult: Sendable {
     let seconds: Double
     /// Further figures of this measurement.
     var details: [Detail] = []
+    /// What a person reads, if not the usual lines.
+    var text: [String]?
 
     struct Detail: Sendable {
         let name: String
@@ -195,7 +214,8 @@ struct BenchResult: Sendable {
     var ratio: Double { bound > 0 ? value / bound : 0 }
 
     var lines: [String] {
-        [
+        if let text { return text }
+        return [
             "\(name): \(BenchResult.round(value, 0)) \(unit), \(sample) in "
                 + "\(BenchResult.round(seconds, 1)) s",
             "bound: \(BenchResult.round(bound, 0)) \(unit) (\(boundName)); "

@@ -26,7 +26,7 @@ enum FileBench {
                 try await get(answer.header("location") ?? "", client)
                 up.add(sent - start)
                 down.add(ContinuousClock.now - sent)
-                kilobytes = max(kilobytes, try server.residentKilobytes())
+                kilobytes = max(kilobytes, server.residentKilobytes())
             }
             return (up, down, kilobytes)
         }

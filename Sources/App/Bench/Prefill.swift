@@ -61,11 +61,12 @@ enum Prefill {
                 value: ready.inSeconds * 1_000, unit: "ms"),
             .init(
                 name: "memory_mb", words: "resident memory after startup:",
-                value: Double(try server.residentKilobytes()) / 1_024, unit: "MB"),
+                value: Double(server.residentKilobytes()) / 1_024, unit: "MB"),
         ]
     }
 
-    private static func bytes(below path: String) -> Int {
+    /// The size of the files in a folder and below it.
+    static func bytes(below path: String) -> Int {
         let files = FileManager.default.enumerator(atPath: path)
         var sum = 0
         while files?.nextObject() != nil {

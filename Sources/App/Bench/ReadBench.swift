@@ -33,9 +33,9 @@ enum ReadBench {
         // Before the reads and after them: the machine may be busier in one half.
         let part = Duration.seconds(max(1, seconds / 4))
         let before = try await get(["/livez"], for: part, requests)
-        let begun = try server.processorSeconds()
+        let begun = server.processorSeconds()
         let read = try await get(targets, for: .seconds(seconds), requests)
-        let used = (try server.processorSeconds() - begun) * 1e6 / Double(max(1, read.done))
+        let used = (server.processorSeconds() - begun) * 1e6 / Double(max(1, read.done))
         var details = [BenchResult.Detail]()
         if ofLedger {
             let proofs = try await get(

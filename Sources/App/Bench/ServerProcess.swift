@@ -47,22 +47,13 @@ final class ServerProcess {
     }
 
     /// Its resident memory now.
-    func residentKilobytes() throws -> Int {
-        let status = try String(
-            contentsOfFile: "/proc/\(process.processIdentifier)/status", encoding: .utf8)
-        let line = status.split(separator: "\n").first { $0.hasPrefix("VmRSS:") }
-        return line?.split(separator: " ").compactMap { Int($0) }.first ?? 0
+    func residentKilobytes() -> Int {
+        ProcessUsage.residentKilobytes(Int(process.processIdentifier))
     }
 
     /// Processor time that it has used.
-    func processorSeconds() throws -> Double {
-        let path = "/proc/\(process.processIdentifier)/stat"
-        // Behind the name, which may have spaces: proc(5) has the fields.
-        let fields =
-            try String(contentsOfFile: path, encoding: .utf8)
-            .split(separator: ")").last?.split(separator: " ").map(String.init) ?? []
-        let ticks = fields.count > 12 ? fields[11...12].compactMap(Double.init).reduce(0, +) : 0
-        return ticks / Double(sysconf(Int32(_SC_CLK_TCK)))
+    func processorSeconds() -> Double {
+        ProcessUsage.processorSeconds(Int(process.processIdentifier))
     }
 
     /// Stops it and waits.

@@ -48,7 +48,7 @@ enum SubmitBench {
             sample: measured.done, seconds: measured.seconds)
     }
 
-    private static func addKey(
+    static func addKey(
         _ key: SigningKey, of wallet: Wallet, _ client: CairnHTTPClient
     ) async throws {
         var command = WirePeopleCommand()

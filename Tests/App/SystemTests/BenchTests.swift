@@ -17,6 +17,12 @@ import Testing
             "cpu_us", "half_p50_ms", "half_p99_ms", "late_rate", "late_ratio", "disk_bytes",
             "chain_bytes", "inclusion_bytes", "start_ms", "memory_mb",
         ],
+        ["consortium"]: [
+            "batch", "half_rate", "half_p50_ms", "half_p99_ms", "killed_rate", "killed_ratio",
+            "missed", "memory_mb", "local_cpu_us", "node_cpu_us", "own_cpu_us", "other_cpu_us",
+            "etcd_cpu_us", "client_cpu_us", "ledger_bytes", "chain_bytes", "vault_bytes",
+            "node_written_bytes", "etcd_written_bytes",
+        ],
         ["read", "--ledger"]: ["proofs"],
         ["file"]: ["get", "server_mb"],
         ["vault-get"]: ["degraded", "degraded_ratio"],
@@ -60,8 +66,14 @@ import Testing
         }
     }
 
+    @Test(.enabled(if: DemoTests.runsEtcd, "etcd is not installed"))
+    func consortiumGivesAFigureAndItsBound() async throws {
+        try await everyNameGivesAFigureAndItsBound(["consortium"])
+    }
+
     @Test(arguments: [
         ["submit", "--seconds", "121"], ["read", "--single"], ["load", "--ledger"], ["lode"],
+        ["consortium", "--batch", "0"], ["submit", "--batch", "5"],
     ])
     func wrongUsageIsSaid(_ arguments: [String]) async throws {
         let result = try await CairnBinary.run(["bench"] + arguments)

@@ -1,0 +1,155 @@
+import CLIKit
+import LocalEtcd
+import NodeSupport
+
+/// Three members on three etcd processes, beside three members on `local` ordering.
+///
+/// A transaction creates one encrypted 256-byte record at the member that receives it, carries its
+/// author's P-256 signature, and counts once a final checkpoint covers it.
+struct ConsortiumBench {
+    /// The length of each load.
+    let seconds: Int
+    /// Transactions in a request.
+    let batch: Int
+
+    /// Spreads the cost of a request, yet takes a node only some ten milliseconds.
+    static let batchUsual = 50
+    /// What a node takes in one request is more; this keeps several under way.
+    static let batchMax = 1_000
+    /// Opens connections and fills caches, and tells how many transactions to sign.
+    private static let warmUpCount = 6_000
+    /// A warm network is faster, and one member may take more than its share.
+    private static let headroom = 2.5
+
+    func run(folder: BenchFolder) async throws -> BenchResult {
+        do {
+            // First, so that a machine without etcd is told at once.
+            let etcd = try LocalEtcd(folder: folder.path + "/etcd")
+            defer { etcd.stop() }
+            let local = try await BenchNetwork.with(folder: folder.path + "/local", etcd: nil) {
+                try await saturate($0.members, count: try await warmUp($0), etcd: nil)
+            }
+            try await etcd.start()
+            return try await BenchNetwork.with(folder: folder.path + "/members", etcd: etcd) {
+                try await measure($0, etcd, beside: local, folder: folder)
+            }
+        } catch let error as LocalProcessError {
+            throw CommandFailure(.server, "cannot-start", error.message, hint: error.hint)
+        }
+    }
+
+    private func measure(
+        _ network: BenchNetwork, _ etcd: LocalEtcd, beside local: Load, folder: BenchFolder
+    ) async throws -> BenchResult {
+        let members = network.members
+        let full = try await saturate(members, count: try await warmUp(network), etcd: etcd)
+        let half = try checked(
+            await FinalLoad(members: members, batch: batch)
+                .pace(perSecond: full.rate / 2, seconds: seconds))
+        let count = Int(full.rate * Double(seconds) * Self.headroom)
+        // Only the last member receives requests, so the others show what replication alone costs.
+        let apart = try await saturate(members, to: members.suffix(1), count: count / 2, etcd: etcd)
+        let memory = members.map { ProcessUsage.residentKilobytes($0.process.id) }.max() ?? 0
+        let killed = try checked(
+            await FinalLoad(members: Array(members.dropFirst()), batch: batch)
+                .saturate(seconds: seconds, count: count) { members[0].process.kill() })
+        let missed = [local.outcome, full.outcome, half, apart.outcome, killed].map(\.missed)
+        var result = BenchResult(
+            name: "consortium", value: full.rate, unit: "transactions/s", bound: local.rate,
+            boundName: "three members on local ordering",
+            p50Ms: full.outcome.final.latencies.percentile(0.5),
+            p99Ms: full.outcome.final.latencies.percentile(0.99),
+            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
+            sample: full.outcome.final.done, seconds: full.outcome.final.seconds)
+        let report = ConsortiumReport(
+            batch: batch, local: local, full: full, half: half.final, apart: apart,
+            killed: killed.final, missed: missed.reduce(0, +), memoryKilobytes: memory)
+        result.details = report.details
+        result.text = report.lines
+        return result
+    }
+
+    /// - Returns: How many transactions a full load needs at most.
+    private func warmUp(_ network: BenchNetwork) async throws -> Int {
+        let outcome = try checked(
+            await FinalLoad(members: network.members, batch: batch)
+                .saturate(seconds: 1, count: Self.warmUpCount))
+        return Int(outcome.final.perSecond * Double(seconds) * Self.headroom)
+    }
+
+    private func saturate(
+        _ members: [BenchMember], to receivers: [BenchMember]? = nil, count: Int, etcd: LocalEtcd?
+    ) async throws -> Load {
+        var before = ConsortiumUsage(members, etcd)
+        let outcome = try checked(
+            await FinalLoad(members: receivers ?? members, batch: batch)
+                .saturate(seconds: seconds, count: count) {
+                    before = ConsortiumUsage(members, etcd)
+                }
+        )
+        try await BenchNetwork.settle(members)
+        return Load(outcome: outcome, before: before, after: ConsortiumUsage(members, etcd))
+    }
+
+    private func checked(_ outcome: FinalLoad.Outcome) throws -> FinalLoad.Outcome {
+        guard outcome.final.done == 0 else { return outcome }
+        throw CommandFailure(
+            .checkFailed, "not-accepted",
+            "no transaction became final: \(outcome.cause ?? "none was sent")",
+            hint: "run it again; if it persists, this is a bug in Cairn")
+    }
+
+    /// A full load, and what the processes had used before and after it.
+    struct Load {
+        let outcome: FinalLoad.Outcome
+        let before: ConsortiumUsage
+        let after: ConsortiumUsage
+
+        var rate: Double { outcome.final.perSecond }
+
+        /// How much a quantity grew for each final transaction.
+        func each(_ quantity: (ConsortiumUsage) -> Double) -> Double {
+            (quantity(after) - quantity(before)) / Double(outcome.final.done)
+        }
+    }
+}
+
+/// What the processes of a network have used so far.
+struct ConsortiumUsage {
+    struct Node {
+        let microseconds: Double
+        /// The size of the files that every member keeps: chain, state and index.
+        let ledgerBytes: Double
+        let chainBytes: Double
+        /// The size of the files that only a record's custodian keeps.
+        let vaultBytes: Double
+        let writtenBytes: Double
+    }
+
+    let nodes: [Node]
+    /// The mean of the etcd processes.
+    let etcdMicroseconds, etcdWrittenBytes: Double
+    let clientMicroseconds = Machine.processorSeconds * 1e6
+
+    init(_ members: [BenchMember], _ etcd: LocalEtcd?) {
+        nodes = members.map { member in
+            let (data, id) = (member.directory, member.process.id)
+            func size(_ paths: [String]) -> Double {
+                Double(paths.map(Prefill.bytes(below:)).reduce(0, +))
+            }
+            return Node(
+                microseconds: ProcessUsage.processorSeconds(id) * 1e6,
+                ledgerBytes: size([data.chain, data.state, data.index]),
+                chainBytes: size([data.chain]),
+                vaultBytes: size(data.providers + [data.catalogue, data.keyrings, data.cache]),
+                writtenBytes: Double(ProcessUsage.writtenBytes(id)))
+        }
+        let ids = etcd.map { $0.endpoints.indices.compactMap($0.processID) } ?? []
+        etcdMicroseconds = Self.mean(ids) { ProcessUsage.processorSeconds($0) * 1e6 }
+        etcdWrittenBytes = Self.mean(ids) { Double(ProcessUsage.writtenBytes($0)) }
+    }
+
+    static func mean<Item>(_ items: some Collection<Item>, _ value: (Item) -> Double) -> Double {
+        items.map(value).reduce(0, +) / Double(max(items.count, 1))
+    }
+}
