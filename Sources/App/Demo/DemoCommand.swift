@@ -1,9 +1,10 @@
 import ArgumentParser
 import CLIKit
 import FoundationEssentials
+import LocalEtcd
 import UnixSignals
 
-/// `cairn demo [--data DIR] [--port N] [--json]`
+/// `cairn demo [--etcd] [--data DIR] [--port N] [--json]`
 package struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
@@ -13,21 +14,31 @@ package struct DemoCommand: AsyncParsableCommand {
             to DIR/hospital.out or DIR/clinic.out. If one member exits, the other keeps running. \
             Ctrl-C stops both; the next run continues with the same data.
 
+            With --etcd, three members order their transactions on three etcd processes, and any \
+            one of the six can fail. This needs etcd on the PATH. That network keeps its data \
+            apart, in DIR/consortium.
+
             With --json, the command prints one line when the network is ready and keeps running. \
             The line lists the members (name, kind, url, wallet, pid) and the people (name, role, \
-            member, url, wallet, link, and for a patient their FHIR id as patient).
+            member, url, wallet, link, and for a patient their FHIR id as patient). With --etcd \
+            it also lists the etcd processes (url, pid).
 
             """
                 + CommandStatus.discussion(
                     examples: """
                           cairn demo
+                          cairn demo --etcd
                           cairn demo --data demo --port 9000 --json
                         """))
+
+    @Flag(help: "Run three members on three etcd processes.")
+    var etcd = false
 
     @Option(help: "The folder for all data (CAIRN_DATA; default: ./data).")
     var data: String?
 
-    @Option(help: "The first of three consecutive ports (CAIRN_PORT; default: 8080).")
+    @Option(
+        help: "The first of three consecutive ports, six with --etcd (CAIRN_PORT; default: 8080).")
     var port: Int?
 
     @OptionGroup var output: OutputOptions
@@ -35,8 +46,8 @@ package struct DemoCommand: AsyncParsableCommand {
     init() {}
 
     private static let portDefault = 8080
-    /// Leaves room for the two ports that follow the first.
-    private static let firstPorts = 1...65_533
+    /// Leaves room for the ports that follow the first.
+    private var firstPorts: ClosedRange<Int> { 1...65_536 - DemoLayout.portCount(usingEtcd: etcd) }
 
     func validate() throws {
         _ = try firstPort()
@@ -47,18 +58,21 @@ package struct DemoCommand: AsyncParsableCommand {
         guard let text = port.map(String.init) ?? Environment.value("CAIRN_PORT") else {
             return Self.portDefault
         }
-        guard let first = Int(text), Self.firstPorts.contains(first) else {
+        guard let first = Int(text), firstPorts.contains(first) else {
             throw ValidationError(
                 "\(port == nil ? "CAIRN_PORT" : "--port") is \(text); expected a number from "
-                    + "\(Self.firstPorts.lowerBound) to \(Self.firstPorts.upperBound)")
+                    + "\(firstPorts.lowerBound) to \(firstPorts.upperBound)")
         }
         return first
     }
 
     func run() async throws {
-        let folder = data ?? Environment.value("CAIRN_DATA") ?? "./data"
+        if etcd, !LocalEtcd.isInstalled { throw CommandFailure(starting: LocalEtcd.notInstalled) }
+        let root = data ?? Environment.value("CAIRN_DATA") ?? "./data"
+        let folder = etcd ? "\(root)/consortium" : root
         let layout = DemoLayout(
-            folder: URL(filePath: folder).absoluteURL.standardized.path, firstPort: try firstPort())
+            folder: URL(filePath: folder).absoluteURL.standardized.path, firstPort: try firstPort(),
+            usesEtcd: etcd)
         let asJSON = output.json
         // Installed before the first child starts, so that a signal never leaves one behind.
         let signals = await UnixSignalsSequence(trapping: .sigint, .sigterm)
@@ -71,7 +85,7 @@ package struct DemoCommand: AsyncParsableCommand {
         }
         if !asJSON {
             Output.line("")
-            Output.line("Both stopped; their data is in \(folder).")
+            Output.line("\(etcd ? "All" : "Both") stopped; their data is in \(folder).")
         }
     }
 
@@ -83,7 +97,9 @@ package struct DemoCommand: AsyncParsableCommand {
         let sample = DemoSample(layout: layout)
         try await sample.load(showingProgress: !asJSON)
         let report = DemoReport(
-            layout: layout, members: network.processIDs, people: try await sample.enrolPeople())
+            layout: layout, members: network.processIDs, etcd: network.etcdServers,
+            people: try await sample.enrolPeople(),
+            networkLink: layout.usesEtcd && !asJSON ? try await sample.link(at: .clinic) : nil)
         if asJSON { Output.json(report.json) } else { report.lines.forEach(Output.line) }
         try await network.supervise()
     }

@@ -10,9 +10,11 @@ struct DemoMember: Hashable, Sendable {
 
     static let hospital = DemoMember(kind: "hospital", name: "City Hospital", portOffset: 0)
     static let clinic = DemoMember(kind: "clinic", name: "Harbour Clinic", portOffset: 1)
+    /// The third member on etcd, so that any two are a majority. It starts without patients.
+    static let practice = DemoMember(kind: "practice", name: "Hill Practice", portOffset: 2)
 
-    /// In starting order: the hospital founds the network and orders its transactions.
-    static let all = [hospital, clinic]
+    /// The members that have patients and people in the sample.
+    static let sampled = [hospital, clinic]
 }
 
 /// The paths and addresses that a demo uses.
@@ -20,11 +22,21 @@ struct DemoLayout: Sendable {
     /// An absolute path, so that printed paths work from any directory.
     let folder: String
     let firstPort: Int
+    let usesEtcd: Bool
 
-    /// Where the hospital listens for other members' nodes.
-    var peerAddress: String { "localhost:\(firstPort + 2)" }
+    /// How many consecutive ports a demo takes: one for each member, then the peer listeners.
+    static func portCount(usingEtcd: Bool) -> Int { usingEtcd ? 6 : 3 }
+
+    /// In starting order: the hospital founds the network and, without etcd, orders it.
+    var members: [DemoMember] { DemoMember.sampled + (usesEtcd ? [.practice] : []) }
+    var etcd: String { "\(folder)/etcd" }
     var sample: String { "\(folder)/sample" }
     var people: String { "\(folder)/people" }
+
+    /// Where a member listens for other members' nodes. Without etcd, only the hospital does.
+    func peerAddress(_ member: DemoMember) -> String {
+        "localhost:\(firstPort + members.count + member.portOffset)"
+    }
 
     func address(_ member: DemoMember) -> String { "localhost:\(firstPort + member.portOffset)" }
     func url(_ member: DemoMember) -> String { "http://\(address(member))" }

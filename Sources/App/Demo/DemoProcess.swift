@@ -153,6 +153,7 @@ final class DemoProcess {
         return CommandFailure(
             .server, "cannot-start",
             "`cairn \(command)` \(ending)" + ((error ?? lines.last).map { ": \($0)" } ?? ""),
-            hint: "the demo needs three free ports (--port) and a folder of its own (--data)")
+            hint: "the demo needs three free ports from --port on, six with --etcd, and a folder "
+                + "of its own (--data)")
     }
 }

@@ -5,18 +5,26 @@ import FHIR
 struct DemoReport {
     let layout: DemoLayout
     let members: [(member: DemoMember, id: Int)]
+    /// Empty without etcd.
+    let etcd: [DemoEtcdServer]
     let people: [DemoPerson]
+    /// With etcd: opens the network page at the clinic.
+    let networkLink: String?
 
     /// Pads a member's name so that the text after it lines up.
     static func padded(_ name: String) -> String {
-        let width = DemoMember.all.map(\.name.count).max() ?? 0
+        let width = DemoMember.sampled.map(\.name.count).max() ?? 0
         return name + String(repeating: " ", count: max(width - name.count, 0) + 2)
     }
 
     /// For a person at a terminal.
     var lines: [String] {
         var lines = [""]
-        lines += members.map { "\(Self.padded($0.member.name)) \(layout.url($0.member))" }
+        lines += members.map {
+            "\(Self.padded($0.member.name)) \(layout.url($0.member))"
+                + (layout.usesEtcd ? "    pid \($0.id)" : "")
+        }
+        lines += etcd.map { "\(Self.padded($0.name)) \($0.url)  pid \($0.id)" }
         lines += [
             "", "Open one of these links; each logs one person in, once, within ten minutes:",
         ]
@@ -25,16 +33,49 @@ struct DemoReport {
             lines.append("  \(person.name), \(person.title) at \(person.member.name)")
             lines.append("  \(person.link)")
         }
+        if layout.usesEtcd { return lines + failures }
         return lines + searches + ["", "Ctrl-C stops both. For new links, start it again."]
+    }
+
+    private func export(_ member: DemoMember) -> String {
+        let wallet = layout.wallet(member).replacing("'", with: #"'\''"#)
+        return "  export CAIRN_SERVER=\(layout.url(member)) CAIRN_WALLET='\(wallet)'"
+    }
+
+    /// Commands to paste, which show that the network depends on no single process.
+    private var failures: [String] {
+        guard let founder = members.first, let networkLink, etcd.count > 1 else { return [] }
+        let clinic = DemoMember.clinic
+        let write = "  add_patient"
+        return [
+            "", "No process is special. To see that, open \(clinic.name)'s network page:", "",
+            "  \(networkLink)",
+            "", "In a second terminal, define a write at the clinic that waits until it is final:",
+            "", export(clinic),
+            "  add_patient() {",
+            #"    curl -si "$CAIRN_SERVER/fhir/Patient?wait=final" \"#,
+            #"      -H "Authorization: Bearer $(cairn token)" \"#,
+            #"      -H 'Content-Type: application/fhir+json' -d '{"resourceType":"Patient"}' |"#,
+            "      grep -iE '^(HTTP|Cairn-Final)'",
+            "  }",
+            "",
+            "Kill the founder, \(founder.member.name). The other two go on, and the page shows "
+                + "it fall behind:", "",
+            "  kill -9 \(founder.id)", write,
+            "", "Kill one etcd process, and writes go on:", "",
+            "  kill -9 \(etcd[0].id)", write,
+            "", "Kill a second, and etcd has no majority. Writes are refused, and reads go on:", "",
+            "  kill -9 \(etcd[1].id)", write, "  cairn search 'Patient?_count=3'",
+            "", "Ctrl-C stops all. Start it again for new links, and the founder catches up.",
+        ]
     }
 
     /// Commands to paste, which find something in the sample.
     private var searches: [String] {
         guard let member = members.first?.member else { return [] }
-        let wallet = layout.wallet(member).replacing("'", with: #"'\''"#)
         return [
             "", "Or search \(member.name)'s records in a second terminal:", "",
-            "  export CAIRN_SERVER=\(layout.url(member)) CAIRN_WALLET='\(wallet)'",
+            export(member),
             "  cairn search 'Patient?_has:Condition:patient:code:text=pneumonia&_sort=birthdate'",
             "  cairn search 'Encounter?patient.name=Castellanos&_sort=-date&_count=5"
                 + "&_include=Encounter:patient'",
@@ -72,6 +113,18 @@ struct DemoReport {
             writer.endObject()
         }
         writer.endArray()
+        if layout.usesEtcd {
+            writer.key("etcd")
+            writer.beginArray()
+            for server in etcd {
+                writer.beginObject()
+                writer.member("url", server.url)
+                writer.key("pid")
+                writer.integer(server.id)
+                writer.endObject()
+            }
+            writer.endArray()
+        }
         writer.endObject()
         return writer.bytes
     }

@@ -35,7 +35,7 @@ struct DemoSample {
             try await run(["sample", "--out", layout.sample])
         }
         if showingProgress { Output.line("Loading sixty invented patients:") }
-        for member in DemoMember.all {
+        for member in DemoMember.sampled {
             let command =
                 ["load", "\(layout.sample)/\(member.kind)"] + layout.administrator(of: member)
             if showingProgress {
@@ -50,7 +50,7 @@ struct DemoSample {
     /// Enrols the sample's people who are not on the ledger yet, and makes a login link for each.
     func enrolPeople() async throws -> [DemoPerson] {
         var enrolled: [DemoMember: String] = [:]
-        for member in DemoMember.all {
+        for member in DemoMember.sampled {
             enrolled[member] = try await run(["person", "list"] + layout.administrator(of: member))
         }
         var people: [DemoPerson] = []
@@ -68,6 +68,11 @@ struct DemoSample {
                     patient: row.role == "patient" ? try patientID(at: row.member) : nil))
         }
         return people
+    }
+
+    /// A login link for a member's administrator, which opens the network page.
+    func link(at member: DemoMember) async throws -> String {
+        String(try await run(["link"] + layout.administrator(of: member)).prefix { !$0.isNewline })
     }
 
     private func enrol(_ row: Row, wallet: String) async throws {
@@ -90,7 +95,7 @@ struct DemoSample {
         init?(_ line: Substring) {
             let fields = line.split(separator: "\t").map(String.init)
             guard fields.count == 6,
-                let member = DemoMember.all.first(where: { $0.kind == fields[0] })
+                let member = DemoMember.sampled.first(where: { $0.kind == fields[0] })
             else { return nil }
             self.member = member
             (person, role, label) = (fields[1], fields[2], fields[3])

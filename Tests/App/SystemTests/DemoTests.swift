@@ -1,9 +1,13 @@
 import Foundation
+import LocalEtcd
 import Testing
 
 /// `cairn demo --json`, run outside the checkout. `SampleNetworkTests` covers the text output.
 @Suite("cairn demo", .serialized)
 struct DemoTests {
+    /// In CI a missing etcd fails a test instead of skipping it.
+    static let runsEtcd = LocalEtcd.isInstalled || ProcessInfo.processInfo.environment["CI"] != nil
+
     @Test func servesItsPatientsSurvivesAMemberAndRestarts() async throws {
         let folder = try TempFolder("demo")
         let first = try await RunningDemo(in: folder)
@@ -33,6 +37,51 @@ struct DemoTests {
         let ended = try await second.process.result(timeoutSeconds: 60)
         #expect(ended.exit == 4 && ended.stderr.contains("members-exited"), "\(ended)")
         withExtendedLifetime(folder) {}
+    }
+
+    @Test(.enabled(if: runsEtcd, "etcd is not installed"))
+    func onEtcdItSurvivesTheFounderAndAnEtcdAndRestarts() async throws {
+        let folder = try TempFolder("demo")
+        let first = try await RunningDemo(in: folder, usingEtcd: true)
+        let (members, etcd) = (first.report.members, try #require(first.report.etcd))
+        try #require(members.map(\.kind) == ["hospital", "clinic", "practice"] && etcd.count == 3)
+        try await expectPeopleCanSignIn(first.report)
+        var patients = try await patientCounts(first.report)
+        #expect(patients[0] > 0 && patients[1] > 0 && patients[2] == 0, "\(patients)")
+
+        for pid in [members[0].pid, etcd[0].pid] { try #require(kill(pid, SIGKILL) == 0) }
+        try await Network.eventually("the demo reports both deaths") {
+            let errors = first.process.stderr
+            let deaths = ["City Hospital was killed", "etcd 1 has exited"]
+            return (deaths.allSatisfy(errors.contains), errors)
+        }
+        try await expectAFinalWrite(at: members[1])
+        patients[1] += 1
+        let stopped = try await first.stop()
+        #expect(stopped.exit == 0, "\(stopped)")
+        #expect((members.map(\.pid) + etcd.map(\.pid)).allSatisfy { kill($0, 0) != 0 })
+
+        // On other ports, and the founder must catch up before it can write.
+        let second = try await RunningDemo(in: folder, usingEtcd: true)
+        #expect(try await patientCounts(second.report) == patients)
+        try await expectAFinalWrite(at: second.report.members[0])
+
+        second.process.signal(SIGKILL)
+        for member in second.report.members { kill(member.pid, SIGKILL) }
+        try await Network.eventually("etcd dies with the demo") {
+            // Without a parent that reaps it, a dead process stays listed, but has no program.
+            let left = (second.report.etcd ?? []).filter {
+                access("/proc/\($0.pid)/exe", F_OK) == 0
+            }
+            return (left.isEmpty, "\(left)")
+        }
+        withExtendedLifetime(folder) {}
+    }
+
+    @Test(arguments: [["demo", "--etcd"], ["bench", "consortium"]])
+    func aMissingEtcdComesWithHowToInstallIt(_ command: [String]) async throws {
+        let result = try await CairnBinary.run(command, environment: ["PATH": "/nonexistent"])
+        #expect(result.exit == 4 && result.stderr.contains("install etcd-server"), "\(result)")
     }
 
     @Test func aTakenPortStopsTheMembersThatStarted() async throws {
@@ -74,6 +123,17 @@ struct DemoTests {
         }
     }
 
+    /// Repeats one idempotent write while etcd may be electing a leader.
+    private func expectAFinalWrite(at member: RunningDemo.Member) async throws {
+        let client = try await client(member.url, member.wallet)
+        try await Network.eventually("a write at \(member.name) is final") {
+            let answer = try await client.send(
+                "PUT", "/fhir/Patient/new?wait=final",
+                Data(#"{"resourceType":"Patient","id":"new"}"#.utf8))
+            return (answer.headers["cairn-final"] == "true", "\(answer)")
+        }
+    }
+
     private func patientCounts(_ report: RunningDemo.Report) async throws -> [Int] {
         var counts: [Int] = []
         for member in report.members {
@@ -102,19 +162,26 @@ private struct RunningDemo {
         let patient: String?
     }
 
+    struct Etcd: Decodable {
+        let pid: Int32
+    }
+
     struct Report: Decodable {
         let members: [Member]
         let people: [Person]
+        let etcd: [Etcd]?
     }
 
     let process: ChildProcess
     let report: Report
 
     /// Runs in `folder` with a relative `--data`, which the report must turn into absolute paths.
-    init(in folder: TempFolder) async throws {
-        let port = try SampleNetwork.freePorts()
+    init(in folder: TempFolder, usingEtcd: Bool = false) async throws {
+        let port = try SampleNetwork.freePorts(usingEtcd ? 6 : 3)
         process = try ChildProcess(
-            try CairnBinary.path(), ["demo", "--data", "demo", "--port", "\(port)", "--json"],
+            try CairnBinary.path(),
+            ["demo", "--data", "demo", "--port", "\(port)", "--json"]
+                + (usingEtcd ? ["--etcd"] : []),
             folder: folder.path)
         let end = Deadline(seconds: 180)
         while !process.stdout.hasSuffix("\n") {

@@ -55,14 +55,14 @@ final class SampleNetwork: Sendable {
         return try await script.result(timeoutSeconds: 60)
     }
 
-    /// Three free ports in a row.
-    static func freePorts() throws -> Int {
+    /// The first of several free ports in a row.
+    static func freePorts(_ count: Int = 3) throws -> Int {
         var random = SystemRandomNumberGenerator()
         for _ in 0..<200 {
             let first = Int.random(in: 20_000..<30_000, using: &random)
-            if (first..<first + 3).allSatisfy(isFree) { return first }
+            if (first..<first + count).allSatisfy(isFree) { return first }
         }
-        throw RunningServer.NotReady(description: "no three ports in a row are free")
+        throw RunningServer.NotReady(description: "no \(count) ports in a row are free")
     }
 
     private static func isFree(_ port: Int) -> Bool {
