@@ -12,10 +12,15 @@ struct ConsortiumBench {
     /// Transactions in a request.
     let batch: Int
 
-    /// Spreads the cost of a request, yet takes a node only some ten milliseconds.
+    /// Spreads the cost of a request, yet keeps a node busy for milliseconds only.
     static let batchUsual = 50
-    /// What a node takes in one request is more; this keeps several under way.
+    /// No more are under way at a member.
     static let batchMax = 1_000
+    /// Transactions under way at each member: several blocks' worth, so that no node idles while
+    /// others wait for their checkpoint.
+    private static let inFlightMax = 1_000
+    /// A short run has fewer under way, or it would be one burst and the wait for its end.
+    private static let inFlightPerSecond = 100
     /// Opens connections and fills caches, and tells how many transactions to sign.
     private static let warmUpCount = 6_000
     /// A warm network is faster, and one member may take more than its share.
@@ -27,7 +32,8 @@ struct ConsortiumBench {
             let etcd = try LocalEtcd(folder: folder.path + "/etcd")
             defer { etcd.stop() }
             let local = try await BenchNetwork.with(folder: folder.path + "/local", etcd: nil) {
-                try await saturate($0.members, count: try await warmUp($0), etcd: nil)
+                try await saturate(
+                    $0.members, count: needed(after: try await warmUp($0)), etcd: nil)
             }
             try await etcd.start()
             return try await BenchNetwork.with(folder: folder.path + "/members", etcd: etcd) {
@@ -42,18 +48,27 @@ struct ConsortiumBench {
         _ network: BenchNetwork, _ etcd: LocalEtcd, beside local: Load, folder: BenchFolder
     ) async throws -> BenchResult {
         let members = network.members
-        let full = try await saturate(members, count: try await warmUp(network), etcd: etcd)
+        let empty = Self.ledgerBytes(members[1])
+        let warm = try await warmUp(network)
+        let full = try await saturate(members, count: needed(after: warm), etcd: etcd)
         let half = try checked(
-            await FinalLoad(members: members, batch: batch)
+            await load(to: members)
                 .pace(perSecond: full.rate / 2, seconds: seconds))
-        let count = Int(full.rate * Double(seconds) * Self.headroom)
+        let count = needed(after: full.outcome)
         // Only the last member receives requests, so the others show what replication alone costs.
         let apart = try await saturate(members, to: members.suffix(1), count: count / 2, etcd: etcd)
         let memory = members.map { ProcessUsage.residentKilobytes($0.process.id) }.max() ?? 0
         let killed = try checked(
-            await FinalLoad(members: Array(members.dropFirst()), batch: batch)
+            await load(to: Array(members.dropFirst()))
                 .saturate(seconds: seconds, count: count) { members[0].process.kill() })
-        let missed = [local.outcome, full.outcome, half, apart.outcome, killed].map(\.missed)
+        let outcomes = [warm, full.outcome, half, apart.outcome, killed]
+        let missed = outcomes.reduce(local.outcome.missed) { $0 + $1.missed }
+        // A running node keeps its newest state in memory, and writes it out when it stops.
+        try await BenchNetwork.settle(Array(members.dropFirst()))
+        members[1].process.stop()
+        let ledgerBytes =
+            Double(Self.ledgerBytes(members[1]) - empty)
+            / Double(outcomes.reduce(0) { $0 + $1.final.done })
         var result = BenchResult(
             name: "consortium", value: full.rate, unit: "transactions/s", bound: local.rate,
             boundName: "three members on local ordering",
@@ -63,18 +78,33 @@ struct ConsortiumBench {
             sample: full.outcome.final.done, seconds: full.outcome.final.seconds)
         let report = ConsortiumReport(
             batch: batch, local: local, full: full, half: half.final, apart: apart,
-            killed: killed.final, missed: missed.reduce(0, +), memoryKilobytes: memory)
+            killed: killed.final, missed: missed, memoryKilobytes: memory, ledgerBytes: ledgerBytes)
         result.details = report.details
         result.text = report.lines
         return result
     }
 
-    /// - Returns: How many transactions a full load needs at most.
-    private func warmUp(_ network: BenchNetwork) async throws -> Int {
-        let outcome = try checked(
-            await FinalLoad(members: network.members, batch: batch)
+    private func load(to members: [BenchMember]) -> FinalLoad {
+        FinalLoad(
+            members: members, batch: batch,
+            inFlight: min(seconds * Self.inFlightPerSecond, Self.inFlightMax))
+    }
+
+    /// The size of the files that every member keeps.
+    private static func ledgerBytes(_ member: BenchMember) -> Int {
+        let data = member.directory
+        return [data.chain, data.state, data.index].map(Prefill.bytes(below:)).reduce(0, +)
+    }
+
+    private func warmUp(_ network: BenchNetwork) async throws -> FinalLoad.Outcome {
+        try checked(
+            await load(to: network.members)
                 .saturate(seconds: 1, count: Self.warmUpCount))
-        return Int(outcome.final.perSecond * Double(seconds) * Self.headroom)
+    }
+
+    /// How many transactions to sign for a full load.
+    private func needed(after outcome: FinalLoad.Outcome) -> Int {
+        Int(outcome.final.perSecond * Double(seconds) * Self.headroom)
     }
 
     private func saturate(
@@ -82,7 +112,7 @@ struct ConsortiumBench {
     ) async throws -> Load {
         var before = ConsortiumUsage(members, etcd)
         let outcome = try checked(
-            await FinalLoad(members: receivers ?? members, batch: batch)
+            await load(to: receivers ?? members)
                 .saturate(seconds: seconds, count: count) {
                     before = ConsortiumUsage(members, etcd)
                 }
@@ -118,8 +148,6 @@ struct ConsortiumBench {
 struct ConsortiumUsage {
     struct Node {
         let microseconds: Double
-        /// The size of the files that every member keeps: chain, state and index.
-        let ledgerBytes: Double
         let chainBytes: Double
         /// The size of the files that only a record's custodian keeps.
         let vaultBytes: Double
@@ -139,7 +167,6 @@ struct ConsortiumUsage {
             }
             return Node(
                 microseconds: ProcessUsage.processorSeconds(id) * 1e6,
-                ledgerBytes: size([data.chain, data.state, data.index]),
                 chainBytes: size([data.chain]),
                 vaultBytes: size(data.providers + [data.catalogue, data.keyrings, data.cache]),
                 writtenBytes: Double(ProcessUsage.writtenBytes(id)))

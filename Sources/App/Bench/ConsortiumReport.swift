@@ -8,6 +8,8 @@ struct ConsortiumReport {
     let killed: Measured
     let missed: Int
     let memoryKilobytes: Int
+    /// How much chain, state and index grew for each transaction, over all loads on etcd.
+    let ledgerBytes: Double
 
     /// The targets for two cores that all processes share.
     private static let rateTarget = 2_500.0
@@ -48,7 +50,7 @@ struct ConsortiumReport {
             ("other_cpu_us", "  for another member's", other(\.microseconds)),
             ("etcd_cpu_us", "CPU of an etcd process", full.each(\.etcdMicroseconds)),
             ("client_cpu_us", "CPU of the load generator", full.each(\.clientMicroseconds)),
-            ("ledger_bytes", "ledger files at every node", all(full, \.ledgerBytes)),
+            ("ledger_bytes", "ledger files at every node", ledgerBytes),
             ("chain_bytes", "  of which the chain", all(full, \.chainBytes)),
             ("vault_bytes", "vault files at the custodian", own(\.vaultBytes)),
             ("node_written_bytes", "disk writes of a node", all(full, \.writtenBytes)),

@@ -8,6 +8,8 @@ struct FinalLoad: Sendable {
     let members: [BenchMember]
     /// Transactions in a request.
     let batch: Int
+    /// Transactions under way at each member at full load.
+    let inFlight: Int
 
     /// What a load achieved.
     struct Outcome: Sendable {
@@ -19,9 +21,6 @@ struct FinalLoad: Sendable {
         var cause: String?
     }
 
-    /// Transactions under way at each member at full load: several blocks' worth, so that no node
-    /// idles while others wait for their checkpoint.
-    private static let inFlight = 1_000
     /// Well below a node's limit on connections.
     private static let connectionsMax = 256
     /// Bounds the memory, at about 700 bytes each.
@@ -35,7 +34,7 @@ struct FinalLoad: Sendable {
     ///   - count: How many transactions to sign. The load ends early if a member uses up its share.
     ///   - begin: Runs just before the first request.
     func saturate(seconds: Int, count: Int, begin: () -> Void = {}) async throws -> Outcome {
-        let connections = min(max(Self.inFlight / batch, 1), Self.connectionsMax)
+        let connections = min(max(inFlight / batch, 1), Self.connectionsMax)
         return try await run(count: count) { senders, tally in
             begin()
             let deadline = tally.start + .seconds(seconds)

@@ -86,8 +86,8 @@ enum SubmitBench {
 
     private static func item(_ wallet: Wallet, _ key: SigningKey) throws -> WireSubmitItem {
         let secret = identifier().bytes + identifier().bytes
-        var content = [UInt8]()
-        while content.count < contentBytes { content += identifier().bytes }
+        var (content, random) = ([UInt8](), QuickRandom())
+        while content.count < contentBytes { content += Identifier(using: &random).bytes }
         let write = RecordsCommand.Write(
             record: identifier(), previous: 0,
             commitment: Commitment(content: content, secret: Digest(secret) ?? .zero))
