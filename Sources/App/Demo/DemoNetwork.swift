@@ -144,10 +144,13 @@ final class DemoNetwork {
             // that an orderly shutdown is not reported as a failure.
             try await Task.sleep(for: .milliseconds(Self.watchMs))
             for (member, process) in ended {
-                let lines = ["\(member.name) \(process.ending). End of \(layout.log(member)):"]
-                for line in lines + process.tail.map({ "  \($0)" }) {
-                    Output.error(TerminalText.escaped(line) + "\n")
-                }
+                let ending = "\(member.name) \(process.ending)."
+                // The report invites a kill, and a log would scroll its next steps away.
+                let lines =
+                    layout.usesEtcd && process.wasKilled
+                    ? [ending]
+                    : ["\(ending) End of \(layout.log(member)):"] + process.tail.map { "  \($0)" }
+                for line in lines { Output.error(TerminalText.escaped(line) + "\n") }
                 nodes.removeAll { $0.member == member }
             }
             let running = etcdServers

@@ -110,6 +110,9 @@ final class DemoProcess {
             ? "exited with status \(status >> 8 & 0xff)" : "was killed by signal \(signal)"
     }
 
+    /// Whether SIGKILL ended the child, which then had no chance to log a reason.
+    var wasKilled: Bool { status.map { $0 & 0x7f == SIGKILL } ?? false }
+
     /// The last lines of the log.
     var tail: [String] { output.split(separator: "\n").suffix(Self.tailLines).map(String.init) }
 

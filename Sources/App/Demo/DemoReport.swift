@@ -22,9 +22,9 @@ struct DemoReport {
         var lines = [""]
         lines += members.map {
             "\(Self.padded($0.member.name)) \(layout.url($0.member))"
-                + (layout.usesEtcd ? "    pid \($0.id)" : "")
+                + (layout.usesEtcd ? " (pid \($0.id))" : "")
         }
-        lines += etcd.map { "\(Self.padded($0.name)) \($0.url)  pid \($0.id)" }
+        lines += etcd.map { "\(Self.padded($0.name)) \($0.url) (pid \($0.id))" }
         lines += [
             "", "Open one of these links; each logs one person in, once, within ten minutes:",
         ]
@@ -64,7 +64,9 @@ struct DemoReport {
             "  kill -9 \(founder.id)", write,
             "", "Kill one etcd process, and writes go on:", "",
             "  kill -9 \(etcd[0].id)", write,
-            "", "Kill a second, and etcd has no majority. Writes are refused, and reads go on:", "",
+            "",
+            "Kill a second, and etcd has no majority. A write waits and gets 503, and reads go on:",
+            "",
             "  kill -9 \(etcd[1].id)", write, "  cairn search 'Patient?_count=3'",
             "", "Ctrl-C stops all. Start it again for new links, and the founder catches up.",
         ]
