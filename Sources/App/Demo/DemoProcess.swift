@@ -110,6 +110,9 @@ final class DemoProcess {
             ? "exited with status \(status >> 8 & 0xff)" : "was killed by signal \(signal)"
     }
 
+    /// Whether SIGKILL ended the child, which then had no chance to log a reason.
+    var wasKilled: Bool { status.map { $0 & 0x7f == SIGKILL } ?? false }
+
     /// The last lines of the log.
     var tail: [String] { output.split(separator: "\n").suffix(Self.tailLines).map(String.init) }
 
@@ -153,6 +156,7 @@ final class DemoProcess {
         return CommandFailure(
             .server, "cannot-start",
             "`cairn \(command)` \(ending)" + ((error ?? lines.last).map { ": \($0)" } ?? ""),
-            hint: "the demo needs three free ports (--port) and a folder of its own (--data)")
+            hint: "the demo needs three free ports from --port on, six with --etcd, and a folder "
+                + "of its own (--data)")
     }
 }
