@@ -53,6 +53,9 @@ final class Relay: Sendable {
     /// Keeps back what clients send from now on.
     func hold() { shared.hold(true) }
 
+    /// Keeps back what either side sends, until ``release()``: a network partition.
+    func partition() { shared.partition() }
+
     /// Lets connections pass that come from now on; those that are held stay so.
     func pass() { shared.hold(false) }
 
@@ -76,11 +79,13 @@ final class Relay: Sendable {
     }
 
     private final class Shared: Sendable {
-        private let state = Mutex((connections: [Connection](), holds: false))
+        private let state = Mutex((connections: [Connection](), holds: false, isCut: false))
 
         func add(_ connection: Connection) {
             state.withLock {
                 connection.hold($0.holds)
+                connection.cut($0.isCut)
+                $0.connections.removeAll(where: \.isOver)
                 $0.connections.append(connection)
             }
             connection.start()
@@ -93,9 +98,19 @@ final class Relay: Sendable {
             }
         }
 
+        func partition() {
+            hold(true)
+            state.withLock {
+                $0.isCut = true
+                for connection in $0.connections { connection.cut(true) }
+            }
+        }
+
         func release() {
             state.withLock {
                 $0.holds = false
+                $0.isCut = false
+                for connection in $0.connections { connection.cut(false) }
                 for connection in $0.connections { connection.hold(false) }
             }
         }
@@ -117,10 +132,17 @@ final class Relay: Sendable {
         private let client: Int32
         private let server: Int32
         private let state = Mutex(State())
+        /// Whether the server's bytes are kept back too.
+        private let isCut = Atomic(false)
 
         init(client: Int32, server: Int32) {
             self.client = client
             self.server = server
+            var yes: Int32 = 1
+            for socket in [client, server] {
+                let size = socklen_t(MemoryLayout<Int32>.size)
+                setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &yes, size)
+            }
         }
 
         deinit {
@@ -129,6 +151,7 @@ final class Relay: Sendable {
         }
 
         var heldBytes: Int { state.withLock { $0.held.count } }
+        var isOver: Bool { state.withLock { $0.isClientGone && !$0.holds } }
 
         func start() {
             Thread.detachNewThread { [self] in
@@ -144,7 +167,12 @@ final class Relay: Sendable {
                 }
             }
             Thread.detachNewThread { [self] in
-                while let bytes = Connection.read(server) { Connection.write(client, bytes) }
+                while true {
+                    let bytes = Connection.read(server)
+                    while isCut.load(ordering: .relaxed) { usleep(10_000) }
+                    guard let bytes else { break }
+                    Connection.write(client, bytes)
+                }
                 shutdown(client, Int32(SHUT_RDWR))
             }
         }
@@ -156,7 +184,10 @@ final class Relay: Sendable {
             }
         }
 
+        func cut(_ cuts: Bool) { isCut.store(cuts, ordering: .relaxed) }
+
         func end() {
+            cut(false)
             shutdown(client, Int32(SHUT_RDWR))
             shutdown(server, Int32(SHUT_RDWR))
         }
