@@ -43,7 +43,10 @@ struct ConsortiumFaultTests {
     private static func plan(inPairs: Bool, using random: inout SeededGenerator) -> [[Fault]] {
         let first = Fault.deck(using: &random)
         guard inPairs else { return first.map { [$0] } }
-        return zip(first, Fault.deck(using: &random)).map { $0 == $1 ? [$0] : [$0, $1] }
+        // Where most members have the same wrong time, nothing can tell that it is wrong.
+        return zip(first, Fault.deck(using: &random)).map {
+            $0 == $1 || $0.isSkew && $1.isSkew ? [$0] : [$0, $1]
+        }
     }
 
     /// One fault must not stop the members that it spares. Two may, until they are healed.

@@ -31,6 +31,13 @@ enum Fault: Sendable, Equatable {
         return deck.shuffled(using: &random)
     }
 
+    var isSkew: Bool {
+        switch self {
+        case .skewMember, .skewEtcd: true
+        default: false
+        }
+    }
+
     /// The member that need not write while this lasts.
     var victim: Int? {
         switch self {
