@@ -53,7 +53,11 @@ struct ConsortiumFailoverTests {
     }
 
     @Test func withoutAnEtcdMajorityOnlyWritesStop() async throws {
-        let network = try await EtcdNetwork()
+        var partner = ""
+        let network = try await EtcdNetwork { index, settings, _ in
+            if index == 1 { partner = "https://127.0.0.1:\(settings.peerPort)" }
+            if index == 2 { settings.arguments += ["--partner", partner] }
+        }
         let (clinic, laboratory) = (network.members[1], network.members[2])
         let own = try #require(try await clinic.createPatient("4711").headers["cairn-record"])
         let other = try #require(try await laboratory.createPatient("4712").headers["cairn-record"])
@@ -111,20 +115,18 @@ struct ConsortiumFailoverTests {
         #expect(checked.exit == 0 && checked.stdout.contains("of 3 members"), "\(checked)")
     }
 
-    /// Together the transactions exceed etcd's request limit of 1.5 MiB. They queue up while etcd
-    /// is paused, so that they are due at once.
+    /// etcd refuses requests above 1.5 MiB. A write takes 80 bytes on the ledger.
     @Test func writesBeyondEtcdsRequestLimitAreSplit() async throws {
         let network = try await EtcdNetwork(members: 2, etcdCount: 1)
         let entry =
             #"{"resource":{"resourceType":"Device"},"#
             + #""request":{"method":"POST","url":"Device"}}"#
-        let (bundles, entries) = (Soak.times(4, long: 16), 2_000)
+        let (bundles, entries) = (Soak.times(11, long: 40), 2_000)
         let list = Array(repeating: entry, count: entries).joined(separator: ",")
         let body = Data(#"{"resourceType":"Bundle","type":"transaction","entry":[\#(list)]}"#.utf8)
         let client = try await network.members[0].client()
         try await withThrowingTaskGroup(of: Void.self) { group in
-            network.etcd.pause(0)
-            for number in 0..<(2 * bundles) {
+            for number in 0..<bundles {
                 group.addTask {
                     try await Network.eventually("bundle \(number) is written", seconds: 120) {
                         let answer = try await client.send(
@@ -133,18 +135,28 @@ struct ConsortiumFailoverTests {
                     }
                 }
             }
-            try await network.members[0].reports("reads only")
-            network.etcd.resume(0)
             try await group.waitForAll()
         }
-        #expect(try await client.count("Device") == 2 * bundles * entries)
+        #expect(try await client.count("Device") == bundles * entries)
         try await network.agree()
-        let chain = network.members[1].settings.data + "/chain"
-        let bytes = try FileManager.default.subpathsOfDirectory(atPath: chain).map {
-            try FileManager.default.attributesOfItem(atPath: "\(chain)/\($0)")[.size] as? Int ?? 0
-        }
-        #expect(bytes.reduce(0, +) > 2 << 20, "the ledger has more than one request holds")
+        try await cutsALongQueue(network)
         try await network.stopAndVerify()
+    }
+
+    /// Whether concurrent writes meet in one batch depends on timing. These entries do: they wait
+    /// in etcd when the nodes start. They hold no transactions, and no two fit into one request.
+    private func cutsALongQueue(_ network: EtcdNetwork) async throws {
+        let before = try await network.members[0].head().height
+        for member in network.members { try await member.stop() }
+        let head = try #require(try await network.etcd.keys(containing: "/log/head").first)
+        let count = 6
+        for number in 0..<count {
+            let key = head.dropLast("head".count) + "queue/\(number)"
+            try await network.etcd.put(String(key), String(repeating: "x", count: 900 << 10))
+        }
+        for member in network.members { try await member.start() }
+        for member in network.members { try await member.createPatientEventually("after") }
+        #expect(try await network.agree().height >= before + count)
     }
 
     @Test func aMissingClientCertificateIsNamed() async throws {
