@@ -53,11 +53,7 @@ struct ConsortiumFailoverTests {
     }
 
     @Test func withoutAnEtcdMajorityOnlyWritesStop() async throws {
-        var partner = ""
-        let network = try await EtcdNetwork { index, settings, _ in
-            if index == 1 { partner = "https://127.0.0.1:\(settings.peerPort)" }
-            if index == 2 { settings.arguments += ["--partner", partner] }
-        }
+        let network = try await EtcdNetwork()
         let (clinic, laboratory) = (network.members[1], network.members[2])
         let own = try #require(try await clinic.createPatient("4711").headers["cairn-record"])
         let other = try #require(try await laboratory.createPatient("4712").headers["cairn-record"])
