@@ -14,7 +14,7 @@ struct ConsortiumFailoverTests {
 
     @Test func anyOneProcessMayBeKilledUnderLoad() async throws {
         let network = try await EtcdNetwork()
-        let workload = Workload(network, pauseMs: Soak.isOn ? 0 : 100)
+        let workload = Workload(network, pauseMs: Soak.isOn ? 0 : 200)
         func resumes(after what: String, at members: [MemberNode]) async throws {
             let time = try await workload.progress(at: members)
             print("\(what) killed: writes resumed after \(time.milliseconds) ms")
@@ -22,6 +22,7 @@ struct ConsortiumFailoverTests {
             try await network.finalize(members)
         }
         try await workload.run {
+            try await workload.progress(at: network.members)
             for round in 0..<Soak.times(1, long: 5) {
                 for victim in network.members {
                     let height = try await victim.head().height

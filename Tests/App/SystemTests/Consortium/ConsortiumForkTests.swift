@@ -31,7 +31,7 @@ struct ConsortiumForkTests {
         func detections() -> Int {
             network.members.map { $0.log.ranges(of: Self.detection).count }.reduce(0, +)
         }
-        let workload = Workload(network, pauseMs: 100)
+        let workload = Workload(network, pauseMs: Soak.isOn ? 0 : 300)
         try await workload.run {
             try await workload.progress(at: network.members)
             #expect(detections() == 0, "a restart is no contradiction: \(network.logs)")

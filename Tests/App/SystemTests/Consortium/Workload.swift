@@ -26,7 +26,7 @@ final class Workload: Sendable {
     static let patienceSeconds = 60.0
 
     /// - Parameter pauseMs: Between a client's writes; it leaves the cores to other tests.
-    init(_ network: EtcdNetwork, pauseMs: Int = 50) {
+    init(_ network: EtcdNetwork, pauseMs: Int) {
         self.network = network
         pause = .milliseconds(pauseMs)
     }
