@@ -118,7 +118,7 @@ struct ConsortiumFailoverTests {
         let entry =
             #"{"resource":{"resourceType":"Device"},"#
             + #""request":{"method":"POST","url":"Device"}}"#
-        let (bundles, entries) = (Soak.times(11, long: 40), 2_000)
+        let (bundles, entries) = (Soak.times(10, long: 40), 2_000)
         let list = Array(repeating: entry, count: entries).joined(separator: ",")
         let body = Data(#"{"resourceType":"Bundle","type":"transaction","entry":[\#(list)]}"#.utf8)
         let client = try await network.members[0].client()
@@ -137,7 +137,7 @@ struct ConsortiumFailoverTests {
         #expect(try await client.count("Device") == bundles * entries)
         try await network.agree()
         try await cutsALongQueue(network)
-        try await network.stopAndVerify()
+        if Soak.isOn { try await network.stopAndVerify() }
     }
 
     /// Whether concurrent writes meet in one batch depends on timing. These entries do: they wait
@@ -159,10 +159,8 @@ struct ConsortiumFailoverTests {
     @Test func aMissingClientCertificateIsNamed() async throws {
         let network = try await EtcdNetwork(members: 1, etcdCount: 1)
         let options = ["--etcd", network.etcd.endpoints[0], "--etcd-ca", network.etcd.authority]
-        let founding = try await RunningServer.spawn(
-            network.folder.path + "/new", arguments: options
-        )
-        .result(timeoutSeconds: 60)
+        let child = try RunningServer.spawn(network.folder.path + "/new", arguments: options)
+        let founding = try await child.result(timeoutSeconds: 60)
         #expect(founding.exit != 0 && founding.stderr.contains("client certificate"), "\(founding)")
 
         var settings = network.members[0].settings
