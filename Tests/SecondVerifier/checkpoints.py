@@ -1,6 +1,7 @@
 """What was said of the log: docs/reference/proof-format.md, "Quorum", "Witnesses" and "Known checkpoint"."""
 
 import keys
+from consensus import is_quorum
 from messages import embedded
 from refusals import parsed, require
 from trees import goes_on
@@ -18,13 +19,13 @@ def signers(note, known):
     return times
 
 
-def is_majority(times, known, since_ms=0):
-    """Whether more than half of the `known` signed, then or later."""
-    return 2 * sum(time >= since_ms for time in times) > len(known)
+def has_quorum(note, known, quorum, since_ms=0):
+    """Whether that quorum of the `known` (name, key) signed, then or later."""
+    return is_quorum(sum(time >= since_ms for time in signers(note, known)), len(known), quorum)
 
 
-def check_quorum(note, members, trusted, not_before_ms):
-    """Every line is a member's, none stands twice, and more than half are there, in time."""
+def check_quorum(note, members, quorum, trust, not_before_ms):
+    """Every line is a member's, none stands twice, and a quorum is there, in time."""
     names = {f"{note.origin}/{member.hex()}": key for member, key in members.items()}
     signed = set()
     for line in note.signatures:
@@ -33,11 +34,10 @@ def check_quorum(note, members, trusted, not_before_ms):
         holds = fresh and keys.cosignature_holds(note, line, name, names[name])
         require(holds, "cosignature-invalid")
         signed.add(name)
-    times = signers(note, names.items())
-    require(is_majority(times, names), "quorum-missing")
-    for known in (names.items(), trusted or []):
-        if known:
-            require(is_majority(signers(note, known), known, not_before_ms), "stale")
+    require(has_quorum(note, names.items(), quorum), "quorum-missing")
+    require(has_quorum(note, names.items(), quorum, not_before_ms), "stale")
+    if trust.keys:
+        require(has_quorum(note, trust.keys, trust.quorum, not_before_ms), "stale")
 
 
 def check_witnesses(proof, note, asked, not_before_ms):

@@ -9,6 +9,7 @@ import keys
 import known_keys
 import people
 from approvals import Approvals
+from consensus import Consensus
 from keys import check_stamp_holds
 from messages import Malformed, embedded, encode, new
 from parsing import checked_path, first_version, is_for_all, key_of, parse_writes
@@ -17,6 +18,8 @@ from policies import AUTHORS, ROLES, administrator, is_name, majority
 from refusals import Refused, demand, require
 from trees import NOTHING, domain, root_from, state_root, tagged, u32
 from versions import Versions
+
+ETCD_KEY = b"z\x07membersetcd"
 
 
 class Ledger:
@@ -31,6 +34,7 @@ class Ledger:
         self.accepted, self.height = set(), 1
         self.approvals = Approvals(self)
         self.versions = Versions(genesis.body.contracts)
+        self.consensus = Consensus(channel, self.parameters.quorum)
         body = genesis.body
         for member in body.members:
             if member.id in channel.members:
@@ -51,6 +55,9 @@ class Ledger:
             entries.append((b"v", encode(new("ContractsState", contracts=rows))))
             if self.versions.find("members") and self.versions.find("members").newest >= 2:
                 entries.append((b"l", encode(new("MembersRoll", members=sorted(self.members)))))
+        if self.consensus.endpoints:
+            etcd = new("EtcdState", endpoints=self.consensus.endpoints)
+            entries.append((ETCD_KEY, encode(etcd)))
         entries.sort()
         written = b"".join(u32(len(k)) + k + u32(len(v)) + v for k, v in entries)
         created = self.genesis.body.created_ms
@@ -281,6 +288,10 @@ class Ledger:
             self.members[command.strike.member].until = self.height
         elif command.role is not None:
             self.change_role(command.role)
+        elif command.use_etcd is not None:
+            self.consensus.use_etcd(command.use_etcd.endpoints)
+        elif command.set_quorum is not None:
+            self.consensus.set_quorum(command.set_quorum.quorum)
         else:
             known_keys.apply(self, command, member)
 
@@ -305,7 +316,11 @@ class Ledger:
             return self.versions.find("members").newest >= 2
         if command.strike is not None:
             struck = command.strike.member
-            demand(self.takes_part(struck) and struck not in self.channel.members, "member")
+            demand(self.takes_part(struck), "member")
+            if self.consensus.endpoints:
+                demand(len(self.roll()) > 1, "last member")
+            else:
+                demand(struck not in self.channel.members, "founder")
             return struck != member
         return is_for_all(command)
 

@@ -38,9 +38,9 @@ SCHEMAS = {
     "8 nodes repeated Node, 9 people repeated Person, 10 contracts repeated ContractVersion",
     "ContractVersion": "1 contract text, 2 version u32, 3 oldest u32",
     "Parameters": "1 window_max_ms u64, 2 drift_max_ms u64, 3 sharing text, 4 sample bool,"
-    "5 roles repeated text, 6 silence_max_ms u64, 7 own_roles repeated OwnRole",
+    "5 roles repeated text, 6 silence_max_ms u64, 7 own_roles repeated OwnRole, 8 quorum enum",
     "OwnRole": "1 name text, 2 like text",
-    "Channel": "1 name text, 2 ordering enum, 3 members repeated bytes",
+    "Channel": "1 name text, 2 ordering enum, 3 members repeated bytes, 4 endpoints repeated text",
     "Member": "1 id bytes, 2 name text, 3 authority bytes, 4 checkpoint_key bytes,"
     "5 jurisdiction text",
     "Node": "1 id bytes, 2 member bytes, 3 stamp_key PublicKey, 4 transport_key PublicKey,"
@@ -70,7 +70,9 @@ SCHEMAS = {
     "MembersCommand": "1 admit Admit, 2 add_node AddNode, 3 retire_node RetireNode,"
     "4 activate Activate, 5 cancel_activation CancelActivation, 6 pause NamedContract,"
     "7 resume NamedContract, 8 replace_key KeyChange, 9 end_key KeyChange, 10 strike Strike,"
-    "11 role OwnRole",
+    "11 role OwnRole, 12 use_etcd UseEtcd, 13 set_quorum SetQuorum",
+    "UseEtcd": "1 endpoints repeated text",
+    "SetQuorum": "1 quorum enum",
     "Strike": "1 member bytes",
     "KeyChange": "1 node bytes, 2 key KnownKey",
     "KnownKey": "1 stamp PublicKey, 2 transport PublicKey, 3 sealing bytes, 4 checkpoint bytes,"
@@ -120,6 +122,7 @@ SCHEMAS = {
     "ContractsState": "1 contracts repeated ActiveContract",
     "ActiveContract": "1 name text, 2 oldest u32, 3 newest u32, 4 paused bool",
     "MembersRoll": "1 members repeated bytes",
+    "EtcdState": "1 since u64, 2 endpoints repeated text",
     "KeyState": "1 key PublicKey, 2 person bytes, 3 node bytes, 4 revoked bool,"
     "5 from_ms u64",
 }

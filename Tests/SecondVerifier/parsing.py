@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 import keys
+from consensus import MAJORITY, TWO_THIRDS
 from keys import Key, check_stamp, sized, stamp_holds
 from messages import Malformed, decode, embedded
 from policies import AUTHORS, ROLES, is_name
@@ -38,6 +39,7 @@ def parse_genesis(data):
     demand(not set(own) & ROLES, "roles", Malformed)
     demand(all(one.like in AUTHORS for one in parameters.own_roles), "roles", Malformed)
     demand(len(body.salt) == 32 and parameters.window_max_ms > 0, "parameters", Malformed)
+    demand(parameters.quorum in (MAJORITY, TWO_THIRDS), "quorum", Malformed)
     demand(body.created_ms <= YEAR_9999_END, "time", Malformed)
     founders = [key_of(embedded(node, "stamp_key")) for node in body.nodes]
     founders += [key_of(key) for person in body.people for key in person.keys]
@@ -111,12 +113,14 @@ def read_command(intent):
         newer = (command.replace_key, command.end_key, command.strike) != (None, None, None)
         demand(intent.contract_version > 2 or not newer, "version")
         demand(intent.contract_version > 3 or command.role is None, "version")
+        newest = (command.use_etcd, command.set_quorum) != (None, None)
+        demand(intent.contract_version > 4 or not newest, "version")
     return command
 
 
 def is_for_all(command):
-    """Commands about contract versions and roles: they take the majority."""
-    wide = ("activate", "cancel_activation", "pause", "resume", "role")
+    """Commands about contract versions, roles, ordering and the quorum: they take the majority."""
+    wide = ("activate", "cancel_activation", "pause", "resume", "role", "use_etcd", "set_quorum")
     return any(getattr(command, name, None) is not None for name in wide)
 
 

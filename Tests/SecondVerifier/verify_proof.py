@@ -24,7 +24,8 @@ import disclosures
 import elements
 import keys
 import states
-from checkpoints import check_known, check_quorum, check_witnesses, is_majority, signers
+from checkpoints import check_known, check_quorum, check_witnesses, has_quorum
+from consensus import MAJORITY, TWO_THIRDS
 from ledger import Ledger
 from messages import Malformed, decode, embedded
 from parsing import BadPath, checked_path, parse_genesis, parse_transaction, parse_writes
@@ -60,7 +61,11 @@ def read_trust(data):
         parse_genesis(data)
         return SimpleNamespace(genesis=data, keys=None)
     except Malformed:
-        return SimpleNamespace(genesis=None, keys=keys.parse_key_file(data))
+        lines = data.splitlines()
+        listed = [line for line in lines if line != b"quorum two-thirds"]
+        quorum = MAJORITY if listed == lines else TWO_THIRDS
+        found = keys.parse_key_file(b"\n".join(listed))
+        return SimpleNamespace(genesis=None, keys=found, quorum=quorum)
 
 
 class Log:
@@ -103,8 +108,7 @@ def _verify(data, trust, not_before_ms, known, witnesses):
     genesis = parsed("genesis-invalid", parse_genesis, proof.genesis)
     note = parsed("checkpoint-invalid", keys.parse_note, proof.checkpoint)
     if trust.keys is not None:
-        signed = is_majority(signers(note, trust.keys), trust.keys)
-        require(signed, "checkpoint-not-trusted")
+        require(has_quorum(note, trust.keys, trust.quorum), "checkpoint-not-trusted")
     origin = f"cairn/{genesis.network.hex()}/"
     channels = [one for one in genesis.body.channels if origin + one.name == note.origin]
     require(channels, "checkpoint-invalid")
@@ -123,7 +127,7 @@ def _verify(data, trust, not_before_ms, known, witnesses):
     header = check_seal(proof, ledger, log) if has_subject else None
     activations = check_activations(proof, ledger, log)
     members = replay(proof, ledger, log, header, activations)
-    check_quorum(note, members, trust.keys, not_before_ms)
+    check_quorum(note, members, ledger.consensus.quorum, trust, not_before_ms)
     check_witnesses(proof, note, witnesses, not_before_ms)
     if known is not None:
         check_known(proof, note, known)

@@ -7,7 +7,7 @@ from policies import is_name
 from refusals import demand
 
 KNOWN = {
-    "access": 1, "approvals": 1, "basis": 1, "emergency": 1, "erasure": 1, "members": 4,
+    "access": 1, "approvals": 1, "basis": 1, "emergency": 1, "erasure": 1, "members": 5,
     "people": 4, "records": 2, "release": 1, "sharing": 1}
 BEFORE = ("members", "people", "records")
 CONTRACTS_MAX, ACTIVATIONS_MAX = 64, 1_000

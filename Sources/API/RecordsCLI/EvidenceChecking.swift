@@ -14,6 +14,30 @@ enum EvidenceChecking {
         let words: String
     }
 
+    /// The accused node's member, and the keys of both.
+    private struct Signer {
+        let member: Identifier
+        let memberName: String
+        let stampKeys: [PublicKey]
+        let checkpointKeys: [[UInt8]]
+
+        init?(_ id: Identifier, _ genesis: Genesis) {
+            guard let node = genesis.body.nodes.first(where: { Identifier($0.id) == id }),
+                let described = genesis.body.members.first(where: { $0.id == node.member }),
+                let stampKey = try? PublicKey(node.stampKey), let member = Identifier(node.member)
+            else { return nil }
+            (self.member, memberName) = (member, described.name)
+            (stampKeys, checkpointKeys) = ([stampKey], [[UInt8](described.checkpointKey)])
+        }
+
+        init?(_ id: Identifier, _ proof: ProofReport) {
+            guard let found = proof.nodeMembers[id] else { return nil }
+            (member, memberName) = (found.id, found.name)
+            stampKeys = proof.stampKeys[id] ?? []
+            checkpointKeys = proof.checkpointKeys[found.id] ?? []
+        }
+    }
+
     /// - Parameter proof: any proof of the ledger that is newer than the node's keys.
     static func run(
         _ path: String, _ trust: String, proof: String?, _ output: OutputOptions
@@ -61,19 +85,16 @@ enum EvidenceChecking {
         guard evidence.network == genesis.digest else {
             throw failure(Evidence.Problem.mixed.rawValue, "it belongs to another network")
         }
-        // The node that orders is a founder's.
-        guard
-            let node = genesis.body.nodes.first(where: {
-                Identifier($0.id) == evidence.first.node
-            }), let member = genesis.body.members.first(where: { $0.id == node.member }),
-            let stampKey = try? PublicKey(node.stampKey), let id = Identifier(member.id)
-        else {
+        let node = evidence.first.node
+        guard let signer = proof.flatMap({ Signer(node, $0) }) ?? Signer(node, genesis) else {
             throw failure(
-                "evidence-signer-unknown", "the accused node is not in the genesis file")
+                "evidence-signer-unknown", "the accused node is not in the genesis file",
+                hint: "if the node was added later, add --proof with any newer proof")
         }
+        let id = signer.member
         let origin = Checkpoint.origin(
             network: genesis.digest, channel: evidence.first.header.channel)
-        let noteKeys = (proof?.checkpointKeys[id] ?? [[UInt8](member.checkpointKey)]).flatMap {
+        let noteKeys = signer.checkpointKeys.flatMap {
             [
                 NoteKey(name: origin, algorithm: .ed25519, publicKey: $0),
                 NoteKey(name: "\(origin)/\(id)", algorithm: .cosignature, publicKey: $0),
@@ -81,11 +102,9 @@ enum EvidenceChecking {
         }
         do throws(Evidence.Problem) {
             return Finding(
-                node: evidence.first.node, member: id, memberName: member.name,
+                node: node, member: id, memberName: signer.memberName,
                 height: evidence.first.header.height,
-                words: try evidence.shows(
-                    stampKeys: proof?.stampKeys[evidence.first.node] ?? [stampKey],
-                    noteKeys: noteKeys))
+                words: try evidence.shows(stampKeys: signer.stampKeys, noteKeys: noteKeys))
         } catch {
             throw failure(
                 error.rawValue, words(error),

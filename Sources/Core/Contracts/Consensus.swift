@@ -43,12 +43,16 @@ package enum Consensus {
         return !address.isEmpty && address.allSatisfy(allowed.contains)
     }
 
+    /// Whether the ledger takes a list as a cluster's endpoints.
+    package static func areEndpoints(_ list: [String]) -> Bool {
+        (1...endpointsMax).contains(list.count) && list.allSatisfy(isEndpoint)
+            && Set(list).count == list.count
+    }
+
     /// Moves ordering to etcd from a height on, or names the cluster's new endpoints.
     static func useEtcd(_ endpoints: [String], _ since: UInt64, _ state: inout StateOverlay) throws
     {
-        guard (1...endpointsMax).contains(endpoints.count), endpoints.allSatisfy(isEndpoint),
-            Set(endpoints).count == endpoints.count
-        else { throw Refusal(.malformed) }
+        guard areEndpoints(endpoints) else { throw Refusal(.malformed) }
         var entry = try etcd(state) ?? WireEtcdState()
         guard entry.endpoints != endpoints else { throw Refusal(.alreadyExists) }
         if entry.endpoints.isEmpty { entry.since = since }

@@ -195,6 +195,28 @@ import Testing
         #expect(found.node == cheat.node && found.height == 6)
     }
 
+    @Test func aLaterMemberIsConvictedWithAProof() throws {
+        let guest = ProofLedger.Member()
+        var command = WireMembersCommand()
+        command.admit = try guest.admission()
+        try ledger.append(try ledger.members(command))
+        try ledger.append(try ledger.entry())
+        var other = try header(6)
+        other.timeMs += 1
+        let heads = try [try header(6), other].map {
+            try SignedHeader(headerBytes: $0.bytes, node: guest.node, signingWith: guest.nodeKey)
+        }
+        let pair = Evidence(
+            network: ledger.network, first: heads[0], contradiction: .header(heads[1]))
+        #expect(try refusal(pair) == "evidence-signer-unknown")
+        let proof = try ledger.proof(of: try #require(ledger.placed.last), write: 0)
+        let report = try ProofVerifier(trust: .genesis(ledger.genesis.bytes)).verify(
+            ProofFile.bytes(proof))
+        let found = try EvidenceChecking.check(
+            pair.file, genesis: ledger.genesis.bytes, trust: "genesis", proof: report)
+        #expect(found.node == guest.node && found.member == guest.id)
+    }
+
     /// Through the command itself.
     @Test func theCommandSaysSo() async throws {
         let folder = FileManager.default.temporaryDirectory.appending(

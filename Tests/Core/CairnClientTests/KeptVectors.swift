@@ -23,7 +23,7 @@ enum KeptVectors {
             + VersionVectors.all() + HandOverVectors.all() + SchemeVectors.all()
             + CertificateVectors.all() + ProposalVectors.all() + WitnessVectors.all()
             + ShareVectors.all() + KeyVectors.all() + RecoveryVectors.all()
-            + VouchingVectors.all() + StrikingVectors.all()
+            + VouchingVectors.all() + StrikingVectors.all() + ConsensusVectors.all()
     }
 
     /// The kept ones. Benchmarks read the first.
@@ -56,7 +56,9 @@ enum KeptVectors {
         own-log-under-the-genesis-alone own-log-under-members-keys own-log-without-the-witness
         own-log-with-the-witness-s-line-of-the-other share-in-force share-ended share-over
         no-such-share ended-share-shown-in-force share-in-force-shown-as-none
-        key-recovered-by-a-proposal key-recovered-too-early
+        key-recovered-by-a-proposal key-recovered-too-early moved-to-etcd founder-struck-on-etcd
+        etcd-by-one-of-three two-thirds-met two-thirds-missed two-thirds-with-an-old-line
+        two-thirds-asked-for founded-on-etcd exactly-two-thirds
         """
 
     /// What is trusted has the name of the first vector that rests on it, but for these.

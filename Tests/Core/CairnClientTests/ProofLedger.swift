@@ -101,13 +101,17 @@ final class ProofLedger {
     static let startMs: UInt64 = 1_800_000_000_000
     static let channel = "main"
 
-    /// - Parameter contracts: versions that the genesis names; none, as before they could be.
+    /// - Parameters:
+    ///   - contracts: versions that the genesis names; none, as before they could be.
+    ///   - alter: changes the genesis before it is signed.
     init(
-        memberCount: Int = 3, contracts: [WireContractVersion] = ContractRegistry.standard.versions
+        memberCount: Int = 3, contracts: [WireContractVersion] = ContractRegistry.standard.versions,
+        alter: (inout WireGenesisBody) -> Void = { _ in }
     ) throws {
         members = (0..<memberCount).map { _ in Member() }
         var body = try ProofLedger.body(members)
         body.contracts = contracts
+        alter(&body)
         genesis = try Genesis(
             body: body,
             founders: members.flatMap { [$0.nodeKey, $0.personKey] })

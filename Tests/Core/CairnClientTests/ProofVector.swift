@@ -42,7 +42,7 @@ struct ProofVector {
 
     private func witnessKeys() throws -> [NoteKey] {
         guard let witnesses else { return [] }
-        guard case .keys(let keys) = try ProofTrust(file: witnesses) else {
+        guard case .keys(let keys, _) = try ProofTrust(file: witnesses) else {
             throw ProofTrust.Problem.neither
         }
         return keys

@@ -77,6 +77,8 @@ struct SecondVerifierTests {
 
     @Test func struckMembersAreJudgedAlike() throws { try agree(try StrikingVectors.all()) }
 
+    @Test func orderingAndQuorumAreJudgedAlike() throws { try agree(try ConsensusVectors.all()) }
+
     /// The files of Tests/Vectors/proofs, for whoever writes a third verifier.
     @Test func keptVectorsHaveTheirVerdicts() throws {
         if KeptVectors.areAskedFor { try KeptVectors.write() }

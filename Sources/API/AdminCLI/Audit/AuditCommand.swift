@@ -33,7 +33,7 @@ struct AuditDiffCommand: AsyncParsableCommand {
             heights, or `head` for the latest checkpoint. The node is not trusted: the newer root \
             is recomputed from the older log and every transaction in between, and must match the \
             newer checkpoint. If it does not, or if the log has shrunk, the command reports this \
-            and exits with 1. With --trust, a majority of the members, or of the keys in the file, \
+            and exits with 1. With --trust, a quorum of the members, or of the keys in the file, \
             must have signed the newer checkpoint, and also the older one if it is given as a \
             file.
 

@@ -13,7 +13,8 @@ struct NetworkKeysCommand: AsyncParsableCommand {
             Prints one key per line, named after its member's id. Verifying proofs with these keys \
             relies on a majority of these members, not on any server. A node could return false \
             keys, so compare the output of several members' nodes, or confirm each key with its \
-            member.
+            member. Add the line `quorum two-thirds` to the file to require more than two thirds \
+            of its keys.
 
 
             """

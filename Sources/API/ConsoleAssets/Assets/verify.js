@@ -133,6 +133,9 @@ function collect(c) {
   c.proposals = 0;
   // Members that were to be struck.
   c.leaving = new Set();
+  // Whether finality takes more than two thirds, and whether a proposal may have changed that.
+  c.twoThirds = c.body.message(5).number(8) === 1;
+  c.quorumOpen = false;
   c.revoked = new Set();
   // Keys of nodes that were ended: their bytes, not their ids.
   c.ended = new Set();
@@ -175,6 +178,10 @@ function collect(c) {
         const house = hex(command.message(10).bytes(1));
         if (members === c.proposed) c.leaving.add(house);
         else for (const some of [c.members, c.proposed]) some.delete(house);
+      }
+      if (command.has(13)) {
+        c.quorumOpen = members === c.proposed;
+        if (!c.quorumOpen) c.twoThirds = command.message(13).number(1) === 1;
       }
     } else if (intent.string(7) === "people") {
       if (command.has(1)) person(command.message(1).message(1));
@@ -396,9 +403,12 @@ async function checkCosignatures(c) {
   }
   const members = c.members.size + proposed;
   const gone = [...c.leaving].filter((id) => c.members.has(id)).length;
-  require(signers.length * 2 > members - gone,
-    `${signers.length} of ${members} members signed: not a majority`);
+  const reaches = (all, twoThirds) => signers.length * (twoThirds ? 3 : 2) > all * (twoThirds ? 2 : 1);
+  const isStrict = c.twoThirds && !c.quorumOpen;
+  require(reaches(members - gone, isStrict),
+    `${signers.length} of ${members} members signed: not ${isStrict ? "more than two thirds" : "a majority"}`);
   const words = `${signers.words.join(", ")}: ${signers.length} of ${members} signed ${c.note.size} leaves`;
-  if (signers.length * 2 > members) return words;
+  if (reaches(members, c.twoThirds || c.quorumOpen)) return words;
+  if (reaches(members, isStrict)) return { open: `${words}; use cairn verify to check which quorum applies` };
   return { open: `${words}; use cairn verify to check whether ${gone} of the others were removed` };
 }

@@ -27,8 +27,8 @@ package struct AuditDiff {
 
     private let known: Known
     private var directory: AuditDirectory
-    /// Of the members at the older state.
-    private let olderKeys: [NoteKey]
+    /// The members and the quorum at the older state.
+    private let older: AuditDirectory
     private var report: AuditReport
     private var log: LogTree
     private var previous: Digest
@@ -86,7 +86,7 @@ package struct AuditDiff {
         try directory.add(head.membership, size: log.size, root: log.root)
         // Who is not known by now may have been admitted since: `finish` asks once more.
         if let from = known.from { _ = directory.note(signersOf: from) }
-        olderKeys = directory.keys
+        older = directory
         let state = AuditReport.State(
             height: header.height, size: log.size, root: log.root, timeMs: header.timeMs,
             signatures: "")
@@ -201,12 +201,11 @@ package struct AuditDiff {
         }
         report.to = AuditReport.State(
             height: toHeight, size: log.size, root: log.root, timeMs: timeMs,
-            signatures: try signatures(
-                checkpoint, by: directory.keys, isGiven: known.to != nil))
+            signatures: try signatures(checkpoint, by: directory, isGiven: known.to != nil))
         report.from.signatures =
             known.from == nil
             ? "none given: included in the newer state"
-            : try signatures(known.from, by: olderKeys, isGiven: true)
+            : try signatures(known.from, by: older, isGiven: true)
         report.lines = lines.sorted { $0.key < $1.key }.map(\.value)
         report.names = directory.names
         return report
@@ -221,7 +220,7 @@ package struct AuditDiff {
     }
 
     private func signatures(
-        _ checkpoint: Checkpoint?, by members: [NoteKey], isGiven: Bool
+        _ checkpoint: Checkpoint?, by members: AuditDirectory, isGiven: Bool
     ) throws(AuditRefusal) -> String {
         guard let trust = known.trust else { return "not checked: no --trust was given" }
         guard let checkpoint else {
@@ -229,18 +228,29 @@ package struct AuditDiff {
                 .notTrusted,
                 "the node has no checkpoint of \(log.size) leaves; specify head instead")
         }
-        let keys: [NoteKey]
-        switch trust {
-        case .genesis: keys = members
-        case .keys(let trusted): keys = trusted
+        let source = isGiven ? "(given)" : "(from the node)"
+        guard case .keys(let keys, let quorum) = trust else {
+            return "\(try signers(of: checkpoint, among: members.keys, members.quorum)) \(source)"
         }
+        let trusted = try signers(of: checkpoint, among: keys, quorum)
+        // A majority of the trusted keys does not show that such a checkpoint was final.
+        if members.quorum != .majority {
+            _ = try signers(of: checkpoint, among: members.keys, members.quorum)
+        }
+        return "\(trusted) \(source)"
+    }
+
+    /// How many of the keys signed, in words; refuses fewer than the quorum.
+    private func signers(
+        of checkpoint: Checkpoint, among keys: [NoteKey], _ quorum: WireFinalityQuorum
+    ) throws(AuditRefusal) -> String {
         let signed = keys.count { $0.verify(checkpoint) != nil }
-        guard signed * 2 > keys.count else {
+        guard signed >= quorum.required(of: keys.count) else {
             throw AuditRefusal(
                 .notTrusted,
                 "\(signed) of \(keys.count) keys signed the checkpoint of \(checkpoint.size) "
-                    + "leaves")
+                    + "leaves, which needs \(quorum.words)")
         }
-        return "\(signed) of \(keys.count) \(isGiven ? "(given)" : "(from the node)")"
+        return "\(signed) of \(keys.count)"
     }
 }

@@ -11,19 +11,28 @@ struct AuditDirectory {
     private var checkpointKeys: [Identifier: [UInt8]] = [:]
     /// Members that take no part any more.
     private var struck: Set<Identifier> = []
-    /// Proposals to strike a member, by the proposed intent's id.
-    private var strikes: [Digest: Strike] = [:]
+    /// How many members make a checkpoint final.
+    private(set) var quorum: WireFinalityQuorum
+    /// Proposals that change who must sign, by the proposed intent's id.
+    private var motions: [Digest: Motion] = [:]
     /// Of members whose admission was proposed, until they sign.
     private var proposedKeys: [Identifier: [UInt8]] = [:]
 
-    private struct Strike {
-        let member: Identifier
+    private enum Change {
+        case admit(Identifier)
+        case strike(Identifier)
+        case quorum(WireFinalityQuorum)
+    }
+
+    private struct Motion {
+        let change: Change
         /// Members whose nodes handed in an approval: each does so for its own people alone.
         var approving: Set<Identifier> = []
     }
 
     init(_ genesis: Genesis, channel: String) throws(AuditRefusal) {
         origin = Checkpoint.origin(network: genesis.digest, channel: channel)
+        quorum = genesis.body.parameters.quorum
         let described = genesis.body.channels.first { $0.name == channel }
         guard let described else {
             throw AuditRefusal(.otherLog, "the genesis defines no channel \(channel)")
@@ -124,6 +133,9 @@ struct AuditDirectory {
             case .endKey(let ended):
                 let member = Identifier(ended.node).flatMap { members[$0] }
                 return [keyEvent("node-key-ended", ended.node, member)]
+            case .setQuorum(let set):
+                quorum = set.quorum
+                return [("quorum-changed", transaction.id.description, quorum.name)]
             default: return [("members-command", transaction.id.description, "")]
             }
         case Contracts.Name.people.rawValue:
@@ -171,21 +183,23 @@ struct AuditDirectory {
         case .propose(let proposal):
             guard let intent = transaction.proposed else { return [] }
             let id = Intent.id(of: [UInt8](proposal.intent))
-            // Whether a policy of its own is met is not known here: the member goes on counting.
-            propose(intent, id, isStrike: !proposal.hasPolicy)
+            propose(intent, id, hasPolicy: proposal.hasPolicy)
             return approve(id, from: node)
         case .approve(let approval):
             return Digest(approval.intent).map { approve($0, from: node) } ?? []
         case .refuse(let refusal):
             if let id = Digest(refusal.intent), let member = members[node] {
-                strikes[id]?.approving.remove(member)
+                motions[id]?.approving.remove(member)
             }
             return []
         case nil: return []
         }
     }
 
-    private mutating func propose(_ intent: Intent, _ proposal: Digest, isStrike: Bool) {
+    /// - Parameter hasPolicy: whether it needs more than the majority. If that was met is not known
+    ///   here, so a member goes on counting, a new one counts once it signs, and the quorum is the
+    ///   lower of the two.
+    private mutating func propose(_ intent: Intent, _ proposal: Digest, hasPolicy: Bool) {
         guard intent.contract == Contracts.Name.members.rawValue,
             let command = try? Wire.decode(
                 WireMembersCommand.self, from: intent.command, what: "command",
@@ -197,28 +211,51 @@ struct AuditDirectory {
             names[id] = admit.member.name
             proposedKeys[id] = [UInt8](admit.member.checkpointKey)
             for node in admit.nodes { add(node) }
+            if !hasPolicy { motions[proposal] = Motion(change: .admit(id)) }
         case .strike(let strike):
-            guard isStrike, let member = Identifier(strike.member) else { return }
-            strikes[proposal] = Strike(member: member)
+            guard !hasPolicy, let member = Identifier(strike.member) else { return }
+            motions[proposal] = Motion(change: .strike(member))
+        case .setQuorum(let set):
+            guard !hasPolicy || set.quorum == .majority else { return }
+            motions[proposal] = Motion(change: .quorum(set.quorum))
         default: return
         }
     }
 
-    /// Whom more than half of the members want struck has no vote any more. Members whose admission
-    /// was only proposed count among them: that asks for more approvals, never for fewer.
+    /// Carries out what more than half of the members have approved.
     private mutating func approve(
         _ proposal: Digest, from node: Identifier
     ) -> [(kind: String, subject: String, name: String)] {
-        guard var strike = strikes[proposal], let member = members[node] else { return [] }
-        strike.approving.insert(member)
-        let voting = Set(checkpointKeys.keys).union(proposedKeys.keys).subtracting(struck)
-        guard strike.approving.intersection(voting).count * 2 > voting.count else {
-            strikes[proposal] = strike
+        guard let member = members[node] else { return [] }
+        // Only a member's approval is accepted.
+        admit(member)
+        guard var motion = motions[proposal] else { return [] }
+        motion.approving.insert(member)
+        var voting = Set(checkpointKeys.keys)
+        // Members whose admission was only proposed ask for more approvals, never for fewer.
+        if case .strike = motion.change { voting.formUnion(proposedKeys.keys) }
+        voting.subtract(struck)
+        guard motion.approving.intersection(voting).count * 2 > voting.count else {
+            motions[proposal] = motion
             return []
         }
-        strikes[proposal] = nil
-        struck.insert(strike.member)
-        return [("member-struck", strike.member.description, names[strike.member] ?? "")]
+        motions[proposal] = nil
+        switch motion.change {
+        case .admit(let member):
+            admit(member)
+            return []
+        case .strike(let member):
+            struck.insert(member)
+            return [("member-struck", member.description, names[member] ?? "")]
+        case .quorum(let chosen):
+            quorum = chosen
+            return [("quorum-changed", proposal.description, chosen.name)]
+        }
+    }
+
+    /// A member whose admission was proposed counts from now on.
+    private mutating func admit(_ member: Identifier) {
+        if checkpointKeys[member] == nil { checkpointKeys[member] = proposedKeys[member] }
     }
 
     private func name(_ member: some Sequence<UInt8>) -> String {

@@ -13,6 +13,6 @@ package enum AuditFault: String, Sendable, CaseIterable {
     case rolledBack = "rolled-back"
     /// What a block shows is not what its header says.
     case blockMismatch = "block-mismatch"
-    /// Half or more of the members, or of the trusted keys, did not sign the checkpoint.
+    /// No quorum of the members, or of the trusted keys, signed the checkpoint.
     case notTrusted = "checkpoint-not-trusted"
 }

@@ -56,6 +56,20 @@ package enum Act {
         return Wire.encode(command)
     }
 
+    /// Moves ordering to etcd, or names its new endpoints; of version 5 of members.
+    package static func useEtcd(_ endpoints: [String]) -> [UInt8] {
+        var command = WireMembersCommand()
+        command.useEtcd.endpoints = endpoints
+        return Wire.encode(command)
+    }
+
+    /// Sets how many members make a checkpoint final; of version 5 of members.
+    package static func setQuorum(_ quorum: WireFinalityQuorum) -> [UInt8] {
+        var command = WireMembersCommand()
+        command.setQuorum.quorum = quorum
+        return Wire.encode(command)
+    }
+
     /// Proposes an intent, by its exact bytes.
     ///
     /// - Parameter policy: what is needed beside the command's own policy.

@@ -191,7 +191,8 @@ enum PeopleHint {
             "`cairn network contracts` shows which versions the ledger runs"
         case "contract-paused": "the members have paused this contract; wait until they resume it"
         case "activation-waits": "cancel the pending activation, or wait for its height"
-        case "height-passed": "specify a future block height"
+        case "height-passed":
+            "the ledger has passed that height; run `cairn network activate` with a larger --after"
         case "stamp-not-allowed": "the policy does not require your signature"
         case "already-stamped": "you have already signed this"
         case "legal-hold", "unknown-hold": "`cairn erasure list` shows holds, and who placed them"

@@ -8,7 +8,7 @@ struct MembershipReplay {
     private let network: Digest
     private let channel: String
     private let log: ProvenLog
-    private var state: StateOverlay
+    private(set) var state: StateOverlay
     private var accepted = Set<Digest>()
     private var timeMs: UInt64
     /// Activations that are yet to come, in the order of the log.
@@ -33,41 +33,6 @@ struct MembershipReplay {
         } catch {
             throw ProofRefusal(.genesisInvalid, "the contracts refuse the genesis")
         }
-    }
-
-    /// The members' checkpoint keys, after all that was replayed: whoever was struck signs for
-    /// nobody.
-    var memberKeys: [Identifier: [UInt8]] {
-        everyMemberKey.filter { id, _ in
-            (try? state.value(.member(id), as: WireMemberState.self))?.isStruck == false
-        }.compactMapValues(\.first)
-    }
-
-    /// The keys of all that ever were members, and the ones that they replaced, the newest first.
-    var everyMemberKey: [Identifier: [[UInt8]]] {
-        var keys = [Identifier: [[UInt8]]]()
-        for id in state.writes.compactMap({ StateKey.memberID(inKey: $0.key) }) {
-            guard let member = try? state.value(.member(id), as: WireMemberState.self) else {
-                continue
-            }
-            keys[id] =
-                [[UInt8](member.description_p.checkpointKey)]
-                + member.formerCheckpointKeys.reversed().map(\.key)
-        }
-        return keys
-    }
-
-    /// The keys with which nodes stamped, retired ones' too, after all that was replayed; of each
-    /// the newest first.
-    var stampKeys: [Identifier: [PublicKey]] {
-        var keys = [Identifier: [PublicKey]]()
-        for write in state.writes where StateEntryText.kind(write.key) == .node {
-            guard let id = Identifier(write.key.dropFirst()),
-                let node = try? state.value(.node(id), as: WireNodeState.self)
-            else { continue }
-            keys[id] = node.everyStampKey.compactMap { try? PublicKey($0) }
-        }
-        return keys
     }
 
     /// Replays every membership transaction in the order of the log, and the subject, where there

@@ -27,11 +27,19 @@ package struct ProofReport: Hashable, Sendable {
     /// signed checkpoints; of each the newest first.
     package var stampKeys: [Identifier: [PublicKey]] = [:]
     package var checkpointKeys: [Identifier: [[UInt8]]] = [:]
-    /// The latest time at which, or later, more than half of those cosigned the checkpoint who
-    /// count, in seconds since 1970: each signer writes its own, and any.
+    /// The member of each node, retired ones too.
+    package var nodeMembers: [Identifier: Member] = [:]
+    /// The latest time at which, or later, a quorum cosigned the checkpoint, in seconds since 1970:
+    /// each signer writes its own, and any.
     package var checkpointSeconds: UInt64 = 0
     /// Leaves of the checkpoint's log.
     package var checkpointSize: UInt64 = 0
+
+    /// A member of the network, past or present.
+    package struct Member: Hashable, Sendable {
+        package let id: Identifier
+        package let name: String
+    }
 
     /// One accepted hand-over.
     package struct Hop: Hashable, Sendable {

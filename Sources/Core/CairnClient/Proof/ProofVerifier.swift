@@ -4,8 +4,8 @@ package import LedgerCore
 ///
 /// Nothing that the proof brings is believed: the genesis is the trusted one or lies in the log
 /// that trusted keys signed; who the members and people are is replayed by the contracts from
-/// transactions in that log; and the checkpoint must carry cosignatures of more than half of the
-/// members so found.
+/// transactions in that log; and the checkpoint must carry cosignatures of a quorum of the members
+/// so found.
 ///
 /// A proof may leave out membership transactions that do not concern it. This lets nobody forge a
 /// record (the cosigned log holds only what the members accepted), and is why the checkpoint's
@@ -27,8 +27,8 @@ package struct ProofVerifier: Sendable {
     /// Checks the bytes of a proof file.
     ///
     /// - Parameter notBeforeMs: where given, a proof whose checkpoint or state is older (ms since
-    ///   1970) is refused: a server may keep what was true once. A checkpoint is as old as more
-    ///   than half of those say who count.
+    ///   1970) is refused: a server may keep what was true once. A checkpoint is as old as a
+    ///   quorum of the signers says.
     /// - Throws: ``ProofRefusal``, at the first check that fails.
     package func verify(
         _ bytes: [UInt8], notBeforeMs: UInt64? = nil
@@ -64,17 +64,19 @@ package struct ProofVerifier: Sendable {
         report.add("membership", "\(proof.membership.count) transactions replayed")
         report.stampKeys = replay.stampKeys
         report.checkpointKeys = replay.everyMemberKey
-        try Quorum.check(checkpoint, members: replay.memberKeys, report: &report)
-        if case .keys(let keys) = trust, let seconds = Quorum.seconds(checkpoint, keys) {
+        report.nodeMembers = replay.nodeMembers
+        try Quorum.check(
+            checkpoint, members: replay.memberKeys, quorum: replay.quorum, report: &report)
+        if case .keys(let keys, let quorum) = trust,
+            let seconds = Quorum.seconds(checkpoint, keys, quorum)
+        {
             report.checkpointSeconds = min(report.checkpointSeconds, seconds)
         }
         if let notBeforeMs,
             CosignedTime.milliseconds(report.checkpointSeconds) < notBeforeMs
         {
             throw ProofRefusal(
-                .stale,
-                "the checkpoint is too old: at least half of the members cosigned it before "
-                    + "the required time")
+                .stale, "the checkpoint is too old: no quorum cosigned it since the required time")
         }
         try ProvenWitnesses(witnesses).check(
             proof, checkpoint, notBeforeMs: notBeforeMs, report: &report)
@@ -112,15 +114,17 @@ package struct ProofVerifier: Sendable {
         }
     }
 
-    /// The checkpoint; under trust in keys, signed by more than half of them.
+    /// The checkpoint; under trust in keys, signed by a quorum of them.
     private func checkpoint(_ proof: WireProof) throws(ProofRefusal) -> Checkpoint {
         guard let note = String(validating: proof.checkpoint, as: UTF8.self),
             let checkpoint = try? Checkpoint(note: note)
         else { throw ProofRefusal(.checkpointInvalid, "the checkpoint is malformed") }
-        if case .keys(let keys) = trust, Quorum.seconds(checkpoint, keys) == nil {
+        if case .keys(let keys, let quorum) = trust,
+            Quorum.seconds(checkpoint, keys, quorum) == nil
+        {
             throw ProofRefusal(
                 .checkpointNotTrusted,
-                "the checkpoint is not signed by a majority of the \(keys.count) trusted keys")
+                "the checkpoint is not signed by \(quorum.words) of the \(keys.count) trusted keys")
         }
         return checkpoint
     }
@@ -143,7 +147,7 @@ extension ProofTrust {
     var words: String {
         switch self {
         case .genesis: "matches the trusted genesis"
-        case .keys(let keys): "in the log that the trusted keys signed (\(keys.count))"
+        case .keys(let keys, _): "in the log that the trusted keys signed (\(keys.count))"
         }
     }
 }

@@ -7,8 +7,8 @@ import StandardContracts
 /// Nothing in it is believed because it says so: the genesis is the trusted one, or lies in the log
 /// that trusted keys signed; every header follows the one before, up to the newest; every leaf of
 /// the log is under the checkpoint; who the members are is replayed by the contracts from the
-/// membership transactions, and compared with the state; more than half of them cosigned; and the
-/// entries lead to the state root in a header.
+/// membership transactions, and compared with the state; a quorum of them cosigned; and the entries
+/// lead to the state root in a header.
 package struct SnapshotVerifier: Sendable {
     private let trust: ProofTrust
     private let known: Checkpoint?
@@ -27,6 +27,8 @@ package struct SnapshotVerifier: Sendable {
         var membership = 0
         /// Members that the state knows.
         var members = Set<Identifier>()
+        /// Changes of the quorum that the state knows.
+        var quorumChanges = 0
         var knownRoot: Digest?
     }
 
@@ -48,11 +50,7 @@ package struct SnapshotVerifier: Sendable {
             visitor: SnapshotWalk.Visitor(
                 manifest: { try begin($0, work) }, block: { try take($0, work) },
                 entries: { entries in
-                    for entry in entries {
-                        if let member = StateKey.memberID(inKey: entry.key) {
-                            work.members.insert(member)
-                        }
-                    }
+                    for entry in entries { note(key: entry.key, value: entry.value, work) }
                 }))
         let summary = try walk.run()
         guard let replay = work.replay else {
@@ -65,6 +63,10 @@ package struct SnapshotVerifier: Sendable {
             throw SnapshotRefusal(
                 .membershipInvalid, "the state contains a member whose admission is missing")
         }
+        guard work.quorumChanges <= replay.quorumChanges else {
+            throw SnapshotRefusal(
+                .membershipInvalid, "the state contains a change of quorum whose vote is missing")
+        }
         if let known, work.knownRoot != known.root {
             throw known.size > summary.leaves
                 ? SnapshotRefusal(
@@ -76,13 +78,23 @@ package struct SnapshotVerifier: Sendable {
         }
         var report = ProofReport()
         do throws(ProofRefusal) {
-            try Quorum.check(summary.manifest.checkpoint, members: keys, report: &report)
+            try Quorum.check(
+                summary.manifest.checkpoint, members: keys, quorum: replay.quorum, report: &report)
         } catch {
             throw SnapshotVerifier.refusal(error)
         }
         return Report(
             summary: summary, membership: work.membership,
             cosigned: report.steps.last?.value ?? "")
+    }
+
+    /// Takes note of the entries that the membership transactions must account for.
+    private func note(key: [UInt8], value: [UInt8], _ work: Work) {
+        if let member = StateKey.memberID(inKey: key) { work.members.insert(member) }
+        guard key == StateKey.quorum.bytes else { return }
+        let entry = try? Wire.decode(
+            WireQuorumState.self, from: value, what: "quorum", limitBytes: value.count)
+        work.quorumChanges = entry?.changes.count ?? .max
     }
 
     private func begin(_ manifest: SnapshotManifest, _ work: Work) throws {
@@ -92,9 +104,9 @@ package struct SnapshotVerifier: Sendable {
                 throw SnapshotRefusal(
                     .genesisNotTrusted, "the snapshot does not belong to the trusted network")
             }
-        case .keys(let keys):
+        case .keys(let keys, let quorum):
             let signed = keys.count { $0.verify(manifest.checkpoint) != nil }
-            guard signed * 2 > keys.count else {
+            guard signed >= quorum.required(of: keys.count) else {
                 throw SnapshotRefusal(
                     .checkpointNotTrusted,
                     "\(signed) of \(keys.count) trusted keys signed the checkpoint")

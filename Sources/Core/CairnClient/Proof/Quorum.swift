@@ -1,0 +1,57 @@
+import LedgerCore
+
+/// The members' agreement on the checkpoint.
+enum Quorum {
+    /// Refuses unless a quorum of the members cosigned, and every signature line is one of theirs
+    /// and holds: a line that nothing checks could be altered unseen.
+    static func check(
+        _ checkpoint: Checkpoint, members: [Identifier: [UInt8]], quorum: WireFinalityQuorum,
+        report: inout ProofReport
+    ) throws(ProofRefusal) {
+        var cosigned = Set<String>()
+        var times = [UInt64]()
+        let keys = members.map { member, key in
+            NoteKey(
+                name: "\(checkpoint.origin)/\(member)", algorithm: .cosignature, publicKey: key)
+        }
+        for signature in checkpoint.signatures {
+            var alone = checkpoint
+            alone.signatures = [signature]
+            guard let key = keys.first(where: { $0.name == signature.name }),
+                let timeSeconds = key.verify(alone), cosigned.insert(key.name).inserted
+            else {
+                throw ProofRefusal(
+                    .cosignatureInvalid, "a signature on the checkpoint is not a member's")
+            }
+            times.append(timeSeconds)
+        }
+        let count = "\(cosigned.count) of \(members.count) members"
+        let required = quorum.required(of: members.count)
+        guard let seconds = seconds(times, required: required) else {
+            throw ProofRefusal(
+                .quorumMissing, "\(count) cosigned; the \(quorum.name) quorum is \(required)")
+        }
+        report.checkpointSeconds = seconds
+        report.checkpointSize = checkpoint.size
+        let rule = quorum == .majority ? "" : ", \(quorum.name) quorum"
+        report.add("checkpoint", "\(checkpoint.size) leaves, \(count)\(rule)")
+    }
+
+    /// The latest time at which, or later, a quorum of the keys signed, in seconds since 1970;
+    /// `nil` where fewer did.
+    static func seconds(
+        _ checkpoint: Checkpoint, _ keys: [NoteKey], _ quorum: WireFinalityQuorum
+    ) -> UInt64? {
+        seconds(
+            keys.compactMap { $0.verify(checkpoint) }, required: quorum.required(of: keys.count))
+    }
+
+    private static func seconds(_ times: [UInt64], required: Int) -> UInt64? {
+        times.count >= required ? times.sorted(by: >)[required - 1] : nil
+    }
+}
+
+extension WireFinalityQuorum {
+    /// The share of the signers, for messages.
+    var words: String { self == .majority ? "a majority" : "more than two thirds" }
+}
