@@ -105,8 +105,25 @@ package struct Joining: Sendable {
     }
 
     /// The network has admitted this member: from now on the directory is a node's.
-    package func finish(genesis bytes: [UInt8]) throws {
+    ///
+    /// - Parameter orderingURL: where the ordering node is, if the inviting node follows one.
+    package func finish(genesis bytes: [UInt8], orderingURL: String? = nil) throws {
         try check(genesis: bytes)
+        if let orderingURL {
+            try membership.following(orderingURL, of: Genesis(bytes: bytes)).write(directory)
+        }
         try FileSystem.write(bytes, to: directory.genesis, mode: 0o644)
+    }
+}
+
+extension Membership {
+    /// With the founder's node, which orders at that address, in the inviting node's place.
+    package func following(_ orderingURL: String, of genesis: Genesis) throws -> Membership {
+        var changed = self
+        changed.url = orderingURL
+        if let founder = genesis.body.nodes.first {
+            changed.leaderKey = try PublicKey(founder.transportKey).id
+        }
+        return changed
     }
 }

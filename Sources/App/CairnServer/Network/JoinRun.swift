@@ -32,7 +32,7 @@ struct JoinRun {
         defer { lock.release() }
         if FileSystem.exists(directory.genesis) {
             // With what it began with, too: a service has the same options at each start.
-            if let link { try rejoin(link) }
+            if let link { try await rejoin(link) }
             return
         }
         let joining: Joining
@@ -66,7 +66,7 @@ struct JoinRun {
     }
 
     /// A member names the ordering node's new address with an invitation to the same network.
-    private func rejoin(_ link: JoinLink) throws {
+    private func rejoin(_ link: JoinLink) async throws {
         let identity = try NodeIdentity.open(directory)
         guard var membership = identity.membership, membership.network == link.invitation.network
         else {
@@ -74,9 +74,45 @@ struct JoinRun {
                 "\(directory.path) already belongs to another network",
                 hint: "join with an empty data directory, or omit --join")
         }
+        let isKnownNode = link.invitation.transportKey == membership.leaderKey
+        // This link is a follower's, which has named the ordering node before.
+        if !isKnownNode, link.invitation.secret == membership.secret { return }
         membership.url = "\(link.server)"
-        membership.leaderKey = link.invitation.transportKey
+        if !isKnownNode {
+            guard let answer = try await ask(link, identity) else { return }
+            membership.secret = link.invitation.secret
+            membership.leaderKey = link.invitation.transportKey
+            if let url = answer.orderingAddress {
+                membership = try membership.following(url, of: identity.genesis)
+            }
+        }
         try membership.write(directory)
+    }
+
+    /// What the inviting node says of this member; `nil` if it does not answer.
+    private func ask(_ link: JoinLink, _ identity: NodeIdentity) async throws -> WireKnockAnswer? {
+        let client = try Self.client(
+            link.server, key: link.invitation.transportKey,
+            try PeerWiring.certificates(identity, hosts: hosts))
+        var answer: WireKnockAnswer?
+        do {
+            answer = Self.answer(try await client.get("\(Paths.joining)/\(identity.member)"))
+        } catch {
+            Output.error(TerminalText.escaped("--join is ignored: \(error.message)") + "\n")
+        }
+        await client.shutdown()
+        return answer
+    }
+
+    /// A client of the node that issued an invitation.
+    private static func client(
+        _ server: ServerAddress, key: Digest, _ certificates: NodeCertificates
+    ) throws -> PeerClient {
+        try PeerClient(server: server, certificate: { certificates.current }) { der in
+            guard try PeerDirectory.keyID(certificate: der) == key else {
+                throw PeerRefusal(.unknownKey, "the responding node did not issue the invitation")
+            }
+        }
     }
 
     private func wait(_ joining: Joining) async throws {
@@ -90,17 +126,12 @@ struct JoinRun {
         let certificates = try PeerWiring.certificates(
             keys: joining.keys, authority: [UInt8](joining.membership.admit.member.authority),
             node: node, hosts: hosts)
-        let sought = joining.membership.leaderKey
-        let client = try PeerClient(server: server, certificate: { certificates.current }) { der in
-            guard try PeerDirectory.keyID(certificate: der) == sought else {
-                throw PeerRefusal(.unknownKey, "the responding node did not issue the invitation")
-            }
-        }
+        let client = try Self.client(server, key: joining.membership.leaderKey, certificates)
         do {
-            let genesis = try await knockUntilAdmitted(joining, member, client)
+            let (genesis, answer) = try await knockUntilAdmitted(joining, member, client)
             await client.shutdown()
             try begin(genesis)
-            try joining.finish(genesis: genesis)
+            try joining.finish(genesis: genesis, orderingURL: answer.orderingAddress)
         } catch {
             await client.shutdown()
             throw error
@@ -125,7 +156,7 @@ struct JoinRun {
 
     private func knockUntilAdmitted(
         _ joining: Joining, _ member: Identifier, _ client: PeerClient
-    ) async throws -> [UInt8] {
+    ) async throws -> (genesis: [UInt8], answer: WireKnockAnswer) {
         var genesis: [UInt8]?
         var told: String?
         func tell(_ text: String) {
@@ -145,8 +176,8 @@ struct JoinRun {
                 }
                 if genesis == nil { try check(joining, bytes) }
                 genesis = bytes
-                let answer = try await client.post(Paths.joining, try knock(joining))
-                if isAdmitted(answer) { return bytes }
+                let answer = Self.answer(try await client.post(Paths.joining, try knock(joining)))
+                if let answer, answer.state == .admitted { return (bytes, answer) }
                 tell(
                     "waiting to be admitted: \(joining.name), member \(member)\n"
                         + "authority \(joining.authorityFingerprint)")
@@ -163,10 +194,9 @@ struct JoinRun {
         static let joining = "/peer/v1/joining"
     }
 
-    private func isAdmitted(_ answer: [UInt8]) -> Bool {
-        let read = try? Wire.decode(
-            WireKnockAnswer.self, from: answer, what: "join response", limitBytes: 1_024)
-        return read?.state == .admitted
+    private static func answer(_ bytes: [UInt8]) -> WireKnockAnswer? {
+        try? Wire.decode(
+            WireKnockAnswer.self, from: bytes, what: "join response", limitBytes: 1_024)
     }
 
     private func check(_ joining: Joining, _ genesis: [UInt8]) throws(PeerError) {
@@ -198,4 +228,9 @@ struct JoinRun {
                 hint: "check the address")
         }
     }
+}
+
+extension WireKnockAnswer {
+    /// The ordering node's address, if the inviting node follows one.
+    fileprivate var orderingAddress: String? { ServerAddress(orderingURL)?.description }
 }
