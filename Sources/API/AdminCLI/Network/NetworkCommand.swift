@@ -20,6 +20,8 @@ struct NetworkCommand: ParsableCommand {
                       cairn network keys > members.keys
                       cairn network contracts
                       cairn network activate
+                      cairn network ordering etcd --endpoints https://etcd.example.org:2379
+                      cairn network quorum two-thirds
                       cairn network pause records --policy "role:privacy-officer within 2 days"
                       cairn network approve 9ac1…
                     """),
@@ -29,7 +31,8 @@ struct NetworkCommand: ParsableCommand {
             NetworkPauseCommand.self, NetworkResumeCommand.self, NetworkProposalsCommand.self,
             NetworkApproveCommand.self, NetworkRefuseCommand.self, NetworkStampCommand.self,
             NetworkSubmitCommand.self, NetworkKeysCommand.self, NetworkAuthoritiesCommand.self,
-            NetworkStrikeCommand.self, NetworkRoleCommand.self,
+            NetworkStrikeCommand.self, NetworkRoleCommand.self, NetworkOrderingCommand.self,
+            NetworkQuorumCommand.self,
         ])
 }
 

@@ -12,8 +12,8 @@ struct NetworkStrikeCommand: AsyncParsableCommand {
         discussion: """
             Transactions from the member's people and nodes are no longer accepted, it loses its \
             vote, and sharing with it ends. It keeps its records, and its history stays on the \
-            ledger. It can rejoin as a new member. The founding member cannot be removed, because \
-            its node orders all transactions.
+            ledger. It can rejoin as a new member. The founding member can be removed only after \
+            `cairn network ordering etcd`, because until then its node orders all transactions.
 
 
             """

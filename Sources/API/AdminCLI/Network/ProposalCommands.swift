@@ -60,15 +60,17 @@ struct NetworkApproveCommand: AsyncParsableCommand {
         discussion: CommandStatus.discussion(examples: "  cairn network approve 9ac1…"))
 
     @OptionGroup package var answer: ProposalAnswer
+    @OptionGroup var check: EtcdCheck
 
     init() {}
 
     func run() async throws {
-        let (id, answer) = (try answer.digest(), answer)
+        let (id, answer, check) = (try answer.digest(), answer, check)
         try await answer.server.withClient { client, wallet in
             let proposal = try await client.proposal(id, channel: answer.channel.channel)
             if let intent = proposal.intent {
                 Output.error(TerminalText.escaped("approving: \(ActWords.text(intent))") + "\n")
+                try await check.run(intent, client)
             }
             let now = await client.stampClock(answer.channel.channel)()
             try await answer.give(

@@ -1,0 +1,226 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import Contracts
+import FHIR
+import LedgerCore
+
+/// `cairn network ordering`
+struct NetworkOrderingCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ordering",
+        abstract: "Show what orders transactions, or move ordering to etcd.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn network ordering
+                  cairn network ordering etcd --endpoints https://etcd.example.org:2379
+                """),
+        subcommands: [OrderingShowCommand.self, OrderingEtcdCommand.self],
+        defaultSubcommand: OrderingShowCommand.self)
+}
+
+/// `cairn network ordering show`
+struct OrderingShowCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "show",
+        abstract: "Show what orders transactions, since which block, and the finality quorum.",
+        discussion: CommandStatus.discussion(examples: "  cairn network ordering show --json"))
+
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func run() async throws {
+        let (channel, output) = (channel, output)
+        try await server.withClient { client, _ in
+            let rules = try await client.ordering(channel: channel.channel)
+            guard !output.json else { return Output.json(Self.json(rules)) }
+            let what = rules.endpoints.isEmpty ? "local (the founder's node)" : "etcd"
+            Output.line("ordering   \(what), since block \(rules.since)")
+            if !rules.endpoints.isEmpty {
+                Output.line(
+                    TerminalText.escaped("endpoints  \(rules.endpoints.joined(separator: ","))"))
+            }
+            let required = rules.quorum.required(of: rules.members)
+            Output.line("quorum     \(rules.quorum.name), \(required) of \(rules.members) members")
+        }
+    }
+
+    private static func json(_ rules: OrderingRules) -> [UInt8] {
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.member("ordering", rules.endpoints.isEmpty ? "local" : "etcd")
+        writer.key("since")
+        writer.integer(Int(clamping: rules.since))
+        writer.key("endpoints")
+        writer.beginArray()
+        for endpoint in rules.endpoints { writer.string(endpoint) }
+        writer.endArray()
+        writer.member("quorum", rules.quorum.name)
+        writer.key("required")
+        writer.integer(rules.quorum.required(of: rules.members))
+        writer.key("members")
+        writer.integer(rules.members)
+        writer.endObject()
+        return writer.bytes
+    }
+}
+
+/// `cairn network ordering etcd`
+struct OrderingEtcdCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "etcd",
+        abstract: "Move ordering to etcd, or change its endpoints, by majority decision.",
+        discussion: """
+            etcd orders from the block after the last approval, and there is no way back to local \
+            ordering. First start every member's node with --peer-listen and, if etcd uses TLS, \
+            with --etcd-ca, --etcd-cert and --etcd-key. This command and `cairn network approve` \
+            have your node check the endpoints before you vote.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn network ordering etcd --endpoints https://a:2379,https://b:2379
+                        """))
+
+    @Option(help: ArgumentHelp("The client URLs of one etcd cluster.", valueName: "url[,url…]"))
+    var endpoints: String
+
+    @OptionGroup var check: EtcdCheck
+    @OptionGroup package var acting: Acting
+
+    init() {}
+
+    /// As the ledger takes them: in lower case, without a final slash.
+    private var urls: [String] {
+        endpoints.lowercased().split(separator: ",", omittingEmptySubsequences: false).map {
+            String($0.drop { $0 == " " }.dropLast($0.hasSuffix("/") ? 1 : 0))
+        }
+    }
+
+    func validate() throws {
+        // By position: a refused URL may contain a password.
+        if let place = urls.firstIndex(where: { !Consensus.isEndpoint($0) }) {
+            throw ValidationError(
+                "URL \(place + 1) of --endpoints must be https://HOST:PORT or http://HOST:PORT, "
+                    + "without credentials or a path")
+        }
+        guard Consensus.areEndpoints(urls) else {
+            throw ValidationError("--endpoints takes 1 to \(Consensus.endpointsMax) different URLs")
+        }
+    }
+
+    func run() async throws {
+        let (urls, check, acting) = (urls, check, acting)
+        try await acting.server.withClient { client, wallet in
+            let status = try await client.contracts(channel: acting.channel.channel)
+            try status.requireConsensusCommands()
+            guard try await client.ordering(channel: acting.channel.channel).endpoints != urls
+            else { throw CommandFailure.unchanged("etcd already orders at these endpoints") }
+            try await check.run(urls, client)
+            try await acting.act(
+                Act.useEtcd(urls), of: ("members", Consensus.membersVersion), status, client,
+                wallet, "etcd orders from the next block")
+        }
+    }
+}
+
+/// `cairn network quorum`
+struct NetworkQuorumCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "quorum",
+        abstract: "Set how many members must cosign to make a block final, by majority decision.",
+        discussion: """
+            With two-thirds, more than two thirds of the members must cosign. A lying ordering \
+            service and fewer than a third of the members then cannot make two histories final. \
+            With three members or fewer, finality then needs all of them.
+
+
+            """
+                + CommandStatus.discussion(examples: "  cairn network quorum two-thirds"))
+
+    @Argument(
+        help: "majority or two-thirds.", completion: .list(["majority", "two-thirds"]),
+        transform: { name in
+            guard let quorum = WireFinalityQuorum(name: name) else {
+                throw ValidationError("expected majority or two-thirds")
+            }
+            return quorum
+        })
+    var quorum: WireFinalityQuorum
+
+    @OptionGroup package var acting: Acting
+
+    init() {}
+
+    func run() async throws {
+        let (quorum, acting) = (quorum, acting)
+        try await acting.server.withClient { client, wallet in
+            let status = try await client.contracts(channel: acting.channel.channel)
+            try status.requireConsensusCommands()
+            guard try await client.ordering(channel: acting.channel.channel).quorum != quorum else {
+                throw CommandFailure.unchanged("the quorum is already \(quorum.name)")
+            }
+            try await acting.act(
+                Act.setQuorum(quorum), of: ("members", Consensus.membersVersion), status, client,
+                wallet, "the quorum is \(quorum.name)")
+        }
+    }
+}
+
+/// A vote for endpoints that the nodes cannot use would stall the network.
+struct EtcdCheck: ParsableArguments {
+    @Flag(help: "Vote for etcd endpoints without checking that your node can use them.")
+    var skipCheck = false
+
+    init() {}
+
+    func run(_ endpoints: [String], _ client: CairnHTTPClient) async throws {
+        if !skipCheck { try await client.checkEtcd(endpoints) }
+    }
+
+    /// Checks the endpoints that a proposed intent names, if it names any.
+    func run(_ intent: Intent, _ client: CairnHTTPClient) async throws {
+        guard intent.contract == Contracts.Name.members.rawValue,
+            let command = try? Wire.decode(
+                WireMembersCommand.self, from: intent.command, what: "command",
+                limitBytes: WireLimit.intentBytes),
+            case .useEtcd(let use) = command.command
+        else { return }
+        try await run(use.endpoints, client)
+    }
+}
+
+extension ContractsStatus {
+    /// Refuses, with what to run, unless the ledger takes votes on ordering and quorum.
+    fileprivate func requireConsensusCommands() throws {
+        let version = Consensus.membersVersion
+        guard !runs("members", version) else { return }
+        var hint =
+            "upgrade every member's node, run `cairn network activate` (on a busy ledger with "
+            + "--after BLOCKS, to leave time for the vote), have a majority run `cairn network "
+            + "approve PROPOSAL`, then run this command again"
+        if let pending,
+            pending.versions.contains(where: { $0.name == "members" && $0.version >= version })
+        {
+            hint =
+                "it becomes active at block \(pending.height) and the newest is \(height); an idle "
+                + "ledger adds a block every second until then; run this command again afterwards"
+        }
+        throw CommandFailure(
+            .refused, "version-not-active",
+            "this needs version \(version) of the members contract, which is not active",
+            hint: hint)
+    }
+}
+
+extension CommandFailure {
+    fileprivate static func unchanged(_ message: String) -> CommandFailure {
+        CommandFailure(
+            .refused, "already-exists", message,
+            hint: "no change is needed; `cairn network ordering` shows the current settings")
+    }
+}

@@ -1,0 +1,44 @@
+import FHIR
+package import LedgerCore
+
+/// What orders a ledger and what makes a checkpoint final, as a node says.
+package struct OrderingRules: Sendable {
+    /// The etcd cluster; empty while the founder's node orders.
+    package let endpoints: [String]
+    /// The first block that is ordered this way.
+    package let since: UInt64
+    package let quorum: WireFinalityQuorum
+    /// How many members there are.
+    package let members: Int
+}
+
+extension CairnHTTPClient {
+    /// What orders the channel, and its finality quorum.
+    package func ordering(channel: String) async throws -> OrderingRules {
+        let root = try await ledger(channel, "ordering")
+        guard let endpoints = root["endpoints"],
+            let since = root["since"]?.numberText.flatMap({ UInt64($0) }),
+            let quorum = root["quorum"]?.string.flatMap(WireFinalityQuorum.init(name:)),
+            let members = root["members"]?.numberText.flatMap({ UInt32($0) })
+        else { throw ClientError.unexpected(what: "the description of the ordering is malformed") }
+        return OrderingRules(
+            endpoints: endpoints.elements.compactMap(\.string), since: since, quorum: quorum,
+            members: Int(members))
+    }
+
+    /// Throws unless the node can use an etcd cluster with its own certificates.
+    package func checkEtcd(_ endpoints: [String]) async throws {
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.key("endpoints")
+        writer.beginArray()
+        for endpoint in endpoints { writer.string(endpoint) }
+        writer.endArray()
+        writer.endObject()
+        _ = try await send(
+            ClientRequest(
+                .post, "/api/v1/network/etcd-check",
+                headers: [("Content-Type", "application/json")],
+                body: .bytes(writer.bytes, digest: nil)))
+    }
+}

@@ -1,0 +1,34 @@
+import Contracts
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+
+/// Adds blocks to an idle ledger while an activation is pending. Blocks are made only for
+/// transactions, so its height would otherwise never come.
+struct ActivationDriver: BackgroundWorker {
+    let engine: LedgerEngine
+    /// Milliseconds since 1970.
+    let clock: @Sendable () -> UInt64
+
+    /// So `--after N` leaves about N seconds to cancel on an idle ledger.
+    private static let interval = Duration.seconds(1)
+
+    func run(_ environment: WorkerEnvironment) async {
+        while !Task.isCancelled {
+            let height = engine.head.tip.height
+            try? await Task.sleep(for: ActivationDriver.interval)
+            guard !Task.isCancelled, engine.head.tip.height == height,
+                (try? awaitsActivation()) == true
+            else { continue }
+            // Every release refuses the empty command alike, in a block that changes nothing else.
+            _ = try? await engine.act(.members, [], nowMs: clock())
+        }
+    }
+
+    /// A node does not hasten an activation at which it would halt.
+    private func awaitsActivation() throws -> Bool {
+        let table = try engine.state.contracts()
+        guard table.hasPending else { return false }
+        return try ContractVersions.lacked(at: table.pending.height, engine.state.overlay) == nil
+    }
+}
