@@ -76,8 +76,7 @@ struct MigrationTests {
 
     /// The newcomer follows the founder, also when it starts with the same link again.
     private func admitThroughAFollower() async throws {
-        let link = try await clinic.output(["network", "invite"])
-        try await network.admit(laboratory, by: [clinic, hospital], link: link)
+        let link = try await network.admit(laboratory, by: [clinic, hospital])
         try await laboratory.stop()
         try await laboratory.start(["--join", link])
         try await network.agree()
