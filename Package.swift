@@ -166,6 +166,8 @@ let core: [Target] = [
     target(.core, "KeyValue", ["CRocksDB"]),
     target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
     target(.core, "Ordering", []),
+    target(.core, "Etcd", ["Ordering", httpClient, nioCore, nioHTTP1, nioPosix, nioSSL]),
+    target(.core, "EtcdOrdering", ["Etcd", "LedgerCore"]),
     target(.core, "SampleData", [], settings: alwaysOptimised),
     target(.core, "ChainStore", ["KeyValue", "LedgerCore"]),
     target(.core, "Contracts", ["LedgerCore"]),
@@ -189,8 +191,8 @@ let services: [Target] = [
     target(
         .services, "NodeSupport",
         ["FHIR", "Identity", "Ordering", "S3Backend", "StandardContracts"]),
-    target(.services, "LedgerRuntime", ["ChainStore", "NodeSupport", "SearchIndex"]),
-    target(.services, "Replication", ["LedgerRuntime"]),
+    target(.services, "LedgerRuntime", ["ChainStore", "Etcd", "NodeSupport", "SearchIndex"]),
+    target(.services, "Replication", ["EtcdOrdering", "LedgerRuntime"]),
     target(.services, "RecordStore", ["FHIRSearch", "Replication", "VaultSharing"]),
     target(.services, "AccessAudit", ["RecordStore"]),
     target(.services, "AccessPolicy", ["AccessAudit"]),
@@ -218,11 +220,12 @@ let api: [Target] = [
 ]
 
 let app: [Target] = [
-    target(.app, "Demo", ["CLIKit", "SampleData", signals]),
+    target(.app, "LocalEtcd", ["Identity"]),
+    target(.app, "Demo", ["CLIKit", "LocalEtcd", "SampleData", signals]),
     target(
         .app, "CairnServer",
         ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),
-    target(.app, "Bench", ["CairnServer"]),
+    target(.app, "Bench", ["CairnServer", "LocalEtcd"]),
     .executableTarget(
         name: "cairn", dependencies: ["AdminCLI", "Bench", "Demo"], path: "Sources/App/cairn",
         swiftSettings: strict),
@@ -259,9 +262,9 @@ let testing: [Target] = [
     tests("Core", "SampleDataTests", ["FHIR", "SampleData", "TestSupport"]),
     tests("Core", "StorageTests", ["SearchIndex", "TestSupport"]),
     tests("Core", "VaultTests", ["S3Backend", "TestSupport", "VaultSharing", cryptoExtras]),
-    tests("Services", "NodeTests", ["NodeTestSupport"]),
+    tests("Services", "NodeTests", ["LocalEtcd", "NodeTestSupport"]),
     tests("API", "GatewayTests", ["CairnServer", "TestSupport"]),
-    tests("App", "SystemTests", ["CairnServer", "TestSupport"]),
+    tests("App", "SystemTests", ["CairnServer", "LocalEtcd", "TestSupport"]),
     // Run cairn-sim, which lies beside them.
     .testTarget(name: "SimulationTests", dependencies: ["TestSupport"], swiftSettings: unoptimised),
     .testTarget(
