@@ -61,6 +61,7 @@ struct MigrationTests {
         }
         try await checkHistory(trust: keys)
         try await network.stopAndVerify()
+        try await checkKeptCheckpoint(of: pharmacy)
     }
 
     /// Nobody writes meanwhile, and the activation still comes.
@@ -159,6 +160,18 @@ struct MigrationTests {
                 #expect(diff.contains(words), "\(diff)")
             }
         }
+    }
+
+    /// Two of three cosignatures were final before the vote, and are not now.
+    private func checkKeptCheckpoint(of member: MemberNode) async throws {
+        let verify = ["verify", "--data", member.settings.data]
+        #expect(try await !CairnBinary.run(verify).stdout.contains("checkpoint"))
+        let file = URL(filePath: member.settings.data + "/peer/checkpoint")
+        var lines = try String(contentsOf: file, encoding: .utf8).components(separatedBy: "\n")
+        let cosignature = try #require(lines.lastIndex { $0.contains("/main/") })
+        lines.remove(at: cosignature)
+        try Data(lines.joined(separator: "\n").utf8).write(to: file)
+        try await expect(verify, "2 of 3 members cosigned the checkpoint")
     }
 
     private func expect(_ command: [String], _ words: String) async throws {

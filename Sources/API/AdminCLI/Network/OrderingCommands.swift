@@ -94,27 +94,10 @@ struct OrderingEtcdCommand: AsyncParsableCommand {
 
     init() {}
 
-    /// As the ledger takes them: in lower case, without a final slash.
-    private var urls: [String] {
-        endpoints.lowercased().split(separator: ",", omittingEmptySubsequences: false).map {
-            String($0.drop { $0 == " " }.dropLast($0.hasSuffix("/") ? 1 : 0))
-        }
-    }
-
-    func validate() throws {
-        // By position: a refused URL may contain a password.
-        if let place = urls.firstIndex(where: { !Consensus.isEndpoint($0) }) {
-            throw ValidationError(
-                "URL \(place + 1) of --endpoints must be https://HOST:PORT or http://HOST:PORT, "
-                    + "without credentials or a path")
-        }
-        guard Consensus.areEndpoints(urls) else {
-            throw ValidationError("--endpoints takes 1 to \(Consensus.endpointsMax) different URLs")
-        }
-    }
-
     func run() async throws {
-        let (urls, check, acting) = (urls, check, acting)
+        let urls = try EtcdEndpoints.parse(
+            endpoints.split(separator: ",", omittingEmptySubsequences: false).map(String.init))
+        let (check, acting) = (check, acting)
         try await acting.server.withClient { client, wallet in
             let status = try await client.contracts(channel: acting.channel.channel)
             try status.requireConsensusCommands()

@@ -1,5 +1,6 @@
 import Contracts
 import LedgerCore
+import StandardContracts
 
 /// What the replayed transactions lead to.
 extension MembershipReplay {

@@ -16,6 +16,7 @@ struct Replay {
     private let memory = MemoryLedgerStore()
     private var tip: LedgerTip?
     private var broken = false
+    private var finalCheckpoint: FinalCheckpointCheck?
 
     init(identity: NodeIdentity, channel: String, directory: DataDirectory) {
         self.identity = identity
@@ -44,6 +45,7 @@ struct Replay {
                 report.damage("chain", place, finding.reason)
             }
         }
+        finalCheckpoint = FinalCheckpointCheck(directory, &report)
         begin(waiting, &report)
         if let applied, let tip, applied.height == tip.height, !broken { compare(applied, &report) }
         for record in waiting where !broken {
@@ -52,6 +54,7 @@ struct Replay {
             if let applied, record.height == applied.height, !broken { compare(applied, &report) }
         }
         if let tip { report.head = "\(tip.height) \(tip.hash)" }
+        if let tip, !broken { finalCheckpoint?.finish(logSize: tip.log.size, &report) }
         if tip == nil { report.damage("chain", directory.chain, "the chain has no blocks") }
         if let applied, applied.height > tip?.height ?? 0, !broken {
             report.damage(
@@ -107,6 +110,7 @@ struct Replay {
             tip = executed.tip
             report.blocks += 1
             try note(executed, &report)
+            try finalCheckpoint?.run(after: executed, state, &report)
         } catch {
             broken = true
             let lacked = (error as? LackedVersion)?.message
