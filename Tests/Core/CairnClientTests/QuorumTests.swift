@@ -1,4 +1,5 @@
 import CairnClient
+import Contracts
 import LedgerCore
 import Testing
 
