@@ -8,6 +8,7 @@ from refusals import demand
 MAJORITY, TWO_THIRDS = 0, 1
 ETCD = 2  # as a kind of ordering
 ENDPOINTS_MAX, ENDPOINT_BYTES, CHANGES_MAX = 9, 267, 1_000
+ENDPOINT = re.compile(r"https?://([a-z0-9._-]+|\[[0-9a-f:.]+\])(:(?P<port>[1-9][0-9]{0,4}))?")
 
 
 def is_quorum(signed: int, of: int, quorum: int) -> bool:
@@ -27,7 +28,8 @@ class Consensus:
     def use_etcd(self, endpoints: list[str]) -> None:
         demand(1 <= len(set(endpoints)) == len(endpoints) <= ENDPOINTS_MAX, "endpoints")
         for url in endpoints:
-            fits = re.fullmatch(r"https?://[a-z0-9._:\[\]-]+", url) is not None
+            found = ENDPOINT.fullmatch(url)
+            fits = found is not None and int(found["port"] or 1) <= 65_535
             demand(fits and len(url) <= ENDPOINT_BYTES, "endpoint")
         demand(endpoints != self.endpoints, "endpoints")
         self.endpoints = endpoints

@@ -32,15 +32,24 @@ package enum Consensus {
         return try state.value(.parameters, as: WireParameters.self)?.quorum ?? .majority
     }
 
-    /// Whether a text is `http://` or `https://` and an address, without credentials or a path.
+    /// Whether a text is `http://` or `https://`, a host and perhaps a port, and nothing else.
     package static func isEndpoint(_ text: String) -> Bool {
         let bytes = Array(text.utf8)
         guard bytes.count <= endpointBytesMax,
             let scheme = ["https://", "http://"].first(where: { bytes.starts(with: $0.utf8) })
         else { return false }
-        let address = bytes.dropFirst(scheme.utf8.count)
-        let allowed = "abcdefghijklmnopqrstuvwxyz0123456789.-_:[]".utf8
-        return !address.isEmpty && address.allSatisfy(allowed.contains)
+        var host = bytes.dropFirst(scheme.utf8.count)
+        if host.last != UInt8(ascii: "]"), let colon = host.lastIndex(of: UInt8(ascii: ":")) {
+            // A node would trap when it connects to a port beyond 65,535.
+            let digits = String(decoding: host[(colon + 1)...], as: UTF8.self)
+            guard let port = UInt16(digits), port > 0, "\(port)" == digits else { return false }
+            host = host[..<colon]
+        }
+        var allowed = "abcdefghijklmnopqrstuvwxyz0123456789.-_"
+        if host.first == UInt8(ascii: "["), host.last == UInt8(ascii: "]") {
+            (host, allowed) = (host.dropFirst().dropLast(), "0123456789abcdef:.")
+        }
+        return !host.isEmpty && host.allSatisfy(allowed.utf8.contains)
     }
 
     /// Whether the ledger takes a list as a cluster's endpoints.

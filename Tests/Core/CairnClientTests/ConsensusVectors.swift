@@ -36,6 +36,8 @@ enum ConsensusVectors {
             ("etcd-without-endpoints", { [try $0.vote(Act.useEtcd([]))] }),
             ("etcd-endpoint-twice", { [try $0.vote(Act.useEtcd(endpoints + endpoints))] }),
             ("etcd-endpoint-with-a-path", { [try $0.vote(Act.useEtcd(["https://a/v3"]))] }),
+            ("etcd-port-65536", { [try $0.vote(Act.useEtcd(["https://a:65536"]))] }),
+            ("etcd-port-with-a-zero", { [try $0.vote(Act.useEtcd(["https://a:02379"]))] }),
             ("quorum-by-one-of-three", { [try $0.vote(twoThirds, by: 1)] }),
             ("quorum-in-version-4", { [try $0.vote(twoThirds, version: 4)] }),
             ("quorum-unchanged", { [try $0.vote(Act.setQuorum(.majority))] }),

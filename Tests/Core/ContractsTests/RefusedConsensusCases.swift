@@ -7,9 +7,12 @@ extension RefusedCase {
     private static let endpointCases: [RefusedCase] = [
         ("no endpoint", []),
         ("one endpoint twice", ["https://a:2379", "https://a:2379"]),
-        ("ten endpoints", (0..<10).map { "https://a:\($0)" }),
+        ("ten endpoints", (1...10).map { "https://a:\($0)" }),
         ("an endpoint without a scheme", ["a:2379"]),
         ("an endpoint without a host", ["https://"]),
+        ("an endpoint with port 65536", ["https://a:65536"]),
+        ("an endpoint with two ports", ["https://a:1:2"]),
+        ("an endpoint with an open bracket", ["https://[::1:2379"]),
         ("an endpoint with a path", ["https://a:2379/v3"]),
         ("an endpoint with a password", ["https://user:secret@a:2379"]),
         ("an endpoint of 268 bytes", ["https://" + String(repeating: "a", count: 260)]),

@@ -3,6 +3,7 @@ import FeatureKit
 import HTTPKit
 import Hummingbird
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import Replication
 
@@ -13,10 +14,12 @@ extension Handlers {
     func invite(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
         try call.body.requireNone()
-        guard let invitations = node.invitations else {
+        guard let invitations = node.invitations,
+            try node.engine.state.node(node.identity.node)?.retired != true
+        else {
             throw NodeError(
-                .conflict, "this node is a follower and cannot invite members",
-                hint: "ask the member that runs the ordering node")
+                .conflict, "this node was retired, or its member removed, so it cannot invite",
+                hint: "ask a current member for an invitation")
         }
         guard let url = await configuration.peerURL() else {
             throw NodeError(

@@ -20,6 +20,11 @@ package struct ServerAddress: Hashable, Sendable, CustomStringConvertible {
         guard !authority.isEmpty, !authority.hasPrefix(":"), !authority.contains("@") else {
             return nil
         }
+        // The HTTP client would trap on a port beyond 65,535.
+        if !authority.hasSuffix("]"), let colon = authority.lastIndex(of: ":") {
+            let digits = authority[colon...].dropFirst()
+            guard digits.isEmpty || UInt16(digits) != nil else { return nil }
+        }
         var prefix = String(rest[slash...])
         while prefix.hasSuffix("/") { prefix.removeLast() }
         self.scheme = scheme
