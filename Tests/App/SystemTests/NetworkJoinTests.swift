@@ -55,9 +55,9 @@ struct NetworkJoinTests {
                 link, data: network.folder.path + "/late", name: "Late", arguments: ["--json"]))
         #expect(late.exit == 3 && late.stderr.contains("\"invitation-used\""), "\(late)")
         #expect(late.stderr.contains("another member has already requested to join"), "\(late)")
-        // A follower invites nobody.
+        // A node without --peer-listen invites nobody.
         let invite = try await clinic.run(["network", "invite"])
-        #expect(invite.exit == 3, "\(invite)")
+        #expect(invite.exit == 3 && invite.stderr.contains("--peer-listen"), "\(invite)")
         // A founder's directory does not join.
         _ = try await network.hospital.stop()
         let founder = try await refusal(try network.join(link, data: network.hospitalData))

@@ -33,8 +33,10 @@ struct FinalCheckpointCheck {
         let origin = Checkpoint.origin(network: block.header.network, channel: block.header.channel)
         let members = try PeerDirectory(state: state).members().filter { $0.until == nil }
         let signed = members.count {
-            NoteKey(name: "\(origin)/\($0.id)", algorithm: .cosignature, publicKey: $0.checkpointKey)
-                .verify(checkpoint) != nil
+            NoteKey(
+                name: "\(origin)/\($0.id)", algorithm: .cosignature, publicKey: $0.checkpointKey
+            )
+            .verify(checkpoint) != nil
         }
         let quorum = try Consensus.quorum(state.overlay)
         if signed < quorum.required(of: members.count) {
