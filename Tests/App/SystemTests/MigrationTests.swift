@@ -50,8 +50,8 @@ struct MigrationTests {
 
         let keys = release.path("new.keys")
         let listed = try await clinic.output(["network", "keys"])
-        #expect(listed.split(separator: "\n").count == 3)
-        try Data((listed + "\nquorum two-thirds\n").utf8).write(to: URL(filePath: keys))
+        #expect(listed.split(separator: "\n").dropFirst(3) == ["quorum two-thirds"])
+        try Data(listed.utf8).write(to: URL(filePath: keys))
         for member in [clinic, laboratory, pharmacy] {
             let proof = try await proveAWrite(at: member, member.name)
             try await expect(["verify", "--proof", proof, "--trust", keys], "two-thirds quorum")

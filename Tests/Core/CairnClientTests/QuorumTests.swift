@@ -1,5 +1,6 @@
 import CairnClient
 import Contracts
+import Contracts
 import LedgerCore
 import Testing
 
@@ -50,6 +51,18 @@ import Testing
         #expect(throws: AuditRefusal.self) {
             try audit(cosigners: 3, .keys(keys, quorum: .twoThirds))
         }
+    }
+
+    /// An audit runs no contracts, so it cannot tell whether a proposal's own policy was met.
+    @Test func anAuditSaysWhenItCannotTellTheQuorum() throws {
+        let intent = try ledger.vote(Act.setQuorum(.majority)).intent.bytes
+        let proposal = Act.propose(intent, needing: .role(.practitioner))
+        try ledger.append(try ledger.approvals(proposal, by: ledger.home))
+        let second = ledger.members[1]
+        try ledger.append(
+            try ledger.approvals(Act.approve(Intent.id(of: intent)), by: second), of: second)
+        let report = try audit(cosigners: 2, .genesis(ledger.genesis.bytes))
+        #expect(report.events.map(\.kind) == ["quorum-changed", "quorum-undetermined"])
     }
 
     private func snapshot(cosigners: Int, omitsVote: Bool) throws -> [UInt8] {

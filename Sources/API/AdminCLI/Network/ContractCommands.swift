@@ -98,7 +98,7 @@ struct NetworkActivateCommand: AsyncParsableCommand {
         help: "CONTRACT=VERSION. (default: all versions the node supports that are not yet active)")
     var versions: [String] = []
 
-    @Option(help: "The number of blocks until activation; an idle ledger adds one a second.")
+    @Option(help: "Blocks until activation; an idle ledger adds the last 1,000, one a second.")
     var after: UInt64 = 10
 
     @Option(help: "The Cairn release that provides these versions. (default: this release)")

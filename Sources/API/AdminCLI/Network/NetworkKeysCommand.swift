@@ -3,6 +3,7 @@ import CLIKit
 import CairnClient
 import FHIR
 import LedgerCore
+import NodeSupport
 
 /// `cairn network keys`
 struct NetworkKeysCommand: AsyncParsableCommand {
@@ -13,8 +14,8 @@ struct NetworkKeysCommand: AsyncParsableCommand {
             Prints one key per line, named after its member's id. Verifying proofs with these keys \
             relies on a majority of these members, not on any server. A node could return false \
             keys, so compare the output of several members' nodes, or confirm each key with its \
-            member. Add the line `quorum two-thirds` to the file to require more than two thirds \
-            of its keys.
+            member. If the network's quorum is two thirds, the last line is `quorum two-thirds`, \
+            which requires more than two thirds of the keys.
 
 
             """
@@ -38,13 +39,25 @@ struct NetworkKeysCommand: AsyncParsableCommand {
             }
             guard asJSON else {
                 for key in keys { Output.line(key) }
-                return
+                return await Self.printQuorum(client)
             }
             var writer = JSONWriter()
             writer.beginArray()
             for key in keys { writer.string(key) }
             writer.endArray()
             Output.json(writer.bytes)
+        }
+    }
+
+    /// Without this line, a prover who omits the vote for two thirds needs only a majority.
+    private static func printQuorum(_ client: CairnHTTPClient) async {
+        do {
+            let quorum = try await client.ordering(channel: NodeIdentity.channel).quorum
+            if quorum == .twoThirds { Output.line("quorum \(quorum.name)") }
+        } catch ClientError.notFound {
+            // A node of release 0.4.0, which knows only the majority.
+        } catch {
+            Output.error("warning: the node did not report its quorum; a majority is assumed\n")
         }
     }
 }

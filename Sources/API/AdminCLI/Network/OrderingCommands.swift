@@ -191,7 +191,8 @@ extension ContractsStatus {
         {
             hint =
                 "it becomes active at block \(pending.height) and the newest is \(height); an idle "
-                + "ledger adds a block every second until then; run this command again afterwards"
+                + "ledger adds the last 1,000 blocks, one a second; run this command again "
+                + "afterwards, or `cairn network cancel` and activate with a smaller --after"
         }
         throw CommandFailure(
             .refused, "version-not-active",

@@ -21,7 +21,7 @@ struct AuditDirectory {
     private enum Change {
         case admit(Identifier)
         case strike(Identifier)
-        case quorum(WireFinalityQuorum)
+        case quorum(WireFinalityQuorum, isCertain: Bool)
     }
 
     private struct Motion {
@@ -216,8 +216,7 @@ struct AuditDirectory {
             guard !hasPolicy, let member = Identifier(strike.member) else { return }
             motions[proposal] = Motion(change: .strike(member))
         case .setQuorum(let set):
-            guard !hasPolicy || set.quorum == .majority else { return }
-            motions[proposal] = Motion(change: .quorum(set.quorum))
+            motions[proposal] = Motion(change: .quorum(set.quorum, isCertain: !hasPolicy))
         default: return
         }
     }
@@ -247,7 +246,10 @@ struct AuditDirectory {
         case .strike(let member):
             struck.insert(member)
             return [("member-struck", member.description, names[member] ?? "")]
-        case .quorum(let chosen):
+        case .quorum(let chosen, isCertain: false):
+            if chosen == .majority { quorum = chosen }
+            return [("quorum-undetermined", proposal.description, "\(quorum.name) is assumed")]
+        case .quorum(let chosen, isCertain: true):
             quorum = chosen
             return [("quorum-changed", proposal.description, chosen.name)]
         }

@@ -12,6 +12,8 @@ struct ActivationDriver: BackgroundWorker {
 
     /// So `--after N` leaves about N seconds to cancel on an idle ledger.
     private static let interval = Duration.seconds(1)
+    /// Members who chose a more distant height wanted time, perhaps to upgrade their nodes.
+    private static let blocksAheadMax: UInt64 = 1_000
 
     func run(_ environment: WorkerEnvironment) async {
         while !Task.isCancelled {
@@ -28,7 +30,9 @@ struct ActivationDriver: BackgroundWorker {
     /// A node does not hasten an activation at which it would halt.
     private func awaitsActivation() throws -> Bool {
         let table = try engine.state.contracts()
-        guard table.hasPending else { return false }
+        guard table.hasPending,
+            table.pending.height <= engine.head.tip.height + ActivationDriver.blocksAheadMax
+        else { return false }
         return try ContractVersions.lacked(at: table.pending.height, engine.state.overlay) == nil
     }
 }
