@@ -7,6 +7,7 @@ import Directory
 import Erasure
 import FHIROperations
 package import FeatureKit
+import Governance
 import KeyEscrow
 package import LedgerRuntime
 import NetworkStatus
@@ -36,6 +37,7 @@ package enum StandardFeatures {
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         BulkExportFeature.self,
+        GovernanceFeature.self,
     ]
 }
 

@@ -60,6 +60,8 @@ import Testing
         ("DELETE /api/v1/people/{id}/applications/{grant}", "a"),
         ("POST /api/v1/network/invitations", "ak"),
         ("GET /api/v1/network/requests", "a"),
+        ("POST /api/v1/network/etcd-check", "ak"),
+        ("GET /api/v1/ledger/{channel}/ordering", "+"),
         ("GET /api/v1/erasures", "h"),
         ("GET /api/v1/erasures/scope", "aopc"),
         ("GET /api/v1/erasures/{id}", "h"),

@@ -211,7 +211,7 @@ struct Question: Sendable {
         "logEntries",
         "logConsistency", "logInclusion", "logTimestamps", "stampedCheckpoint", "timestamp",
         "addCheckpoint", "snapshot", "audit", "network", "events", "invite", "joinRequests",
-        "erasures",
+        "ordering", "checkEtcd", "erasures",
         "erasure", "erasureCertificate", "erasureAbsence", "emergencies",
         // For officers, from whom nothing is hidden; in emergencies; once others have agreed.
         "accessReport", "labels", "relabel", "duties", "prepareDuty", "breakGlass",

@@ -16,6 +16,7 @@ struct CommandTests {
         ["network"], ["network", "invite"], ["network", "requests"], ["network", "admit"],
         ["network", "contracts"], ["network", "activate"], ["network", "proposals"],
         ["network", "keys"], ["network", "strike"], ["network", "role"],
+        ["network", "ordering"], ["network", "ordering", "etcd"], ["network", "quorum"],
         ["proof"], ["disclose"], ["verify"], ["sample"], ["bench"], ["snapshot"],
         ["snapshot", "export"],
         ["snapshot", "verify"], ["backup"], ["restore"], ["audit"], ["audit", "diff"],

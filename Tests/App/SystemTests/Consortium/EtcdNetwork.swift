@@ -20,6 +20,11 @@ final class EtcdNetwork: Sendable {
     /// The founder is the first.
     let members: [MemberNode]
 
+    /// A network whose etcd and members the caller starts.
+    init(folder: TempFolder, etcd: LocalEtcd, members: [MemberNode]) {
+        (self.folder, self.etcd, self.members) = (folder, etcd, members)
+    }
+
     /// Starts etcd, founds a network on it, admits the other members and waits for finality.
     ///
     /// - Parameters:
@@ -54,7 +59,10 @@ final class EtcdNetwork: Sendable {
     }
 
     /// Starts a new member's node. The first voter invites and proposes; the others approve.
-    func admit(_ member: MemberNode, by voters: [MemberNode]) async throws {
+    ///
+    /// - Returns: The invitation link.
+    @discardableResult
+    func admit(_ member: MemberNode, by voters: [MemberNode]) async throws -> String {
         let link = try await voters[0].output(["network", "invite"])
         let joining = try member.spawn(["--member", member.name, "--join", link])
         var id = ""
@@ -67,6 +75,7 @@ final class EtcdNetwork: Sendable {
         }
         try await decide(["network", "admit", id, "--yes"], by: voters)
         try await member.adopt(joining)
+        return link
     }
 
     /// Runs a command at the first voter. If it makes a proposal, the others approve in turn until
