@@ -99,7 +99,7 @@ package struct DemoCommand: AsyncParsableCommand {
         let report = DemoReport(
             layout: layout, members: network.processIDs, etcd: network.etcdServers,
             people: try await sample.enrolPeople(),
-            networkLink: layout.usesEtcd && !asJSON ? try await sample.link(at: .clinic) : nil)
+            clinicLink: layout.usesEtcd && !asJSON ? try await sample.link(at: .clinic) : nil)
         if asJSON { Output.json(report.json) } else { report.lines.forEach(Output.line) }
         try await network.supervise()
     }

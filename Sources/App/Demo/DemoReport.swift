@@ -8,8 +8,8 @@ struct DemoReport {
     /// Empty without etcd.
     let etcd: [DemoEtcdServer]
     let people: [DemoPerson]
-    /// With etcd: opens the network page at the clinic.
-    let networkLink: String?
+    /// With etcd: logs the clinic's administrator in.
+    let clinicLink: String?
 
     /// Pads a member's name so that the text after it lines up.
     static func padded(_ name: String) -> String {
@@ -44,12 +44,13 @@ struct DemoReport {
 
     /// Commands to paste, which show that the network depends on no single process.
     private var failures: [String] {
-        guard let founder = members.first, let networkLink, etcd.count > 1 else { return [] }
+        guard let founder = members.first, let clinicLink, etcd.count > 1 else { return [] }
         let clinic = DemoMember.clinic
         let write = "  add_patient"
         return [
-            "", "No process is special. To see that, open \(clinic.name)'s network page:", "",
-            "  \(networkLink)",
+            "",
+            "No process is special. To see that, log in at the clinic, then open its network page:",
+            "", "  \(clinicLink)", "  \(layout.url(clinic))/network",
             "", "In a second terminal, define a write at the clinic that waits until it is final:",
             "", export(clinic),
             "  add_patient() {",

@@ -70,7 +70,7 @@ struct DemoSample {
         return people
     }
 
-    /// A login link for a member's administrator, which opens the network page.
+    /// A login link for a member's administrator.
     func link(at member: DemoMember) async throws -> String {
         String(try await run(["link"] + layout.administrator(of: member)).prefix { !$0.isNewline })
     }
