@@ -18,6 +18,7 @@ internal import CRocksDB
 package final class KeyValueStore: Sendable {
     let connection: Connection
     private let writeAheadLog: Bool
+    let interceptor = Mutex<(any WriteInterceptor)?>(nil)
 
     /// The folder.
     package var path: String { connection.path }
@@ -80,7 +81,12 @@ package final class KeyValueStore: Sendable {
                 .failed, path: path,
                 detail: "the store has several column families: use write(durable:_:)")
         }
-        try connection.use { try apply(batch, durable: durable) }
+        guard let interceptor = interceptor.withLock({ $0 }) else {
+            return try connection.use { try apply(batch, durable: durable) }
+        }
+        try interceptor.intercept(batch.rows) {
+            try connection.use { try apply(batch, durable: durable) }
+        }
     }
 
     private func apply(_ batch: borrowing WriteBatch, durable: Bool) throws {

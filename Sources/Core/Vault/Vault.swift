@@ -118,6 +118,7 @@ package final class Vault: Sendable {
     /// - Parameter isUrgent: whether that may take half of what others' writes leave free. With
     ///   less than a quarter the node takes no block.
     func checkFreeSpace(isUrgent: Bool = false) throws(VaultError) {
+        try catalogue.slot.requirePrimary()
         let reserveBytes = configuration.freeReserveBytes / (isUrgent ? 2 : 1)
         guard try Posix.freeBytes(configuration.directory) >= reserveBytes else {
             throw .full(place: configuration.directory)

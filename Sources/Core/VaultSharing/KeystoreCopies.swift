@@ -37,7 +37,8 @@ package struct HeldCopy: Hashable, Sendable {
         return bytes + transaction.bytes + (namedBy?.bytes ?? [])
     }
 
-    fileprivate init?(key: [UInt8], row: [UInt8]) {
+    /// From its row in the keystore; `nil` where that is malformed.
+    package init?(key: [UInt8], row: [UInt8]) {
         let start = Identifier.size + 4
         let rest = row.dropFirst(start + LedgerCore.Digest.size)
         guard let share = LedgerCore.Digest(key.dropFirst().prefix(LedgerCore.Digest.size)),

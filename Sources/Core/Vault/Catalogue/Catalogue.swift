@@ -7,6 +7,7 @@ import Synchronization
 package final class Catalogue: Sendable {
     let log: CatalogueLog
     let locations: Locations
+    let slot = MirrorSlot()
     /// Keeps the lookup store in the catalogue's order.
     let order = Mutex(())
     /// Packs that may be merged.
@@ -129,6 +130,10 @@ package final class Catalogue: Sendable {
     ) throws {
         do {
             try locations.apply(record, isCollected: isCollected, replacing: old, at: position)
+            guard let mirror = slot.mirror else { return }
+            let gone = isCollected ? [record] : old.filter { $0.pack != record.pack }
+            let added = isCollected ? [] : [try record.row]
+            mirror.note(packs: added + gone.map { KeyValueRow($0.pack.bytes, nil) })
         } catch {
             log.end()
             throw error

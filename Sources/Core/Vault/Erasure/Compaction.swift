@@ -88,7 +88,7 @@ struct Joined {
 
 extension Location {
     /// Where content and sidecar lie in the pack, side by side.
-    fileprivate var range: Range<Int> {
+    var range: Range<Int> {
         content.offset..<(sidecar?.range.upperBound ?? content.range.upperBound)
     }
 }

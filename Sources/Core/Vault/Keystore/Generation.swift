@@ -106,9 +106,10 @@ struct Generation: Hashable, Sendable {
 ///   the disk's matter: docs/guides/erasure.md.
 struct GenerationFile {
     let path: String
+    let slot = MirrorSlot()
 
     /// Whole pages, so that the halves share none.
-    private static let halfBytes = 20_480
+    static let halfBytes = 20_480
 
     /// The newest whole generation, and whether an older one may still be there; `nil` where there
     /// is none.
@@ -145,13 +146,14 @@ struct GenerationFile {
             try file.write(bytes[...], at: half * Self.halfBytes)
             try file.sync()
         }
+        slot.mirror?.note(generation: bytes)
     }
 }
 
 extension Generation {
     private static let magic = Array("CAIRNKG".utf8) + [1]
 
-    fileprivate func half(_ size: Int) -> [UInt8] {
+    func half(_ size: Int) -> [UInt8] {
         var bytes = Self.magic
         bytes.append(bigEndian: sequence)
         bytes += keys + next
@@ -159,7 +161,7 @@ extension Generation {
         return bytes + [UInt8](repeating: 0, count: size - bytes.count)
     }
 
-    fileprivate init?(_ bytes: [UInt8]) {
+    init?(_ bytes: [UInt8]) {
         let end = 16 + 2 * Self.groups * Self.keyBytes
         guard bytes.starts(with: Self.magic),
             Digest.sha256(Array(bytes[..<end])).bytes == Array(bytes[end..<end + Digest.size])

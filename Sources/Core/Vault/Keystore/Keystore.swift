@@ -127,6 +127,7 @@ package final class Keystore: Sendable {
     /// What a new keyring is wrapped under; `making` is held. Where a failure cut a renewal off,
     /// that is settled first: keys to come are given up then, and nothing may be under them alone.
     package func wrapping(ofNew handle: Identifier) throws -> SymmetricKey {
+        try generationFile.slot.requirePrimary()
         var now = generation.withLock { $0 }
         if now.isChanging {
             now = try KeystoreOpening(store: store, keys: keys, file: generationFile)
@@ -145,6 +146,14 @@ package final class Keystore: Sendable {
             }
             // Last: whoever sees the new count finds the new keys.
             if !renewed.isEmpty { renewals.add(1, ordering: .releasing) }
+        }
+    }
+
+    /// Has keyrings read anew whose rows were replaced.
+    func forgetCached(_ handles: [Identifier]) {
+        generation.withLock { _ in
+            for handle in handles { cached.withLock { $0.keyrings[handle] = nil } }
+            if !handles.isEmpty { renewals.add(1, ordering: .releasing) }
         }
     }
 

@@ -34,6 +34,8 @@ extension Keystore {
         _ locators: [Identifier], rotating handles: [Identifier] = [],
         noting note: (key: [UInt8], value: [UInt8])?, _ step: (DestructionStep) throws -> Void
     ) throws {
+        // The primary destroys them, and this keystore follows.
+        if generationFile.slot.isReplica { return }
         try making.withLock { _ in
             try renewing.withLock { _ in
                 try renew(locators, rotating: handles, noting: note, step)

@@ -148,6 +148,7 @@ package struct FragmentSweep {
             found[pack] = nil
             return 0
         }
+        guard await vault.catalogue.slot.mayDelete() else { return 0 }
         for place in fragments.places {
             try await vault.fragments.patiently(
                 place.provider, place.name, seconds: Limits.removalSeconds

@@ -26,6 +26,8 @@ package struct ProviderStanding: Hashable, Sendable {
 
 /// Takes note of how providers answer, and says which of them is asked last for a while.
 final class BackendHealthTracker: Sendable {
+    let slot = MirrorSlot()
+
     /// What came of a call.
     enum Outcome {
         case good, wrong, missing, late

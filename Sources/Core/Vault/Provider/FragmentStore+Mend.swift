@@ -48,7 +48,7 @@ extension FragmentStore {
     /// Makes fragments again from their pack. Returns how many are durable.
     @discardableResult
     func repair(_ record: PackRecord, _ pack: [UInt8], _ lost: [Int]) async -> Int {
-        guard !lost.isEmpty else { return 0 }
+        guard !lost.isEmpty, !standings.slot.isReplica else { return 0 }
         let shards = Fragment.cut(pack, id: record.pack, code: record.code)
         let count = await withTaskGroup(of: Bool.self) { group in
             for index in lost {

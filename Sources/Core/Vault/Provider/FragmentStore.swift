@@ -116,6 +116,7 @@ struct FragmentStore: Sendable {
     func remove(
         _ record: PackRecord, at name: String? = nil, isHasty: Bool = false
     ) async -> Set<String> {
+        guard await standings.slot.mayDelete() else { return Set(record.fragments.map(\.provider)) }
         if name == nil, await removeOwn(record) { return [] }
         let places = record.fragments.indices.compactMap { index in
             provider(record.fragments[index]).map { (provider: $0, name: record.name(index)) }

@@ -157,6 +157,7 @@ package final class Scrubber: Sendable {
         guard !leftovers.isEmpty else { return }
         let store = vault.fragments
         await removal {
+            guard await store.standings.slot.mayDelete() else { return self.leave() }
             for leftover in leftovers {
                 var isGone: Void?
                 if !isHasty || !store.standings.isAvoided(leftover.provider.name) {
