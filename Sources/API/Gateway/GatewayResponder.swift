@@ -27,9 +27,17 @@ package struct GatewayResponder: HTTPResponder {
     let clock: @Sendable () -> UInt64
     /// Gathers what one request reads, and leaves its receipts.
     let trail: @Sendable () -> AccessTrail
+    let forwarder: (any RequestForwarder)?
 
     /// Answers a request; every failure becomes an answer.
     package func respond(to request: Request, context: GatewayContext) async throws -> Response {
+        try await respond(to: request, on: context.channel, from: nil)
+    }
+
+    /// - Parameter origin: of a request that another node of the member forwarded.
+    func respond(
+        to request: Request, on channel: any Channel, from origin: ForwardedOrigin?
+    ) async throws -> Response {
         let started = ContinuousClock.now
         let target = RequestTarget(request.head.path ?? "/")
         let requestID = RequestName.fresh()
@@ -44,7 +52,7 @@ package struct GatewayResponder: HTTPResponder {
                 response = permission
             } else {
                 response = try await answer(
-                    request, target, &record, &body, &outcome, context.channel)
+                    request, target, &record, &body, &outcome, channel, origin)
             }
             isProblem = false
         } catch is BodyInterrupted {
@@ -78,9 +86,9 @@ package struct GatewayResponder: HTTPResponder {
         response.headers[.requestID] = requestID
         sites.mark(&response)
         if let body, !body.isDrained {
-            response = response.closing(context.channel)
+            response = response.closing(channel)
         } else if body == nil, GatewayResponder.announcesBody(request.head) {
-            response = response.closing(context.channel)
+            response = response.closing(channel)
         }
         record.bytesIn = body?.bytesRead ?? 0
         record.bytesOut = request.method == .head ? 0 : response.body.contentLength ?? 0
@@ -92,15 +100,14 @@ package struct GatewayResponder: HTTPResponder {
     private func answer(
         _ request: Request, _ target: RequestTarget, _ record: inout RequestRecord,
         _ body: inout IncomingBody?, _ outcome: inout Authenticator.Outcome?,
-        _ channel: any Channel
+        _ channel: any Channel, _ origin: ForwardedOrigin?
     ) async throws -> Response {
         let match = handlers.routes.match(request.method, path: target.path)
-        let address = Origin.client(request.head, at: channel.remoteAddress)
+        let address = origin?.address ?? Origin.client(request.head, at: channel.remoteAddress)
         try GatewayResponder.requireHost(request.head, match)
         if !GatewayResponder.isOpen(match) {
             do {
-                outcome = try authenticator.authenticate(
-                    request.head, at: channel.localAddress, nowMs: clock())
+                outcome = try authenticate(request.head, channel, origin)
             } catch {
                 guard ConsoleProblem.isStartPage(request, target, handlers.routes) else {
                     throw error
@@ -109,7 +116,7 @@ package struct GatewayResponder: HTTPResponder {
             record.person = outcome?.caller.person
         }
         let tenant = outcome?.caller.tenant(at: authenticator.home)
-        if let tenant { try connections.keep(channel, for: tenant) }
+        if let tenant, origin == nil { try connections.keep(channel, for: tenant) }
         guard (request.head.path ?? "").utf8.count <= GatewayLimits.targetBytesMax else {
             throw NodeError(
                 .badRequest, "the URL is too long", hint: "send long searches by POST to _search")
@@ -145,8 +152,20 @@ package struct GatewayResponder: HTTPResponder {
                 path: target.path, query: target.query, caller: outcome?.caller,
                 session: outcome?.session, body: incoming, sight: sight,
                 address: authenticator.address)
+            if origin == nil, let answer = try await forwarder?.forward(call, from: address) {
+                return answer
+            }
             return handlers.held(try await encoded(call, target), call, on: channel)
         }
+    }
+
+    private func authenticate(
+        _ head: HTTPRequest, _ channel: any Channel, _ origin: ForwardedOrigin?
+    ) throws -> Authenticator.Outcome {
+        guard let origin else {
+            return try authenticator.authenticate(head, at: channel.localAddress, nowMs: clock())
+        }
+        return try authenticator.authenticate(head, forwardedFor: origin.caller, nowMs: clock())
     }
 
     /// The answer in the format that the client asked for. Only a read may fail for lack of memory.

@@ -56,7 +56,8 @@ package struct GatewayServer: Service {
         let identity = node.identity
         let providers = GatewayServer.providers(node.features)
         let routes = RouteTable(providers)
-        let audience = "cairn/node/\(identity.node)"
+        // The same at all nodes of a member, so that each accepts the others' tokens.
+        let audience = "cairn/node/\(identity.firstNode)"
         let budget = ByteBudget(capacity: GatewayLimits.bodyBudgetBytes)
         let sessions = Sessions(idleMinutes: configuration.idleMinutes ?? Sessions.idleMinutes)
         let cookie = SessionCookie(node: identity.node)
@@ -79,7 +80,11 @@ package struct GatewayServer: Service {
                 startedMs: clock()),
             budget: budget, connections: connections,
             observer: RequestObserver(logger: logger, metrics: metrics), clock: clock,
-            trail: trail ?? { node.access.trail() })
+            trail: trail ?? { node.access.trail() },
+            forwarder: node.services.all((any RequestForwarder).self).first)
+        responder.forwarder?.attach { [responder] in
+            try await responder.respond(to: $0, on: $1, from: $2)
+        }
         for provider in providers { provider.prepare(responder.handlers) }
     }
 

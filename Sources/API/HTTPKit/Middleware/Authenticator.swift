@@ -100,6 +100,30 @@ package struct Authenticator: Sendable {
             : try applying(token, head, isBound: false, nowMs: nowMs)
     }
 
+    /// The same for a request that another node of this member has authenticated. A signature is
+    /// checked again, so that it covers the body here and is accepted once by the primary.
+    package func authenticate(
+        _ head: HTTPRequest, forwardedFor caller: Caller, nowMs: UInt64
+    ) throws -> Outcome {
+        if let parts = SignedRequestParts(head), RequestVerifier.isSigned(parts) {
+            return try signed(parts, nowMs: nowMs)
+        }
+        // The other node's ledger may be older.
+        guard let person = try people.person(caller.person),
+            person.canAct(atMs: nowMs, by: caller.key)
+        else {
+            throw Authenticator.refusal(
+                "the user, or the key used to log in, is no longer registered here",
+                hint: "use another key, or ask an administrator of this member")
+        }
+        var current = Caller(
+            person: person.id, member: person.member,
+            roles: person.knownRoles.intersection(caller.roles), tier: caller.tier,
+            key: caller.key, evidence: caller.evidence)
+        current.scope = caller.scope
+        return Outcome(caller: current, signature: nil, session: nil)
+    }
+
     private func signed(_ parts: SignedRequestParts, nowMs: UInt64) throws -> Outcome {
         let parsed: ParsedRequestSignature
         let person: PeopleDirectory.Person

@@ -3,7 +3,7 @@ package import HTTPTypes
 package import Hummingbird
 package import Identity
 package import LedgerCore
-import NIOCore
+package import NIOCore
 import NIOHTTPTypes
 import NodeSupport
 import Synchronization
@@ -210,3 +210,33 @@ package final class IncomingBody: Sendable {
 
 /// The connection ended before the body did, or the body's framing is wrong.
 package struct BodyInterrupted: Error {}
+
+extension IncomingBody {
+    /// The body as it comes, for a node that compares it with the request's signature itself.
+    package var unchecked: Pieces { Pieces(body: self) }
+
+    /// May be iterated once.
+    package struct Pieces: AsyncSequence, Sendable {
+        fileprivate let body: IncomingBody
+
+        package func makeAsyncIterator() -> PieceIterator {
+            PieceIterator(body: body, pieces: body.stream.makeAsyncIterator())
+        }
+    }
+
+    /// Counts the pieces as it reads them.
+    package struct PieceIterator: AsyncIteratorProtocol {
+        fileprivate let body: IncomingBody
+        fileprivate var pieces: RequestBody.AsyncIterator
+
+        package mutating func next() async throws -> ByteBuffer? {
+            try await body.invite()
+            guard let piece = try await body.next(&pieces) else {
+                try body.complete()
+                return nil
+            }
+            body.progress.withLock { $0.bytes += piece.readableBytes }
+            return piece
+        }
+    }
+}

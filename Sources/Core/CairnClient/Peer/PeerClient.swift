@@ -1,7 +1,7 @@
 import AsyncHTTPClient
 package import Identity
 import LedgerCore
-import NIOCore
+package import NIOCore
 import NIOHTTP1
 import NIOPosix
 import NIOSSL
@@ -34,10 +34,11 @@ package struct PeerClient: Sendable {
     ///   - silenceSeconds: how long the other side may say nothing. It counts from the moment at
     ///     which a request is handed over here: a large one would be given up on its way over a
     ///     slow connection, and so each time. So this is for streams alone.
+    ///   - connections: how many requests are under way at once.
     ///   - certificate: what this node shows; asked before each request.
     ///   - check: refuses a certificate (DER) that is not the sought node's.
     package init(
-        server: ServerAddress, silenceSeconds: Int64? = nil,
+        server: ServerAddress, silenceSeconds: Int64? = nil, connections: Int = 8,
         certificate: @escaping @Sendable () -> NodeCertificate,
         check: @escaping @Sendable (_ certificate: [UInt8]) async throws -> Void
     ) throws {
@@ -49,6 +50,7 @@ package struct PeerClient: Sendable {
                 connect: PeerClient.connectTimeout,
                 read: silenceSeconds.map { TimeAmount.seconds($0) }))
         configuration.connectionPool.retryConnectionEstablishment = false
+        configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = connections
         configuration.httpVersion = .http1Only
         configuration.http1_1ConnectionDebugInitializer = { channel in
             let checked = channel.eventLoop.makePromise(of: Void.self)
@@ -144,6 +146,29 @@ package struct PeerClient: Sendable {
             }
             guard let piece else { return }
             for message in try frames.add(piece.readableBytesView) { try await take(message) }
+        }
+    }
+
+    /// Passes another client's request on, and gives the answer as it comes, of any status.
+    ///
+    /// - Parameter bodyBytes: the body's length, where that is known.
+    package func relay<Body: AsyncSequence & Sendable>(
+        _ method: String, _ target: String, headers: [(String, String)], body: Body?,
+        bodyBytes: Int?
+    ) async throws(PeerError) -> RelayedAnswer where Body.Element == ByteBuffer {
+        var request = HTTPClientRequest(
+            url: "\(server.scheme)://\(server.authority)\(server.prefix)\(target)")
+        request.method = HTTPMethod(rawValue: method)
+        request.headers = HTTPHeaders(headers)
+        request.body = body.map {
+            .stream($0, length: bodyBytes.map { .known(Int64($0)) } ?? .unknown)
+        }
+        do {
+            request.tlsConfiguration = try tls.current()
+            return RelayedAnswer(
+                response: try await http.execute(request, deadline: .distantFuture))
+        } catch {
+            throw PeerError(error, server: server.description)
         }
     }
 
