@@ -46,7 +46,7 @@ extension Eraser: BlockObserver {
     package var stage: BlockStage { .erasure }
 }
 
-extension Eraser: BackgroundWorker {
+extension Eraser: PrimaryWorker {
     package func run(_ environment: WorkerEnvironment) async {
         await withTaskExecutorPreference(SerialThread("cairn.erase")) { await run() }
     }

@@ -111,6 +111,11 @@ struct SecretsRotateCommand: AsyncParsableCommand {
             }
             try await Task.sleep(for: .milliseconds(50))
         }
+        if let refusal = renewal.refusal {
+            throw CommandFailure(
+                .refused, "key-shared", refusal,
+                hint: "a member's nodes share this key; see docs/operations/replicas.md")
+        }
     }
 
     private static func submit(

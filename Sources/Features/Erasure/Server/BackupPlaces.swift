@@ -54,15 +54,17 @@ struct BackupPlaces {
     /// erasure, or by whoever copies the certificate there (docs/guides/erasure.md).
     ///
     /// They go there under the node's first stamp key, which the keys of every backup know.
-    func tell(_ receipts: ReceiptFolder, _ keys: NodeKeys) throws {
-        let first = SigningKey.ed25519(keys.firstStamp)
+    func tell(_ receipts: ReceiptFolder, _ identity: NodeIdentity) throws {
+        let first = SigningKey.ed25519(identity.keys.firstStamp)
         let own = try receipts.ids()
         for path in try paths where FileSystem.exists(path + "/objects") {
             let folder = ErasedSince(path).folder
             try? FileSystem.makeDirectory(folder, mode: 0o700)
             let known = Set((try? FileSystem.names(in: folder)) ?? [])
             for id in own where !known.contains("\(id)") {
-                guard let receipt = try receipts.read(id)?.unchecked else { continue }
+                guard var receipt = try receipts.read(id)?.unchecked else { continue }
+                // Another node of the member may have been the primary.
+                receipt.node = identity.node.bytes.field
                 let signed = try WireSignedReceipt(receipt, signingWith: first)
                 try? FileSystem.write(Wire.encode(signed), to: "\(folder)/\(id)", mode: 0o600)
             }

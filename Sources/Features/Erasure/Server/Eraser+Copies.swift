@@ -79,7 +79,7 @@ extension Eraser {
             try await report(plan, work)
         }
         CrashPoint.afterReporting.pass()
-        try BackupPlaces(directory).tell(receipts, identity.keys)
+        try tellBackups()
         try vault.keystore.forget(copies)
         if let work { try vault.finish(work) }
     }

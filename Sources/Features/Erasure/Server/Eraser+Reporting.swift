@@ -68,12 +68,13 @@ extension Eraser {
     func sign(_ plan: ErasurePlan, _ work: ErasureWork?, _ id: Digest) throws -> Digest {
         let signed: WireSignedReceipt
         // One that was signed before a crash may be on its way to the ledger.
-        if let kept = try receipts.read(id) {
+        if let kept = try receipts.read(id), kept.unchecked?.node == identity.node.bytes.field {
             signed = kept
         } else {
-            signed = try WireSignedReceipt(
-                plan.receipt(of: work, in: vault, finishedMs: clock()),
-                signingWith: engine.stampKey)
+            var receipt = try plan.receipt(of: work, in: vault, finishedMs: clock())
+            // Another node of the member may have made the plan.
+            receipt.node = identity.node.bytes.field
+            signed = try WireSignedReceipt(receipt, signingWith: engine.stampKey)
             try receipts.keep(signed, id)
         }
         CrashPoint.afterSigning.pass()

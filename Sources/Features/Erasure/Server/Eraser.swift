@@ -51,7 +51,8 @@ package final class Eraser: Sendable {
     package let arriving = LargeArrivals()
 
     /// Versions of erased records that the index does not have.
-    private let missed: [Digest: [ErasurePlan.Version]]
+    private var missed: [Digest: [ErasurePlan.Version]] { indexer.erased.withLock { $0.known } }
+    private let indexer: Indexer
 
     private static let pauseMs = 20
     private static let retryMs = 5_000
@@ -76,20 +77,10 @@ package final class Eraser: Sendable {
         self.identity = identity
         self.directory = directory
         self.clock = clock
-        missed = indexer.erased.withLock { $0.known }
+        self.indexer = indexer
         receipts = ReceiptFolder(path: directory.erasures)
-        var waiting = Set(try vault.begunErasures().map(\.erasure))
-        try reader.state.entries(prefix: StateKey.erasurePrefix) { key, _ in
-            guard let id = Digest(key.dropFirst()), let erasure = try reader.state.erasure(id),
-                try erasure.awaits(identity.member)
-                    || reader.state.waitsForStruck(erasure, of: identity.member)
-                    || indexer.index.lost.mayGrow && indexer.index.hasBack(erasure)
-            else { return }
-            waiting.insert(id)
-        }
-        waiting.formUnion(missed.keys)
-        waiting.formUnion(try Eraser.overdue(vault, reader.state, nowMs: clock()))
-        state = Mutex(State(waiting: waiting, height: engine.head.tip.height))
+        state = Mutex(State(height: engine.head.tip.height))
+        try findWaiting()
         for id in missed.keys.sorted() {
             guard let erasure = try reader.state.erasure(id) else { continue }
             let all = try versions(of: erasure, id)
@@ -97,6 +88,54 @@ package final class Eraser: Sendable {
             _ = try destroyKeys(id, of: all)
         }
     }
+
+    /// Looks through ledger and keystore for what is left to do.
+    private func findWaiting() throws {
+        let mayHaveBack = index.lost.mayGrow || FileSystem.exists(directory.replicaMarker)
+        var waiting = Set(try vault.begunErasures().map(\.erasure))
+        try reader.state.entries(prefix: StateKey.erasurePrefix) { key, _ in
+            guard let id = Digest(key.dropFirst()), let erasure = try reader.state.erasure(id),
+                try erasure.awaits(identity.member)
+                    || reader.state.waitsForStruck(erasure, of: identity.member)
+                    || mayHaveBack && index.hasBack(erasure)
+            else { return }
+            waiting.insert(id)
+        }
+        waiting.formUnion(missed.keys)
+        waiting.formUnion(try Eraser.overdue(vault, reader.state, nowMs: clock()))
+        state.withLock { [waiting] in $0.waiting.formUnion(waiting) }
+    }
+
+    /// At a replica that becomes the primary: takes up what the former one left unfinished.
+    package func takeOver() throws { try findWaiting() }
+
+    /// At a replica: removes erased records from the index and from all features, as far as the
+    /// primary has destroyed their keys.
+    package func followPrimary() async throws {
+        for id in state.withLock({ $0.waiting.sorted() }) {
+            state.withLock { _ = $0.waiting.remove(id) }
+            var isDone = false
+            defer { if !isDone { state.withLock { _ = $0.waiting.insert(id) } } }
+            if let erasure = try reader.state.erasure(id),
+                Identifier(erasure.member) == identity.member,
+                [.approved, .done].contains(erasure.standing)
+            {
+                let records = erasure.records.compactMap { Identifier($0) }
+                let versions = try records.flatMap { try index.history(record: $0) }
+                // Whoever takes over finds the keys by these rows.
+                if try versions.contains(where: { try vault.keystore.keeps($0.locator) }) {
+                    continue
+                }
+                for participant in participants { try participant.erase(records, for: id) }
+                if !versions.isEmpty { try forget(erasure) }
+                try await confirmErased()
+            }
+            isDone = true
+        }
+    }
+
+    /// Records in this node's backups what was erased since they were made.
+    package func tellBackups() throws { try BackupPlaces(directory).tell(receipts, identity) }
 
     /// Why an erasure does not go on; `nil` where all do.
     package var problem: String? { state.withLock { $0.problem } }
@@ -210,7 +249,7 @@ package final class Eraser: Sendable {
             try await report(plan, work, id)
         }
         CrashPoint.afterReporting.pass()
-        try BackupPlaces(directory).tell(receipts, identity.keys)
+        try tellBackups()
         try vault.finish(work)
     }
 

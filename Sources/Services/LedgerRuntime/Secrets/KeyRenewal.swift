@@ -11,6 +11,7 @@ package import NodeSupport
 package struct KeyRenewal: Sendable {
     private let path: String
     private let donePath: String
+    private var refusalPath: String { path + ".refused" }
 
     /// What an administrator of the member is to put on the ledger.
     package enum Need: Hashable, Sendable {
@@ -33,6 +34,7 @@ package struct KeyRenewal: Sendable {
 
     /// Leaves the wish, where it is not there already.
     package func ask() throws {
+        unlink(refusalPath)
         if !isWaiting { try FileSystem.write([], to: path, mode: 0o600) }
     }
 
@@ -60,6 +62,17 @@ package struct KeyRenewal: Sendable {
     func need(_ need: Need) throws {
         let bytes = Array(need.text.utf8)
         if text != bytes { try FileSystem.write(bytes, to: path, mode: 0o600) }
+    }
+
+    /// Why the node dropped the last wish; `nil` where it did not.
+    package var refusal: String? {
+        (try? FileSystem.read(refusalPath, limitBytes: KeyRenewal.bytesMax))
+            .map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    func refuse(because reason: String) throws {
+        try FileSystem.write(Array(reason.utf8), to: refusalPath, mode: 0o600)
+        try FileSystem.remove(path)
     }
 
     func begin() throws { try FileSystem.write(KeyRenewal.begun, to: path, mode: 0o600) }

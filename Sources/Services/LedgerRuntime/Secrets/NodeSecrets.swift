@@ -109,6 +109,7 @@ package final class NodeSecrets: Sendable {
         for kind in NodeKeys.Kind.allCases {
             let wish = KeyRenewal(kind, in: directory)
             guard wish.isWaiting else { continue }
+            try requireRotatable(kind, wish)
             if kind.isOnLedger {
                 try renewOnLedger(kind, wish)
             } else {
@@ -144,7 +145,7 @@ package final class NodeSecrets: Sendable {
     private func endClaimKey() throws {
         let now = clock()
         let start = keys.earlier(.claim).first?.endedMs ?? identity.genesis.body.createdMs
-        guard now >= start, now - start > NodeSecrets.claimKeyMs else { return }
+        guard now >= start, now - start > NodeSecrets.claimKeyMs, !isReplica else { return }
         try change { try $0.renew(.claim, nowMs: now) }
         try KeyRenewal(.claim, in: directory).finish()
     }

@@ -10,6 +10,8 @@ package struct NodeIdentity: Sendable {
     package let member: Identifier
     /// How the member entered; `nil` for those that founded the network.
     package let membership: Membership?
+    /// The node with which the member began: this one, unless it was added later.
+    package private(set) var firstNode: Identifier
     private let held: HeldKeys
     /// The certificate of the authority with which the member began.
     private let firstAuthority: [UInt8]
@@ -20,6 +22,7 @@ package struct NodeIdentity: Sendable {
     ) {
         self.genesis = genesis
         self.node = node
+        firstNode = node
         self.member = member
         self.membership = membership
         held = HeldKeys(NodeKeysFile.Opened(keys: keys, root: root))
@@ -85,6 +88,16 @@ package struct NodeIdentity: Sendable {
                 authority: [UInt8](description?.authority ?? .init()), membership: nil)
         }
         if let joined = try joined(directory, genesis, opened) { return joined }
+        if let added = try AddedNode.read(directory), try isOwn(added.description, opened.keys),
+            let id = Identifier(added.description.id),
+            let member = Identifier(added.description.member)
+        {
+            var identity = NodeIdentity(
+                genesis: genesis, node: id, member: member, keys: opened.keys, root: opened.root,
+                authority: added.authority, membership: nil)
+            identity.firstNode = added.firstNode
+            return identity
+        }
         throw NodeError(
             .damaged, "the keys in \(directory.keys) do not belong to any node of this network",
             hint: "the keys and the genesis file must match; restore both from the same backup")

@@ -1,5 +1,5 @@
 package import Contracts
-import LedgerCore
+package import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
 package import Synchronization
@@ -16,6 +16,8 @@ package final class Indexer: Sendable {
     package let erased = Mutex(ErasedVersions())
     package let changes = PatientChanges()
     package let grown = GrownLabels()
+    /// Set where the member has several nodes.
+    package let follower = Mutex<(any KeyFollower)?>(nil)
 
     package init(
         _ directory: DataDirectory, _ identity: NodeIdentity, index: RecordIndex, vault: Vault,
@@ -99,6 +101,9 @@ package final class Indexer: Sendable {
         _ locator: Identifier, of transaction: UnverifiedTransaction
     ) async throws -> IndexedVersion? {
         if try index.lost.holds(locator, of: transaction, vault) { return nil }
+        if let follower = follower.withLock({ $0 }), follower.isBehindPrimary {
+            return try await follow(locator, follower)
+        }
         do { return try await read(locator) } catch let error as VaultError {
             guard try await vault.isLost(locator) else {
                 guard case .unknown = error else { throw error }
@@ -117,7 +122,8 @@ package final class Indexer: Sendable {
             + "the node"
     )
 
-    private func read(_ locator: Identifier) async throws -> IndexedVersion {
+    /// What the index holds of a version, from the vault.
+    package func read(_ locator: Identifier) async throws -> IndexedVersion {
         var sidecar = try Sidecar(bytes: try await vault.openSidecar(locator))
         // A file can be larger than the memory, and no search looks into it.
         let content = sidecar.form == .fhirJSON ? try await vault.open(locator).content : []

@@ -43,9 +43,11 @@ package final class StorageUpkeep: Sendable {
     }
 
     /// Works until its task is cancelled.
-    package func run() async {
+    ///
+    /// - Parameter mayScrub: returns once this node may move and delete fragments.
+    package func run(mayScrub: @escaping @Sendable () async -> Bool = { true }) async {
         await withTaskGroup(of: Void.self) { group in
-            group.addTask { [scrubber] in await scrubber.run() }
+            group.addTask { [scrubber] in if await mayScrub() { await scrubber.run() } }
             group.addTask { await self.follow() }
         }
     }

@@ -1,0 +1,200 @@
+import AccessAudit
+import FoundationEssentials
+import Identity
+import KeyValue
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Synchronization
+import Threads
+import Vault
+
+/// Keeps a replica's keystore and catalogue like the primary's.
+///
+/// At each start it compares all rows, while the primary goes on writing, and then applies the
+/// changes since the comparison began. Every change is idempotent, so the two end up the same.
+final class VaultFollower: Sendable {
+    struct Progress {
+        /// Of the primary that it follows.
+        var session: String?
+        var next: UInt64 = 0
+        /// The primary has indexed the ledger up to here, and all that it changed for that is here.
+        var height: UInt64?
+        var purged = FeedPlace()
+        /// Whether keys were destroyed since the keystore's files were last rewritten.
+        var mustPurge = false
+        var receiptsNs: Int64 = 0
+    }
+
+    /// The feed does not go on from where this replica is.
+    struct Outdated: Error {}
+
+    let progress = Mutex(Progress())
+    let copies: CopyFollower
+    let tables: Tables
+    private let identity: NodeIdentity
+    private var keystore: Keystore { tables.vault.keystore }
+
+    /// The kind of row that notes an erasure whose keys are destroyed.
+    private static let erasureKind: UInt8 = 11
+    /// What rotated keys are bound to under the storage key: no batch of audit events has it.
+    static let keysNumber = UInt64.max
+
+    init(_ tables: Tables, _ copies: CopyFollower, _ identity: NodeIdentity) {
+        self.tables = tables
+        self.copies = copies
+        self.identity = identity
+    }
+
+    /// As far as it had followed before this start; `nil` while its copy is incomplete.
+    func storedHeight() throws -> UInt64? {
+        guard let row = try keystore.store.get(Tables.heightKey) else {
+            return identity.node == identity.firstNode ? 0 : nil
+        }
+        return row.isEmpty ? nil : row.reduce(0) { $0 << 8 | UInt64($1) }
+    }
+
+    /// Whether it was added and has not begun to copy the keys.
+    func isNew() throws -> Bool {
+        try identity.node != identity.firstNode && keystore.store.get(Tables.heightKey) == nil
+    }
+
+    /// Keeps this node from taking over until it has compared its tables with a primary's.
+    func markIncomplete() throws {
+        try keystore.mirror([KeyValueRow(Tables.heightKey, [])], durable: true)
+    }
+
+    /// Compares all tables, and follows the feed to its end. Nothing may read the vault meanwhile.
+    func synchronize(with link: PrimaryLink, height: UInt64) async throws {
+        let begun: BeginAnswer = try await link.ask("begin", BeginRequest(height: height))
+        progress.withLock {
+            $0 = Progress(session: begun.session, next: begun.next, mustPurge: true)
+        }
+        try await BlockingPool.run { [self] in
+            try markIncomplete()
+            try keystore.mirror(generation: [UInt8](begun.generation))
+        }
+        try await compare(.keystore, with: link)
+        try await compare(.packs, with: link)
+        var reached = begun.height
+        while true {
+            let answer = try await pull(from: link, published: nil, isWhole: false)
+            for case .height(let height) in answer.changes ?? [] { reached = height }
+            if !answer.hasMore { break }
+        }
+        try await BlockingPool.run { [self, reached] in try apply([.height(reached)], isWhole: true)
+        }
+    }
+
+    /// Fetches and applies the next changes, and acknowledges those before.
+    ///
+    /// - Parameters:
+    ///   - published: how far this node has indexed the ledger; `nil` while it is starting.
+    ///   - isWhole: whether the vault was the same as the primary's before.
+    @discardableResult
+    func pull(
+        from link: PrimaryLink, published: UInt64?, isWhole: Bool = true
+    ) async throws -> ChangesAnswer {
+        let now = progress.withLock { $0 }
+        let answer: ChangesAnswer = try await link.ask(
+            "changes",
+            ChangesRequest(
+                session: now.session ?? "", next: now.next, published: published,
+                purged: now.purged, keys: Data(identity.keys.rotatedFingerprint)))
+        guard let changes = answer.changes else { throw Outdated() }
+        if !changes.isEmpty {
+            try await BlockingPool.run { [self] in try apply(changes, isWhole: isWhole) }
+        }
+        progress.withLock { progress in
+            progress.next = now.next + UInt64(changes.count)
+            progress.receiptsNs = answer.receiptsNs
+        }
+        return answer
+    }
+
+    /// Makes a table like the primary's. Only pages that differ are fetched.
+    func compare(_ table: Table, with link: PrimaryLink) async throws {
+        let session = progress.withLock { $0.session } ?? ""
+        var after: Data?
+        repeat {
+            for wantsRows in [false, true] {
+                let page: PageAnswer = try await link.ask(
+                    "page",
+                    PageRequest(session: session, table: table, after: after, wantsRows: wantsRows))
+                let isSame = try await BlockingPool.run { [self, after] in
+                    try reconcile(table, after: after, page)
+                }
+                guard isSame else { continue }
+                after = page.last
+                break
+            }
+        } while after != nil
+    }
+
+    /// Returns `false` if the page differs and came without its rows.
+    private func reconcile(_ table: Table, after: Data?, _ page: PageAnswer) throws -> Bool {
+        let own = try tables.rows(
+            table, after: after.map { [UInt8]($0) }, through: page.last.map { [UInt8]($0) })
+        guard let rows = try page.rows?.unpacked() else {
+            return PackedRows(own).digest == page.digest
+        }
+        let (known, kept) = (Set(own), Set(rows.map(\.key)))
+        let changed =
+            own.filter { !kept.contains($0.key) }.map { KeyValueRow($0.key, nil) }
+            + rows.filter { !known.contains($0) }
+        switch table {
+        case .keystore: try write(changed, durable: false)
+        case .packs: try mirror(packs: changed)
+        case .receipts: try changed.forEach(tables.keepReceipt)
+        }
+        return true
+    }
+
+    /// Applies changes in order, durably. Batches of the keystore that follow each other are
+    /// written as one.
+    private func apply(_ changes: [Change], isWhole: Bool) throws {
+        var (rows, isDurable) = ([KeyValueRow](), false)
+        var height: UInt64?
+        func flush() throws {
+            if !rows.isEmpty { try write(rows, durable: isDurable) }
+            (rows, isDurable) = ([], false)
+        }
+        for change in changes {
+            switch change {
+            case .keystore(let batch):
+                rows += try batch.unpacked()
+                isDurable = true
+            case .packs(let packs):
+                try flush()
+                try mirror(packs: try packs.unpacked())
+            case .generation(let bytes):
+                try flush()
+                try keystore.mirror(generation: [UInt8](bytes))
+            case .height(let reached):
+                guard isWhole else { continue }
+                height = reached
+                let bytes = withUnsafeBytes(of: reached.bigEndian) { [UInt8]($0) }
+                rows.append(KeyValueRow(Tables.heightKey, bytes))
+                isDurable = isDurable || progress.withLock { $0.height == nil }
+            }
+        }
+        try flush()
+        if let height { progress.withLock { $0.height = height } }
+    }
+
+    private func write(_ rows: [KeyValueRow], durable: Bool) throws {
+        try copies.willWrite(rows)
+        try keystore.mirror(rows, durable: durable)
+        copies.didWrite(rows)
+        if rows.contains(where: { $0.key.first == VaultFollower.erasureKind && $0.value != nil }) {
+            progress.withLock { $0.mustPurge = true }
+        }
+    }
+
+    private func mirror(packs: [KeyValueRow]) throws {
+        for row in packs {
+            try tables.vault.mirror(
+                pack: try Identifier(field: Data(row.key), of: "pack"), record: row.value)
+        }
+    }
+}

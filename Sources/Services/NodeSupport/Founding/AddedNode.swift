@@ -1,0 +1,54 @@
+import FoundationEssentials
+package import LedgerCore
+
+/// `DIR/keys/added`: which node this is, where an administrator added it to a member.
+package struct AddedNode: Sendable {
+    package let description: WireNodeDescription
+    /// The node with which the member began.
+    package let firstNode: Identifier
+    /// The certificate of the member's authority, DER.
+    package let authority: [UInt8]
+
+    private static let bytesMax = 128 * 1_024
+
+    package init(description: WireNodeDescription, firstNode: Identifier, authority: [UInt8]) {
+        self.description = description
+        self.firstNode = firstNode
+        self.authority = authority
+    }
+
+    /// Reads it; `nil` for a member's first node.
+    static func read(_ directory: DataDirectory) throws -> AddedNode? {
+        if FileSystem.isAbsent(directory.addedNode) { return nil }
+        let wire = try? Wire.decode(
+            WireAdmitMember.self,
+            from: try FileSystem.read(directory.addedNode, limitBytes: bytesMax), what: "node",
+            limitBytes: bytesMax)
+        guard let wire, wire.nodes.count == 2, let first = Identifier(wire.nodes[1].id) else {
+            throw NodeError(
+                .damaged, "\(directory.addedNode) is damaged",
+                hint: "retire this node and add a new one with cairn network add-node")
+        }
+        return AddedNode(
+            description: wire.nodes[0], firstNode: first,
+            authority: [UInt8](wire.member.authority))
+    }
+
+    /// Writes it, durably.
+    package func write(_ directory: DataDirectory) throws {
+        var first = WireNodeDescription()
+        first.id = firstNode.bytes.field
+        var wire = WireAdmitMember()
+        wire.member.authority = authority.field
+        wire.nodes = [description, first]
+        try FileSystem.write(Wire.encode(wire), to: directory.addedNode, mode: 0o600)
+    }
+}
+
+extension DataDirectory {
+    var addedNode: String { keys + "/added" }
+    /// There while another node of the member is the primary.
+    package var replicaMarker: String { path + "/replica" }
+    /// There if the primary is to refuse writes while no replica is in sync.
+    package var replicaRequired: String { path + "/replica-required" }
+}
