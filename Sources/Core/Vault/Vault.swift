@@ -1,3 +1,4 @@
+import KeyValue
 package import Crypto
 import LedgerCore
 import Synchronization

@@ -1,3 +1,4 @@
+import KeyValue
 import LedgerCore
 import Synchronization
 import Threads

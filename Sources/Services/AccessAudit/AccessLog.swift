@@ -1,3 +1,4 @@
+import KeyValue
 import ChainStore
 package import LedgerCore
 package import LedgerRuntime

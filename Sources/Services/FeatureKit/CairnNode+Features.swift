@@ -27,9 +27,11 @@ extension NodeContext {
     /// Opens the features and brings them up to the ledger.
     ///
     /// - Returns: the block observers, in order.
-    func open(_ features: [any Feature.Type], orphans: OrphanCollector) async throws
+    func open(_ features: [any Feature.Type], orphans: OrphanCollector, role: (any NodeRole)?)
+        async throws
         -> [any BlockObserver]
     {
+        if let role { services.add(role) }
         services.add(access.shares)
         services.add(OrphanObserver(collector: orphans, node: identity.node))
         for feature in features.all((any NodeFeature.Type).self) { try await feature.open(self) }

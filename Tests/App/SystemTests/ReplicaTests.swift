@@ -40,10 +40,7 @@ struct ReplicaTests {
         paths.append(try await create("Forwarded", at: two))
         for path in paths { #expect(try await two.get(path).status == 200) }
         #expect(try journalBytes(second) > audited)
-        let content = Data((0..<9_000_000).lazy.map { UInt8(truncatingIfNeeded: $0 &* 31 >> 7) })
-        let kept = try await two.send("POST", "/fhir/Binary", content, type: "application/pdf")
-        let file = "/fhir/Binary/" + (try #require(kept.headers["cairn-record"], "\(kept)"))
-        #expect(try await two.get(file, headers: ["Accept": "application/pdf"]).body == content)
+        try await streamsAFile(two)
 
         try await objectionsAndBreakGlassHold(member, two)
 
@@ -91,8 +88,19 @@ struct ReplicaTests {
         try await member.expect(second, "role: replica; in sync")
         for path in paths { #expect(try await two.get(path).status == 200) }
         try await missedKeysBarTheTakeover(member, one, two)
+        try await stopAndVerify([second, first])
+    }
+
+    private func streamsAFile(_ two: HTTPClient) async throws {
+        let content = Data((0..<9_000_000).lazy.map { UInt8(truncatingIfNeeded: $0 &* 31 >> 7) })
+        let kept = try await two.send("POST", "/fhir/Binary", content, type: "application/pdf")
+        let file = "/fhir/Binary/" + (try #require(kept.headers["cairn-record"], "\(kept)"))
+        #expect(try await two.get(file, headers: ["Accept": "application/pdf"]).body == content)
+    }
+
+    private func stopAndVerify(_ nodes: [MemberNode]) async throws {
         // The clinic keeps running: it has fragments.
-        for node in [second, first] {
+        for node in nodes {
             try await node.stop()
             let verified = try await CairnBinary.run(["verify", "--data", node.settings.data])
             #expect(verified.exit == 0, "\(verified)")

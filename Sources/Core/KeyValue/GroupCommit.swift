@@ -1,4 +1,3 @@
-import KeyValue
 import Synchronization
 
 /// Merges concurrent jobs into one commit each, so that they share its disk writes.
@@ -27,15 +26,20 @@ package final class GroupCommit<Job: Sendable>: Sendable {
     private let state = Mutex(State())
     private let commit: @Sendable ([Job]) async throws -> Void
     private let delay: CommitDelay?
+    private let limits: GroupLimits
 
     /// `commit` makes the jobs of one group durable, all or none. A cheap one needs no delay.
-    package init(delays: Bool = true, commit: @escaping @Sendable ([Job]) async throws -> Void) {
+    package init(
+        _ limits: GroupLimits, delays: Bool = true,
+        commit: @escaping @Sendable ([Job]) async throws -> Void
+    ) {
+        self.limits = limits
         self.commit = commit
         delay = delays ? CommitDelay() : nil
     }
 
     /// Returns once the job is committed; throws what the commit of its group threw. Throws
-    /// `busy` where too much waits already.
+    /// `limits.busy` where too much waits already.
     package func submit(_ job: Job, sizeBytes: Int) async throws {
         let wake = await withCheckedContinuation { continuation in
             let now: Wake? = state.withLock { state in
@@ -43,8 +47,8 @@ package final class GroupCommit<Job: Sendable>: Sendable {
                     state.isLed = true
                     return .lead
                 }
-                if state.waitingBytes + sizeBytes > Limits.waitingBytes, !state.waiting.isEmpty {
-                    return .done(.failure(VaultError.busy("too many writes are waiting")))
+                if state.waitingBytes + sizeBytes > limits.waitingBytes, !state.waiting.isEmpty {
+                    return .done(.failure(limits.busy))
                 }
                 state.waiting.append(
                     Waiter(job: job, sizeBytes: sizeBytes, continuation: continuation))
@@ -61,7 +65,7 @@ package final class GroupCommit<Job: Sendable>: Sendable {
 
     private func lead(_ job: Job, sizeBytes: Int) async throws {
         await delay?.wait {
-            state.withLock { $0.waitingBytes < Limits.packPlaintextBytes ? $0.waiting.count : nil }
+            state.withLock { $0.waitingBytes < limits.bytes ? $0.waiting.count : nil }
         }
         let others = takeOthers(beside: sizeBytes)
         delay?.note(groupOf: others.count + 1)
@@ -84,19 +88,31 @@ package final class GroupCommit<Job: Sendable>: Sendable {
         try result.get()
     }
 
-    /// What waits and fits into one pack with the leader's own job.
+    /// What waits and fits into one group with the leader's own job.
     private func takeOthers(beside sizeBytes: Int) -> [Waiter] {
         state.withLock { state in
             var total = sizeBytes
             let count =
                 state.waiting.firstIndex { waiter in
                     total += waiter.sizeBytes
-                    return total > Limits.packPlaintextBytes
+                    return total > limits.bytes
                 } ?? state.waiting.count
-            let taken = Array(state.waiting.prefix(min(count, Limits.packVersions)))
+            let taken = Array(state.waiting.prefix(min(count, limits.jobs)))
             state.waiting.removeFirst(taken.count)
             state.waitingBytes -= taken.reduce(0) { $0 + $1.sizeBytes }
             return taken
         }
+    }
+}
+
+/// How much a group takes, and how much may wait.
+package struct GroupLimits: Sendable {
+    let bytes: Int
+    let jobs: Int
+    let waitingBytes: Int
+    let busy: any Error
+
+    package init(bytes: Int, jobs: Int, waitingBytes: Int, busy: any Error) {
+        (self.bytes, self.jobs, self.waitingBytes, self.busy) = (bytes, jobs, waitingBytes, busy)
     }
 }
