@@ -134,6 +134,7 @@ let features = [
     Feature("Governance"),
     Feature("Reindexing"),
     Feature("Releases", [.contract, .assets, .tests]),
+    Feature("Replicas", uses: ["Erasure"]),
     Feature("Terminology"),
     Feature("BreakGlass", [.assets, .tests]),
     Feature("Consent", uses: ["Directory"], [.assets, .tests]),

@@ -218,7 +218,9 @@ package struct ServeCommand: AsyncParsableCommand {
         var quiet = logger
         quiet.logLevel = .error
         // Stopped in reverse: the gateway first, so that the node has answered everything by then.
-        let services: [any Service] = [service] + (listener.map { [$0] } ?? []) + gateway
+        var services: [any Service] = [service] + (listener.map { [$0] } ?? []) + gateway
+        let restart = node.role.map(ProcessRestart.init)
+        if let restart { services.append(restart) }
         let group = ServiceGroup(
             configuration: ServiceGroupConfiguration(
                 services: services.map {
@@ -243,6 +245,7 @@ package struct ServeCommand: AsyncParsableCommand {
         }
         try node.close()
         logger.notice("stopped")
+        try restart?.carryOutIfDue()
     }
 
     private static func requireFree(_ address: ListenAddress, option: String) async throws {

@@ -15,6 +15,7 @@ package import NodeSupport
 import Notifications
 import Reindexing
 import Releases
+import Replicas
 import Sharing
 import Terminology
 
@@ -24,6 +25,7 @@ package enum StandardFeatures {
     package static let all: [any Feature.Type] = [
         ReindexingFeature.self,
         ErasureFeature.self,
+        ReplicasFeature.self,
         DirectoryFeature.self,
         ConsentFeature.self,
         BreakGlassFeature.self,

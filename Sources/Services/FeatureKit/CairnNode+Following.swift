@@ -186,6 +186,6 @@ extension CairnNode {
                 && observers.allSatisfy { $0.isDone(through: status.leaderHeight) }
         }
         // Where it is known by now that blocks are lost, that says more.
-        return sealed.map { engine.halted ?? $0 }
+        return sealed.map { engine.halted ?? $0 } ?? role?.unavailable
     }
 }

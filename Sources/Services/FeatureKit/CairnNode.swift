@@ -43,6 +43,8 @@ package final class CairnNode: Sendable {
     let leaderFollower: Follower?
     /// Ordering on etcd, once the ledger says so, and the other nodes' addresses.
     package let consortium: Consortium
+    /// Whether it is its member's primary; `nil` without a feature that says so.
+    package let role: (any NodeRole)?
     package let proofs: ProofMaker
     package let people: PeopleDirectory
     /// What was sealed and never accepted.
@@ -125,8 +127,7 @@ package final class CairnNode: Sendable {
         clock: @escaping @Sendable () -> UInt64
     ) async throws {
         let directory = configuration.directory
-        let network = identity.genesis.digest
-        let channel = CairnNode.channel
+        let (network, channel) = (identity.genesis.digest, CairnNode.channel)
         let recovery = try Recovery(configuration, identity, channel: channel)
         let (state, chain) = (recovery.state, recovery.chain)
         let (tip, headerBytes, replayed) = try await recovery.applyChain()
@@ -142,8 +143,9 @@ package final class CairnNode: Sendable {
         }
         indexer = try Indexer(directory, identity, index: index, vault: vault, state: state)
         reader = LedgerReader(state: state, chain: chain)
+        role = try await CairnNode.role(features, configuration, identity, recovery, indexer, tip)
         try await recovery.applyIndex(tip: tip, index: index, indexer: indexer, reader: reader)
-        let forwarding = Forwarding()
+        forwarding = Forwarding()
         restored = try RestoredLedger(directory, identity, PeerDirectory(state: state))
         let (ordering, queue) = try CairnNode.ordering(
             identity, tip: tip, state: state, forwarding: forwarding, clock: clock,
@@ -162,15 +164,13 @@ package final class CairnNode: Sendable {
             hearing: try QuorumLease(directory, state, clock))
         (publication, timestamps, witness) = try CairnNode.outside(
             configuration, finality, reader, checkpoints, clock)
-        peers = PeerDirectory(state: state)
-        feed = BlockFeed(reader: reader, engine: engine)
+        (peers, feed) = (PeerDirectory(state: state), BlockFeed(reader: reader, engine: engine))
         invitations = try CairnNode.invitations(identity, directory, state, clock)
         consortium = Consortium(
             configuration, engine: engine, reader: reader, finality: finality, queue: queue,
             clock: clock)
         leaderFollower = try CairnNode.follower(
             identity, directory, ordering: queue, engine: engine, reader: reader, clock: clock)
-        self.forwarding = forwarding
         secrets = try CairnNode.secrets(identity, directory, state, features, clock)
         let committer = Committer(
             network: network, channel: channel, node: identity.node, member: identity.member,
@@ -181,7 +181,7 @@ package final class CairnNode: Sendable {
         (orphans, upkeep) = CairnNode.caretakers(indexer, engine, reader, ties, directory, clock)
         records = try Records(committer, index, reader, finality.hearing, configuration)
         let context = try NodeContext(configuration, identity, records, finality, services)
-        observers = try await context.open(features, orphans: orphans)
+        observers = try await context.open(features, orphans: orphans, role: role)
         (access, self.features) = (context.access, features)
         proofs = ProofMaker(
             identity: identity, channel: channel, reader: reader, publication: publication,
@@ -225,20 +225,10 @@ package final class CairnNode: Sendable {
             group.addTask(executorPreference: SerialThread("cairn.final")) {
                 await CheckpointFile(self.configuration.directory, self.finality).run()
             }
-            group.addTask(executorPreference: SerialThread("cairn.collect")) { [orphans] in
-                await orphans.run()
-            }
-            if let tokens {
-                group.addTask(executorPreference: SerialThread("cairn.tokens")) {
-                    await tokens.run()
-                }
-            }
-            group.addTask { [vault] in await vault.tend() }
+            group.addTask { await self.tendVault() }
             group.addTask(executorPreference: SerialThread("cairn.index")) { [index] in
                 await index.tend()
             }
-            group.addTask { [upkeep] in await upkeep.run() }
-            group.addTask { [records] in await records.tendUploads() }
             group.addTask(executorPreference: SerialThread("cairn.reads")) { [access] in
                 await access.log.run()
             }
@@ -251,10 +241,12 @@ package final class CairnNode: Sendable {
                     try vault.renew(storageRootKey: storageRootKey)
                 }
             }
-            for worker in workers { group.addTask { await worker.run(environment) } }
-            try await engine.run { [indexer, observers] blocks in
+            for worker in workers { group.addTask { await self.run(worker, environment) } }
+            try await engine.run { [indexer, observers, role] blocks in
+                guard await role?.mayPublish(blocks) ?? true else { return }
                 try await indexer.publish(blocks)
                 for observer in observers { try observer.note(blocks) }
+                try role?.didPublish(blocks)
             }
             group.cancelAll()
         }
@@ -273,7 +265,10 @@ package final class CairnNode: Sendable {
     package var passkeys: PasskeyTable { engine.passkeys }
 
     /// Takes nothing more; `run` ends when all that was accepted is done.
-    package func stop() { engine.stop() }
+    package func stop() {
+        role?.stop()
+        engine.stop()
+    }
 
     /// Closes the stores after `run` has ended.
     package func close() throws {

@@ -17,6 +17,7 @@ struct CommandTests {
         ["network", "contracts"], ["network", "activate"], ["network", "proposals"],
         ["network", "keys"], ["network", "strike"], ["network", "role"],
         ["network", "ordering"], ["network", "ordering", "etcd"], ["network", "quorum"],
+        ["network", "add-node"], ["network", "retire-node"],
         ["proof"], ["disclose"], ["verify"], ["sample"], ["bench"], ["snapshot"],
         ["snapshot", "export"],
         ["snapshot", "verify"], ["backup"], ["restore"], ["audit"], ["audit", "diff"],

@@ -34,6 +34,8 @@ struct NetworkCommand: ParsableCommand {
             NetworkSubmitCommand.self, NetworkKeysCommand.self, NetworkAuthoritiesCommand.self,
             NetworkStrikeCommand.self, NetworkRoleCommand.self, NetworkOrderingCommand.self,
             NetworkQuorumCommand.self,
+            NetworkAddNodeCommand.self,
+            NetworkRetireNodeCommand.self,
         ])
 }
 

@@ -59,7 +59,8 @@ extension LedgerEngine {
     /// - Throws: `NodeError` where it was not taken (full, stopped, a stamp that does not hold). A
     ///   refusal by a contract is no error: it is in the answer.
     package func submit(_ transaction: UnverifiedTransaction) async throws -> CommittedTransaction {
-        try await withCheckedThrowingContinuation { continuation in
+        try await submissionGuard.withLock { $0 }?.willSubmit([transaction])
+        return try await withCheckedThrowingContinuation { continuation in
             take([transaction]) { _ in .one(continuation) }
         }
     }
@@ -72,6 +73,11 @@ extension LedgerEngine {
         _ transactions: [UnverifiedTransaction]
     ) async -> [Result<CommittedTransaction, any Error>] {
         guard !transactions.isEmpty else { return [] }
+        do {
+            try await submissionGuard.withLock { $0 }?.willSubmit(transactions)
+        } catch {
+            return transactions.map { _ in .failure(error) }
+        }
         return await withCheckedContinuation { continuation in
             let gathering = Gathering(transactions.count, continuation)
             take(transactions) { .part(gathering, $0) }

@@ -3,7 +3,7 @@ package import Contracts
 package import LedgerCore
 package import NodeSupport
 package import Ordering
-import Synchronization
+package import Synchronization
 
 /// The ledger of one channel on this node: takes transactions, hands them in for ordering, turns
 /// ordered batches into blocks, and makes them durable.
@@ -34,6 +34,8 @@ package final class LedgerEngine: Sendable {
     private let seals: StateRootWorker
     let ahead = SignaturePreverifier()
     let shared: Mutex<Shared>
+    /// Set where the member has several nodes.
+    package let submissionGuard = Mutex<(any SubmissionGuard)?>(nil)
     /// Closed once batches come from elsewhere, or none will.
     private let handover = Handoff<Never>(limit: 1)
     private let stopping = Handoff<Never>(limit: 1)
