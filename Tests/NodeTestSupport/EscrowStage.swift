@@ -76,7 +76,7 @@ final class EscrowStage: Sendable {
         let first = nodes.first
         let joining = try Joining.begin(
             DataDirectory("\(nodes.folder.path)/\(name)"), url: "https://localhost:1",
-            invitation: try required(first.node.invitations).make(), member: name, passphrase: nil,
+            invitation: try first.node.invitations.make(), member: name, passphrase: nil,
             nowMs: TestNode.clock())
         let other = try WalletFile.read(nodes.directory.administratorWallet).unlock(passphrase: nil)
         try await TwoNodes.admit(

@@ -183,7 +183,7 @@ final class TwoNodes: Sendable {
                 $0.founding.sharing = sharing
             })
         link.leader = first.node
-        let invitation = try required(first.node.invitations).make()
+        let invitation = try first.node.invitations.make()
         let directory = DataDirectory(folder.path + "/second")
         let joining = try Joining.begin(
             directory, url: "https://localhost:1", invitation: invitation, member: "Clinic",
@@ -198,7 +198,7 @@ final class TwoNodes: Sendable {
     static func knock(
         _ node: CairnNode, _ bytes: [UInt8], _ keys: NodeKeys
     ) throws -> (member: Identifier, isAdmitted: Bool) {
-        try required(node.invitations).knock(
+        try node.invitations.knock(
             try JoinRequest(bytes: bytes),
             transportKey: try SigningKey.p256(keys.transport).publicKey())
     }
@@ -207,7 +207,7 @@ final class TwoNodes: Sendable {
     func third(_ name: String = "third", byProposal: Bool = false) async throws -> Joining {
         let joining = try Joining.begin(
             DataDirectory(folder.path + "/" + name), url: "https://localhost:1",
-            invitation: try required(first.node.invitations).make(), member: "Laboratory",
+            invitation: try first.node.invitations.make(), member: "Laboratory",
             passphrase: nil, nowMs: clocks.first())
         _ = try TwoNodes.knock(first.node, try joining.knock(), joining.keys)
         // Both members decide who has a vote.

@@ -163,9 +163,7 @@ package struct PeerResponder: HTTPResponder {
         case .joining(let member):
             return knockAnswer(member, isAdmitted: try node.engine.state.member(member) != nil)
         default:
-            guard let invitations = node.invitations else {
-                throw PeerRefusal(.notOrdering, "this node is a follower and cannot invite members")
-            }
+            let invitations = node.invitations
             let knock = try JoinRequest(
                 bytes: try await body(request, limitBytes: JoinRequest.bytesMax))
             guard let certificate = try? MemberCertificate(der: der),

@@ -66,7 +66,7 @@ enum CatchupBench {
         _ path: String, _ first: CairnNode, _ data: DataDirectory
     ) async throws -> DataDirectory {
         let directory = DataDirectory(path)
-        guard let invitations = first.invitations else { return directory }
+        let invitations = first.invitations
         let joining = try Joining.begin(
             directory, url: "https://localhost:1", invitation: try invitations.make(),
             member: "Second", passphrase: nil, nowMs: WallClock.nowMs())

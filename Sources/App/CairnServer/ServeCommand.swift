@@ -156,13 +156,6 @@ package struct ServeCommand: AsyncParsableCommand {
             $0.hostedBytesMax = try hosting.bytes(settings, isReached: peers.listen != nil)
         }
         let logger = ServeCommand.logger(node, settings.logLevel)
-        logger.notice(
-            node.isNew ? "founded a network" : "opened the network",
-            metadata: [
-                "network": "\(node.identity.genesis.digest)", "node": "\(node.identity.node)",
-                "height": "\(node.engine.head.tip.height)",
-                "recoveredBlocks": "\(node.recoveredBlocks)",
-            ])
         try warn(address, directory, settings.unheeded(by: node.identity.genesis), logger)
         let outside = OutsideClient(notices: notices, mail: mail)
         let ready = ReadyLine(node: node, address: address)
@@ -184,10 +177,19 @@ package struct ServeCommand: AsyncParsableCommand {
         await keepers.shutdown()
     }
 
+    /// Opens the node's log, and says there which network this is.
     private static func logger(_ node: CairnNode, _ level: Logger.Level) -> Logger {
-        JSONLogHandler.logger(
+        let logger = JSONLogHandler.logger(
             "cairn", sink: LogSink(path: node.configuration.directory.log + "/cairn.log"),
             level: level, clock: WallClock.nowMs)
+        logger.notice(
+            node.isNew ? "founded a network" : "opened the network",
+            metadata: [
+                "network": "\(node.identity.genesis.digest)", "node": "\(node.identity.node)",
+                "height": "\(node.engine.head.tip.height)",
+                "recoveredBlocks": "\(node.recoveredBlocks)",
+            ])
+        return logger
     }
 
     /// Tells the operator what they may not have meant.

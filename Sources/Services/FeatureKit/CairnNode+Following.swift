@@ -65,10 +65,20 @@ extension CairnNode {
         return (HandoverOrdering(from: local, to: followed), followed)
     }
 
+    /// Blocks may use part of what own writes keep back: they go on after those have ended.
+    static func hasSpaceForBlocks(
+        _ configuration: NodeConfiguration, _ clock: @escaping @Sendable () -> UInt64
+    ) -> @Sendable () -> Bool {
+        let room = SpaceGuard(
+            path: configuration.directory.path, reserveBytes: configuration.reserveBytes / 4,
+            clock: clock)
+        return { (try? room.check()) != nil }
+    }
+
     static func invitations(
         _ identity: NodeIdentity, _ directory: DataDirectory, _ state: LedgerState,
         _ clock: @escaping @Sendable () -> UInt64
-    ) throws -> Invitations? {
+    ) throws -> Invitations {
         try Invitations(
             path: directory.invitations, network: identity.genesis.digest,
             transportKey: { try SigningKey.p256(identity.keys.transport).publicKey().id },

@@ -38,7 +38,7 @@ package final class CairnNode: Sendable {
     /// Whether this ledger may be older than what other members hold.
     package let restored: RestoredLedger
     /// The invitations that this node has issued.
-    package let invitations: Invitations?
+    package let invitations: Invitations
     /// What follows the founder's node; `nil` on that node itself.
     let leaderFollower: Follower?
     /// Ordering on etcd, once the ledger says so, and the other nodes' addresses.
@@ -73,7 +73,7 @@ package final class CairnNode: Sendable {
     package let tokens: TokenIndex?
     private let index: RecordIndex
     private let indexer: Indexer
-    private let forwarding: Forwarding
+    private let forwarding = Forwarding()
 
     /// The channel of an embedded network.
     package static let channel = NodeIdentity.channel
@@ -145,19 +145,16 @@ package final class CairnNode: Sendable {
         reader = LedgerReader(state: state, chain: chain)
         role = try await CairnNode.role(features, configuration, identity, recovery, indexer, tip)
         try await recovery.applyIndex(tip: tip, index: index, indexer: indexer, reader: reader)
-        forwarding = Forwarding()
         restored = try RestoredLedger(directory, identity, PeerDirectory(state: state))
         let (ordering, queue) = try CairnNode.ordering(
             identity, tip: tip, state: state, forwarding: forwarding, clock: clock,
             isHeld: restored.isHeld)
-        // A part of what own writes keep back: blocks go on for a while after those have ended.
-        let room = SpaceGuard(
-            path: directory.path, reserveBytes: configuration.reserveBytes / 4, clock: clock)
         engine = LedgerEngine(
             network: network, channel: channel, node: identity.node, state: state, chain: chain,
             ordering: ordering, keys: OwnKeys(identity: identity, ledger: state), tip: tip,
             headerBytes: headerBytes, stateHistoryBlocks: configuration.stateHistoryBlocks,
-            passkeys: PasskeyTable(directory.passkeys), hasSpace: { (try? room.check()) != nil })
+            passkeys: PasskeyTable(directory.passkeys),
+            hasSpace: CairnNode.hasSpaceForBlocks(configuration, clock))
         checkpoints = CairnNode.signer(engine.keys, clock)
         finality = Finality(
             signer: checkpoints, reader: reader, engine: engine,

@@ -75,7 +75,7 @@ extension InferenceStage.Side {
     /// Shares something with a member that is admitted for it, and has no node.
     fileprivate func share(_ prepared: ShareSender.Prepared) async throws {
         let (node, administrator) = (server.node, server.wallet)
-        let invitations = try #require(node.invitations)
+        let invitations = node.invitations
         let joining = try Joining.begin(
             DataDirectory(node.configuration.directory.path + "/other"), url: "https://localhost:1",
             invitation: try invitations.make(), member: "Clinic", passphrase: nil,

@@ -36,7 +36,7 @@ struct InvitationTests {
     @Test func aFolderWithAChainIsNoNewMembers() async throws {
         let folder = try TestFolder()
         let node = try await TestNode(folder.path)
-        let invitation = try #require(node.node.invitations).make()
+        let invitation = try node.node.invitations.make()
         try await node.stop()
         let keys = URL(filePath: node.directory.nodeKeys)
         let before = try Data(contentsOf: keys)
@@ -51,7 +51,7 @@ struct InvitationTests {
         let node = try await CairnNode.open(
             NodeConfiguration(directory: DataDirectory(folder.path + "/first")),
             clock: { clock.now })
-        let invitations = try #require(node.invitations)
+        let invitations = node.invitations
         let invitation = try invitations.make()
         #expect(Invitation(text: invitation.text) == invitation)
         #expect(Invitation(text: String(invitation.text.dropLast())) == nil)
@@ -96,7 +96,7 @@ struct InvitationTests {
         let again = try await CairnNode.open(
             NodeConfiguration(directory: DataDirectory(folder.path + "/first")),
             clock: { clock.now })
-        #expect(try again.invitations?.requests().map(\.name) == ["Guest"])
+        #expect(try again.invitations.requests().map(\.name) == ["Guest"])
         #expect(
             code { _ = try TwoNodes.knock(again, try other.knock(), other.keys) }
                 == .invitationUsed)

@@ -14,8 +14,7 @@ extension Handlers {
     func invite(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
         try call.body.requireNone()
-        guard let invitations = node.invitations,
-            try node.engine.state.node(node.identity.node)?.retired != true
+        guard try node.engine.state.node(node.identity.node)?.retired != true
         else {
             throw NodeError(
                 .conflict, "this node was retired, or its member removed, so it cannot invite",
@@ -26,7 +25,7 @@ extension Handlers {
                 .conflict, "this node does not listen for other members",
                 hint: "start the node with --peer-listen HOST:PORT")
         }
-        let invitation = try invitations.make()
+        let invitation = try node.invitations.make()
         var writer = JSONWriter()
         writer.beginObject()
         writer.member("url", url)
@@ -44,7 +43,7 @@ extension Handlers {
         writer.beginObject()
         writer.key("requests")
         writer.beginArray()
-        for request in try node.invitations?.requests() ?? [] {
+        for request in try node.invitations.requests() {
             writer.beginObject()
             writer.member("member", "\(request.member)")
             writer.member("name", request.name)
