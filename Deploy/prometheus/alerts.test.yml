@@ -143,3 +143,16 @@ tests:
       - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
         eval_time: 16m
         exp_samples: [{labels: '{alertname="CairnScrubFailing", instance="bad"}', value: 1}]
+
+  - name: CairnNoReplicaInSync
+    interval: 1m
+    input_series:
+      - {series: 'cairn_node_primary{job="cairn", instance="good"}', values: 1x20}
+      - {series: 'cairn_node_primary{job="cairn", instance="bad"}', values: 1x20}
+      - {series: 'cairn_nodes_in_sync{job="cairn", instance="good"}', values: 1x20}
+      - {series: 'cairn_nodes_in_sync{job="cairn", instance="bad"}', values: 2 1x19}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m, exp_samples: []}
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples: [{labels: '{alertname="CairnNoReplicaInSync", instance="bad"}', value: 1}]

@@ -99,3 +99,14 @@ groups:
         annotations:
           summary: The scrub is failing
           description: Damaged fragments may go unrepaired. Run cairn vault scrub to see why.
+
+      # A member with one node never had two in sync.
+      - alert: CairnNoReplicaInSync
+        expr: >-
+          cairn_node_primary == 1 and cairn_nodes_in_sync < 2
+          and max_over_time(cairn_nodes_in_sync[1d]) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: No replica is in sync
+          description: New records' keys are on one node only, and no node can take over.
