@@ -122,9 +122,9 @@ package final class LocalEtcd: Sendable {
     /// Starts a server unless it is running, and does not wait for it.
     package func launch(_ server: Int) throws {
         guard processID(server) == nil else { return }
-        // etcd refuses to start if an ETCD_ variable repeats a flag, so it inherits only this one.
+        // etcd refuses to start if an ETCD_ variable repeats a flag, so it inherits only these.
         let environment = ProcessInfo.processInfo.environment.filter {
-            $0.key == "ETCD_UNSUPPORTED_ARCH"
+            ["ETCD_UNSUPPORTED_ARCH", "GOGC"].contains($0.key)
         }
         let child = try LocalProcess(
             [executable] + arguments(server), environment: environment, log: log(server))

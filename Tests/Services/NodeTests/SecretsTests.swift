@@ -1,4 +1,5 @@
 import Backup
+import CairnServer
 import Crypto
 import FeatureKit
 import Foundation
@@ -149,9 +150,11 @@ struct SecretsTests {
         try await node.stop()
         try KeyRenewal(.storage, in: node.directory).ask()
         clock.days(31)
+        let idle = try await CairnNode.open(node.node.configuration, clock: { clock.now })
         #expect(throws: NodeError.self) {
-            try node.node.secrets.tend { _ in throw NodeError(.storageFull, "the disk is full") }
+            try idle.secrets.tend { _ in throw NodeError(.storageFull, "the disk is full") }
         }
+        try idle.close()
         #expect(try earlier(.claim, node) == 1)
     }
 

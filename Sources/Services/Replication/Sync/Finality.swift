@@ -282,13 +282,17 @@ package final class Finality: Sendable {
         let members = try self.voters.keys(size: .max)
         let logKeys = try logKeys(size: checkpoint.size)
         let drift = try engine.state.parameters().driftMaxMs
+        let known = Set(shared.withLock { $0.checkpoints[checkpoint.size]?.signatures } ?? [])
         let lines = (logKeys + voters).compactMap { key -> Line? in
             let hash = key.hash
             let isOfKey = { (line: NoteSignature) in line.name == key.name && line.keyHash == hash }
             if let line = own.first(where: { isOfKey($0.signature) }) { return line }
             // Whoever signs again adds a line. Only the last is checked: there may be hundreds.
-            guard let signature = checkpoint.signatures.last(where: isOfKey),
-                let seconds = key.verify(checkpoint.with(signature)),
+            guard let signature = checkpoint.signatures.last(where: isOfKey) else { return nil }
+            // Peers repeat each other's lines. A cosignature begins with its time.
+            let time = signature.bytes.dropLast(64).reduce(0) { $0 << 8 | UInt64($1) }
+            let isKnown = known.contains(signature)
+            guard let seconds = isKnown ? time : key.verify(checkpoint.with(signature)),
                 signer.isTimely(CosignedTime.milliseconds(seconds), driftMaxMs: drift)
             else { return nil }
             return (signature, seconds)
