@@ -67,6 +67,13 @@ package final class LocalProcess: Sendable {
         let flags = O_WRONLY | O_CREAT | O_TRUNC | O_APPEND
         posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, log, flags, 0o600)
         posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO)
+        // Foundation's `Process` learns of an exit from a socket, which no other child may hold.
+        // The margin covers what other threads open meanwhile.
+        let open = (try? FileManager.default.contentsOfDirectory(atPath: "/proc/self/fd")) ?? []
+        let highest = open.compactMap { CInt($0) }.max() ?? STDERR_FILENO
+        for descriptor in STDERR_FILENO + 1...highest + 256 {
+            posix_spawn_file_actions_addclose(&files, descriptor)
+        }
 
         var attributes = posix_spawnattr_t()
         posix_spawnattr_init(&attributes)
