@@ -33,8 +33,10 @@ struct PackMergeTests {
 
     /// Four writers that each wait for their answer share a pack at best: without merging there
     /// were 3,000 fragments or more. The node is killed while it merges, and once more.
-    @Test(.timeLimit(.minutes(5)))
-    func thousandsOfSmallWritesLeaveFewObjects() async throws {
+    ///
+    /// It has no time limit: beside busy tests the writes alone take minutes, and cancelling many
+    /// requests at once can deadlock `URLSession`, and with it the whole run.
+    @Test func thousandsOfSmallWritesLeaveFewObjects() async throws {
         let folder = try TempFolder("merged")
         let data = folder.path + "/data"
         let writers = writers("small")
