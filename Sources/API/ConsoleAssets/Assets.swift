@@ -35,5 +35,6 @@ package enum Asset {
         "verify.js": File(PackageResources.verify_js, script),
         "elements.js": File(PackageResources.elements_js, script),
         "wire.js": File(PackageResources.wire_js, script),
+        "sign.js": File(PackageResources.sign_js, script),
     ]
 }

@@ -1,0 +1,107 @@
+import FeatureKit
+package import HTTPKit
+package import Hummingbird
+import LedgerCore
+
+/// Ledger commands that the server has prepared, for the caller to sign in the browser.
+///
+/// A handler validates a form and answers with ``Handlers/signaturePage(_:_:)``. Nothing changes
+/// until the person has read the sentence and signed with a passkey or a browser key.
+package struct SignatureRequest: Sendable {
+    /// One transaction.
+    package struct Command: Sendable {
+        let contract: String
+        let version: UInt32
+        let bytes: [UInt8]
+
+        package init(_ contract: String, version: UInt32 = 1, _ bytes: [UInt8]) {
+            self.contract = contract
+            self.version = version
+            self.bytes = bytes
+        }
+    }
+
+    /// A form that is posted once the ledger has accepted every command, for what does not belong
+    /// on the ledger. Its handler gets the last transaction's id in the field `transaction`, must
+    /// check the ledger itself, and answers 204 or with an error.
+    package struct FollowUp: Sendable {
+        let path: String
+        let fields: [(name: String, value: String)]
+
+        package init(_ path: String, fields: [(name: String, value: String)] = []) {
+            self.path = path
+            self.fields = fields
+        }
+    }
+
+    let title: String
+    let sentence: String
+    let detail: String?
+    let commands: [Command]
+    let followUp: FollowUp?
+    let next: String
+    let back: String
+
+    /// - Parameters:
+    ///   - sentence: exactly what the commands do.
+    ///   - detail: consequences to know before signing.
+    ///   - commands: signed and submitted in order; the first refusal stops the rest.
+    ///   - next: the path to open afterwards.
+    ///   - back: where "Cancel" leads; by default to `next`.
+    package init(
+        title: String, sentence: String, detail: String? = nil, commands: [Command],
+        followUp: FollowUp? = nil, next: String, back: String? = nil
+    ) {
+        self.title = title
+        self.sentence = sentence
+        self.detail = detail
+        self.commands = commands
+        self.followUp = followUp
+        self.next = next
+        self.back = back ?? next
+    }
+
+    fileprivate func write(to html: inout HTML) {
+        html.element("h1", title)
+        html.element("p", [("class", "lead"), ("id", "sentence")]) {
+            $0.element("strong", sentence)
+        }
+        if let detail { html.element("p", [("class", "quiet")], detail) }
+        let encoded = commands.map { "\($0.contract):\($0.version):\(Hex.encode($0.bytes))" }
+        html.element(
+            "form",
+            [
+                ("id", "signature"), ("data-commands", encoded.joined(separator: " ")),
+                ("data-follow-up", followUp?.path ?? ""), ("data-next", next),
+            ]
+        ) { html in
+            for (name, value) in followUp?.fields ?? [] {
+                html.void("input", [("type", "hidden"), ("name", name), ("value", value)])
+            }
+            html.raw(#"<button type="button" class="first" id="sign" disabled>"#)
+            html.raw("Sign and save</button> ")
+            html.element("a", [("href", back)], "Cancel")
+        }
+        html.element("p", [("role", "status"), ("id", "state")], "")
+        html.element("p", [("id", "no-key"), ("hidden", "")]) { html in
+            html.text("You have no signing key for this browser yet. Create one under ")
+            html.element("a", [("href", "/keys")], "Your keys")
+            html.text(", then come back to sign.")
+        }
+        html.raw("<noscript><p>Signing needs JavaScript.</p></noscript>")
+    }
+}
+
+extension Handlers {
+    /// The page that shows what is about to be signed, and signs and submits it.
+    package func signaturePage(_ call: Call, _ request: SignatureRequest) async throws -> Response {
+        let stamping = try Stamping(try ledgerPerson(call), node)
+        let page = await page(call, title: request.title, kind: "signature")
+        return Response.page(
+            page.html { html in
+                html.element("section", [("class", "notice")]) { request.write(to: &$0) }
+                stamping.write(&html)
+                html.element("script", [("type", "module"), ("src", "/assets/sign.js")], "")
+            })
+    }
+}
