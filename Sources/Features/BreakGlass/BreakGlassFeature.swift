@@ -15,12 +15,16 @@ package enum BreakGlassFeature: NodeFeature {
             try BreakGlassService(
                 context.records, context.identity, context.access.shares, context.finality,
                 context.clock, journals: journals.compactMap { $0 }, evidence: directory.evidence))
+        context.services.add(
+            ReviewNotes(
+                folder: SealedFolder("\(directory.path)/\(ReviewNotes.path)", context.identity)))
     }
 }
 
 extension BreakGlassFeature: BackupParticipant {
     package static let backupFolders = [
         BackupFolder("emergency/log"), BackupFolder("emergency/second/log"),
+        BackupFolder(ReviewNotes.path, filesMayVanish: true),
     ]
 }
 

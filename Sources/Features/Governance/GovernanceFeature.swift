@@ -3,10 +3,17 @@ import NodeSupport
 import RecordStore
 
 /// What a node does for the members' decisions: it reports ordering and quorum, checks an etcd
-/// cluster before a vote for it, and brings an idle ledger to the height of an activation.
+/// cluster before a vote for it, and brings an idle ledger to the height of an activation. It
+/// also has the console's pages for people, roles and votes.
 package enum GovernanceFeature: NodeFeature {
     package static func open(_ context: NodeContext) {
         context.services.add(
             ActivationDriver(engine: context.records.committer.engine, clock: context.clock))
+        let folder = "\(context.configuration.directory.path)/\(Roster.path)"
+        context.services.add(Roster(SealedFolder(folder, context.identity)))
     }
+}
+
+extension GovernanceFeature: BackupParticipant {
+    package static let backupFolders = [BackupFolder(Roster.path, filesMayVanish: true)]
 }

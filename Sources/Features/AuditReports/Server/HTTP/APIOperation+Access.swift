@@ -17,6 +17,12 @@ extension APIOperation {
             "application/octet-stream", APISchema.binary, problems: problems)
     }
 
+    static var insiderPage: APIOperation {
+        var operation = page("The insider report in sentences.")
+        operation.query = accessReport.query
+        return operation
+    }
+
     static var accessReport: APIOperation {
         let read = APISchema.object([
             ("person", APISchema.id), ("personName?", APISchema.string),

@@ -20,6 +20,10 @@ extension AuditReportsFeature: EndpointProvider {
             permission: .roles(Permissions.tracers), traits: [.onRecords],
             documentation: .accessReport
         ) { try await $0.accessReport($1) },
+        Endpoint(
+            .get, "/access-report", name: "insiderPage", permission: .roles(Permissions.tracers),
+            traits: [.page, .onRecords], documentation: .insiderPage
+        ) { try await $0.insiderPage($1) },
         // Whose receipts they are is asked where the patient is named.
         Endpoint(
             .get, "/fhir/AuditEvent", name: "accessEvents", permission: .roles(Set(Role.allCases)),

@@ -13,9 +13,8 @@ extension Handlers {
     private static let reportedDaysUsual: UInt64 = 7
     private static let reportedMax = 1_000
 
-    /// GET /api/v1/access/report: reads that somebody should look at. Whoever sees it leaves a
-    /// receipt for each patient in it.
-    func accessReport(_ call: Call) async throws -> Response {
+    /// How far back a report is asked to go.
+    func reportedDays(_ call: Call) throws -> UInt64 {
         let parameters = FHIRParameters(try call.parameters())
         try parameters.requireOnly(["days"])
         let days = try parameters.value("days").map { text in
@@ -24,10 +23,17 @@ extension Handlers {
             }
             return days
         }
+        return days ?? Handlers.reportedDaysUsual
+    }
+
+    /// GET /api/v1/access/report: reads that somebody should look at. Whoever sees it leaves a
+    /// receipt for each patient in it.
+    func accessReport(_ call: Call) async throws -> Response {
+        let days = try reportedDays(call)
         var request = try reader(call).request
         request.purpose = .hoperat
         let now = clock()
-        let backMs = (days ?? Handlers.reportedDaysUsual) * 86_400_000
+        let backMs = days * 86_400_000
         let found = try await node.insiderReport(sinceMs: now - min(now, backMs))
             .prefix(Handlers.reportedMax)
         try await node.access.log.keep(

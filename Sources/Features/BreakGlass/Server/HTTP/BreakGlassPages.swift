@@ -11,6 +11,21 @@ extension BreakGlassFeature: PageContributor {
         "opened.js": Asset.File(PackageResources.opened_js, Asset.script),
     ]
 
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        caller.roles.contains(where: overseers.contains)
+            ? [PageLink("Break-glass", "/emergencies")] : []
+    }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        guard case .home = slot, let caller = call.caller,
+            caller.member == handlers.node.identity.member,
+            caller.roles.contains(where: overseers.contains)
+        else { return nil }
+        return try await handlers.awaitedReviews()
+    }
+
     package static func section(_ slot: PageSlot, for caller: Caller?, _ handlers: Handlers) throws
         -> PageSection?
     {

@@ -1,15 +1,15 @@
 import Contracts
 import FHIR
 import FeatureKit
-package import HTTPKit
+import HTTPKit
 import HTTPTypes
 import Hummingbird
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
-extension GovernanceFeature: EndpointProvider {
-    package static let endpoints: [Endpoint] = [
+extension GovernanceFeature {
+    static let orderingEndpoints: [Endpoint] = [
         Endpoint(
             .get, "/api/v1/ledger/{channel}/ordering", name: "ordering", permission: .everyone,
             documentation: .one(

@@ -1,0 +1,94 @@
+package import ConsoleKit
+import FeatureKit
+package import HTTPKit
+import Hummingbird
+package import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+extension AuditReportsFeature: PageContributor {
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        caller.roles.contains(where: Permissions.tracers.contains)
+            ? [PageLink("Insider report", "/access-report")] : []
+    }
+
+    /// The report reads days of the audit log and is audited itself, so the home page only links
+    /// to it.
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        guard case .home = slot, let caller = call.caller,
+            caller.member == handlers.node.identity.member,
+            caller.roles.contains(where: Permissions.tracers.contains)
+        else { return nil }
+        return { html in
+            html.section("Insider report", id: "insider-report") { html in
+                html.element(
+                    "p", [("class", "quiet")],
+                    "Staff who read the records of a patient they were not treating.")
+                html.element("p") { $0.linkButton("Check the last 7 days", "/access-report") }
+            }
+        }
+    }
+}
+
+extension Handlers {
+    /// Entries of the page, those with the most reasons first. Each opens a Patient for its name.
+    private static let suspicionsShown = 200
+
+    /// GET /access-report: the insider report in sentences.
+    func insiderPage(_ call: Call) async throws -> Response {
+        let days = try reportedDays(call)
+        let now = clock()
+        let found = try await node.insiderReport(sinceMs: now - min(now, days * 86_400_000))
+        var reads: [(suspicion: InsiderReport.Suspicion, patient: VersionRow)] = []
+        for read in found.prefix(Handlers.suspicionsShown) {
+            let rows = try records.index.records(ofSubject: read.subject, type: "Patient")
+            if let row = rows.first(where: { !$0.deleted }) { reads.append((read, row)) }
+        }
+        let names = try await names(of: reads.map(\.suspicion.person), for: call)
+        let patients = try await tracedPatients(reads.map(\.patient), call)
+        return await page(call, title: "Insider report") { html in
+            let period = days == 1 ? "the last day" : "the last \(days) days"
+            html.element(
+                "p", [("class", "lead")],
+                found.isEmpty
+                    ? "No read in \(period) needs a closer look."
+                    : "These reads in \(period) need a closer look. They do not prove misuse.")
+            html.element("p", [("class", "buttons")]) { html in
+                for (label, count) in [("Last day", 1), ("7 days", 7), ("31 days", 31)] {
+                    html.linkButton(
+                        label, "/access-report?days=\(count)", isPrimary: count == days)
+                }
+            }
+            for (read, patient) in zip(reads.map(\.suspicion), patients) {
+                let reader = names[read.person] ?? "Person \(read.person.description.prefix(8))"
+                html.element("div", [("class", "part")]) { html in
+                    html.element("strong", "\(reader) read records of \(patient.name).")
+                    html.element("p", read.reasons.map(\.sentence).joined(separator: " "))
+                    html.element("p") { $0.linkButton("Open the access log", patient.path) }
+                }
+            }
+            if found.count > Handlers.suspicionsShown {
+                html.element(
+                    "p", [("class", "quiet")],
+                    "\(found.count - Handlers.suspicionsShown) more are not shown. Choose a "
+                        + "shorter period.")
+            }
+        }
+    }
+}
+
+extension InsiderReport.Reason {
+    fileprivate var sentence: String {
+        switch self {
+        case .noRelationship: "No visit, order or consent explains it."
+        case .coWorker: "The patient works here."
+        case .sameName: "They have the same family name."
+        case .sameAddress: "They live at the same address."
+        case .publicPerson: "The patient is a public figure."
+        case .bulk: "The reader saw unusually many patients that day."
+        }
+    }
+}

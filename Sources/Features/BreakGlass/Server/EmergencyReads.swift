@@ -1,0 +1,52 @@
+import AccessAudit
+import Contracts
+import LedgerCore
+import NodeSupport
+
+/// What this node's audit log has under one break-glass access.
+struct EmergencyReads: Sendable {
+    /// The patients who were found or read.
+    private(set) var subjects: Set<Identifier> = []
+    private(set) var opened: Set<Identifier> = []
+    private(set) var exported: Set<Identifier> = []
+    private(set) var listed: Set<Identifier> = []
+
+    /// Audit events that are in memory at once.
+    private static let receiptsAtOnce = 4_096
+    /// Reading a day of the log blocks, so it has a thread of its own.
+    private static let thread = SerialThread("cairn.review")
+
+    static func find(
+        _ id: Digest, _ entry: WireEmergencyState, in log: AccessLog
+    ) async throws -> EmergencyReads {
+        try await withTaskExecutorPreference(thread) { try await scan(id, entry, log) }
+    }
+
+    private static func scan(
+        _ id: Digest, _ entry: WireEmergencyState, _ log: AccessLog
+    ) async throws -> EmergencyReads {
+        var reads = EmergencyReads()
+        var last = try log.count(beforeMs: min(entry.event.atMs, entry.sinceMs))
+        // Another member may report its reads late.
+        let end = try log.count(beforeMs: entry.sinceMs + 2 * Emergencies.lastsMs)
+        while last < end {
+            try Task.checkCancellation()
+            let receipts = try log.receipts(after: last, limit: receiptsAtOnce)
+            guard let newest = receipts.last else { break }
+            for receipt in receipts where Digest(receipt.basis) == id { reads.add(receipt) }
+            last = newest.number
+        }
+        return reads
+    }
+
+    private mutating func add(_ receipt: WireAccessReceipt) {
+        if let subject = Identifier(receipt.subject) { subjects.insert(subject) }
+        let records = receipt.records.compactMap { Identifier($0) }
+        switch AccessNote.Kind(rawValue: receipt.kind) {
+        case .opening: opened.formUnion(records)
+        case .export: exported.formUnion(records)
+        case .listing: listed.formUnion(records)
+        default: break
+        }
+    }
+}

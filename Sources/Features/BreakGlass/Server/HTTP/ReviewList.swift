@@ -1,0 +1,77 @@
+import ConsoleKit
+import FHIR
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// The break-glass accesses that concern this member, as lists of work.
+extension Handlers {
+    /// The newest that one list shows. `cairn emergency list` has more.
+    private static let listedMax = 100
+
+    /// GET /emergencies
+    func emergencyList(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let own = node.identity.member.bytes.field
+        let all = try node.engine.state.emergencies()
+        let awaited = try await awaitedReviews()
+        let reviewed = try await items(
+            all.filter { $0.entry.member == own && !$0.entry.reviewer.isEmpty })
+        let others = try await items(
+            all.filter { $0.entry.member != own && $0.entry.event.custodian == own })
+        return await page(call, title: "Break-glass accesses") { html in
+            awaited(&html)
+            html.section("Reviewed", id: "reviewed") {
+                $0.worklist(reviewed, empty: "No access has been reviewed yet.")
+            }
+            html.section("By other members", id: "by-others") {
+                $0.worklist(others, empty: "No other member has opened your records this way.")
+            }
+        }
+    }
+
+    /// The accesses of this member's people that nobody has reviewed, the most overdue first.
+    func awaitedReviews() async throws -> PageSection {
+        let own = node.identity.member.bytes.field
+        let awaited = try await items(
+            node.engine.state.emergencies()
+                .filter { $0.entry.member == own && $0.entry.reviewer.isEmpty }.reversed())
+        return { html in
+            html.section("Break-glass accesses to review", id: "reviews") {
+                $0.worklist(awaited, empty: "No break-glass access awaits review.")
+            }
+        }
+    }
+
+    private func items(_ all: [(id: Digest, entry: WireEmergencyState)]) async throws -> [WorkItem]
+    {
+        var items: [WorkItem] = []
+        for (id, entry) in all.prefix(Handlers.listedMax) {
+            let standing = entry.standing(atMs: clock())
+            items.append(
+                WorkItem(
+                    try await title(of: entry.person), path: "/emergencies/\(id)",
+                    detail: "Reason: \(entry.event.reason.replacing("-", with: " ")), "
+                        + FHIRTime.minute(Int64(clamping: entry.event.atMs)),
+                    badge: standing == "awaited"
+                        ? "awaits review" : standing.replacing("-", with: " "),
+                    isUrgent: !["awaited", "justified"].contains(standing)))
+        }
+        return items
+    }
+
+    /// A person's name, or else their roles and member.
+    func title(of person: some Sequence<UInt8>) async throws -> String {
+        guard let id = Identifier(person), let found = try node.people.person(id) else {
+            return "An unknown person"
+        }
+        if let name = await name(of: id, isOwn: false) { return name }
+        let member = try node.engine.state.member(found.member)?.description_p.name ?? ""
+        let roles = found.roles.map { $0.replacing("-", with: " ") }
+        return "Person \(id.description.prefix(8)) (\((roles + [member]).joined(separator: ", ")))"
+    }
+}

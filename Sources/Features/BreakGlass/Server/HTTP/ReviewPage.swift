@@ -1,0 +1,175 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import FHIR
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// One break-glass access, and its review.
+extension Handlers {
+    private typealias Fact = (name: String, text: String)
+
+    private static let noteField = Field(
+        "note", "Note", .lines,
+        hint: "Kept encrypted at this node for privacy officers and auditors, not on the ledger.")
+
+    private var reviewNotes: ReviewNotes { node.services[ReviewNotes.self] }
+
+    /// GET and POST /emergencies/{id}
+    func emergencyReview(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let (id, entry) = try emergency(call)
+        let who = try await title(of: entry.person)
+        let facts = try await facts(id, entry, who: who, call)
+        if let obstacle = obstacle(to: entry, try call.requireCaller()) {
+            guard call.head.method != .post else { throw obstacle }
+            return await page(call, title: "Break-glass access") { html in
+                facts(&html)
+                guard entry.reviewer.isEmpty else { return }
+                html.element("p", [("class", "lead")], ConsolePage.sentence(obstacle.message))
+            }
+        }
+        let findings = [("justified", "Justified"), ("not-justified", "Not justified")]
+        let form = Form(
+            "Review a break-glass access", action: call.path,
+            fields: [
+                Field("finding", "Finding", .radio(findings), isRequired: true), Self.noteField,
+            ], button: "Continue", cancel: "/emergencies", introduction: facts)
+        return try await answer(call, form: form) { values in
+            var command = WireEmergencyCommand()
+            command.review.emergency = id.bytes.field
+            command.review.finding = values["finding"] ?? ""
+            let when = FHIRTime.minute(Int64(clamping: entry.event.atMs))
+            let request = SignatureRequest(
+                title: "Sign your review",
+                sentence: "The break-glass access by \(who) on \(when) was "
+                    + "\(command.review.finding.replacing("-", with: " ")).",
+                detail: "All members can see this finding on the ledger. It cannot be changed.",
+                commands: [.init(Emergencies.name.rawValue, Wire.encode(command))],
+                followUp: values["note"].map { .init("\(call.path)/note", fields: [("note", $0)]) },
+                next: call.path)
+            return try await signaturePage(call, request)
+        }
+    }
+
+    /// POST /emergencies/{id}/note: once, by the person whose review the ledger has.
+    func keepReviewNote(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let (id, entry) = try emergency(call)
+        guard Identifier(entry.reviewer) == (try call.requireCaller().person) else {
+            throw NodeError(
+                .conflict, "you have not reviewed this access", hint: "sign your review first")
+        }
+        var field = Self.noteField
+        field.isRequired = true
+        let form = Form("Note on a review", action: call.path, fields: [field])
+        return try await answer(call, form: form) { values in
+            let text = values["note"] ?? ""
+            guard reviewNotes.note(on: id) ?? text == text else {
+                throw NodeError(.conflict, "this review already has a note")
+            }
+            let reads = try await EmergencyReads.find(id, entry, in: node.access.log)
+            try reviewNotes.keep(text, on: id, about: try patients(in: reads).map(\.record))
+            return .saved(next: "/emergencies/\(id)")
+        }
+    }
+
+    private func emergency(_ call: Call) throws -> (Digest, WireEmergencyState) {
+        guard let id = Digest(hex: call.argument(0)),
+            let entry = try node.engine.state.emergency(id),
+            [entry.member, entry.event.custodian].contains(node.identity.member.bytes.field)
+        else {
+            throw NodeError(
+                .notFound, "this member has no break-glass access with this id",
+                hint: "choose one from the list of break-glass accesses")
+        }
+        return (id, entry)
+    }
+
+    /// Why the ledger would refuse this caller's review.
+    private func obstacle(to entry: WireEmergencyState, _ caller: Caller) -> NodeError? {
+        if !entry.reviewer.isEmpty { return NodeError(.conflict, "this access has been reviewed") }
+        if Identifier(entry.member) != node.identity.member {
+            return NodeError(.conflict, "the clinician's own member reviews this access")
+        }
+        guard caller.reviewsEmergencies, Identifier(entry.person) != caller.person else {
+            return NodeError(
+                .conflict,
+                "a privacy officer or administrator other than the clinician reviews this access")
+        }
+        return nil
+    }
+
+    private func patients(in reads: EmergencyReads) throws -> [VersionRow] {
+        try reads.subjects.sorted().flatMap {
+            try records.index.records(ofSubject: $0, type: "Patient").filter { !$0.deleted }
+        }
+    }
+
+    /// Administrators review too, but see neither the patient nor the kinds of records.
+    private func facts(
+        _ id: Digest, _ entry: WireEmergencyState, who: String, _ call: Call
+    ) async throws -> PageSection {
+        let caller = try call.requireCaller()
+        let isTracer = caller.roles.contains(where: Permissions.tracers.contains)
+        let reads = try await EmergencyReads.find(id, entry, in: node.access.log)
+        var facts: [Fact] = [
+            ("Who", who), ("When", FHIRTime.minute(Int64(clamping: entry.event.atMs))),
+            ("Reason", entry.event.reason.replacing("-", with: " ")),
+        ]
+        if let member = try Identifier(entry.event.custodian).flatMap(node.engine.state.member) {
+            facts.append(("Records of", member.description_p.name))
+        }
+        let touched = [
+            ("Opened", reads.opened), ("Exported", reads.exported),
+            ("Seen in lists", reads.listed.subtracting(reads.opened)),
+        ].filter { !$0.1.isEmpty }
+        facts += try touched.map { ($0.0, try summary(of: $0.1, byType: isTracer)) }
+        if touched.isEmpty { facts.append(("Opened", "No records so far")) }
+        if !entry.reviewer.isEmpty {
+            let reviewer = try await title(of: entry.reviewer)
+            let when = FHIRTime.minute(Int64(clamping: entry.reviewedMs))
+            let finding = entry.finding == "justified" ? "Justified" : "Not justified"
+            facts.append(("Finding", "\(finding), signed by \(reviewer) on \(when)"))
+        }
+        if isTracer || Identifier(entry.reviewer) == caller.person,
+            let note = reviewNotes.note(on: id)
+        {
+            facts.append(("Note", note))
+        }
+        let patients = isTracer ? try await tracedPatients(try patients(in: reads), call) : []
+        return { [facts] html in
+            html.element("dl", [("class", "facts part"), ("id", "emergency")]) { html in
+                for (name, path) in patients {
+                    html.element("dt", "Patient")
+                    html.element("dd") { $0.element("a", [("href", path)], name) }
+                }
+                for (name, text) in facts {
+                    html.element("dt", name)
+                    html.element("dd", [("class", "typed")], text)
+                }
+            }
+        }
+    }
+
+    private func summary(of touched: Set<Identifier>, byType: Bool) throws -> String {
+        let total = touched.count == 1 ? "1 record" : "\(touched.count) records"
+        guard byType else { return total }
+        var counts: [String: Int] = [:]
+        for record in touched {
+            counts[try records.index.current(record: record)?.type ?? "Removed", default: 0] += 1
+        }
+        let kinds = counts.sorted { $0.key < $1.key }.map {
+            "\(Reading.words($0.key).lowercased()) (\($0.value))"
+        }
+        return "\(total): \(kinds.joined(separator: ", "))"
+    }
+}

@@ -1,0 +1,96 @@
+package import ConsoleAssets
+package import ConsoleKit
+import FeatureKit
+package import HTTPKit
+package import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+extension GovernanceFeature: PageContributor {
+    package static let assets = [
+        "people.css": Asset.File(PackageResources.people_css, "text/css; charset=utf-8")
+    ]
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        (caller.holds(.administrator) ? [PageLink("People", "/people")] : [])
+            + (caller.holds(.administrator) || caller.holds(.auditor)
+                ? [PageLink("Votes", "/votes")] : [])
+    }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        guard case .home = slot, let caller = call.caller,
+            caller.member == handlers.node.identity.member
+        else { return nil }
+        let sections = try await [
+            handlers.introduction(of: caller), handlers.awaitedVotes(of: caller),
+            handlers.awaitedKeys(caller), handlers.ledgerSummary(caller),
+        ].compactMap { $0 }
+        return sections.isEmpty ? nil : { html in for section in sections { section(&html) } }
+    }
+}
+
+/// Sections of the home page.
+extension Handlers {
+    fileprivate func introduction(of caller: Caller) throws -> PageSection? {
+        guard let name = try unpublishedName(of: caller) else { return nil }
+        return { html in
+            html.section("Your name", id: "introduction") { html in
+                html.element("p", "Colleagues and patients will see you as \(name).")
+                html.element("div") {
+                    $0.postButton("Confirm your name", action: "/introduction", isPrimary: true)
+                }
+            }
+        }
+    }
+
+    /// A proposal's policy may also ask for an officer.
+    fileprivate func awaitedVotes(of caller: Caller) async throws -> PageSection? {
+        guard caller.roles.contains(where: GovernanceFeature.voters.contains) else { return nil }
+        let awaited = try await openProposals(for: caller).filter(\.isAwaited)
+        guard caller.holds(.administrator) || !awaited.isEmpty else { return nil }
+        return { html in
+            html.section("Votes", id: "votes") { html in
+                if awaited.isEmpty {
+                    html.element("p", [("class", "quiet")], "No proposal awaits your vote.")
+                }
+                for proposal in awaited { proposal.write(to: &html) }
+            }
+        }
+    }
+
+    fileprivate func awaitedKeys(_ caller: Caller) async throws -> PageSection? {
+        guard caller.holds(.administrator) else { return nil }
+        let requests = try await keyRequests()
+        return { html in
+            html.section("People", id: "key-requests") { html in
+                html.worklist(requests, empty: "Nobody is waiting for a key to be registered.")
+                html.element("p", [("class", "buttons")]) { html in
+                    html.linkButton("Enrol a person", "/people/new")
+                    html.linkButton("Manage people and roles", "/people")
+                }
+            }
+        }
+    }
+
+    fileprivate func ledgerSummary(_ caller: Caller) async throws -> PageSection? {
+        guard caller.holds(.auditor) else { return nil }
+        let height = try node.head().header.height
+        let members = try node.peers.members().filter { $0.until == nil }.map(\.name)
+        let open = try await openProposals(for: caller).map {
+            WorkItem($0.sentence, path: "/votes", detail: $0.progress)
+        }
+        return { html in
+            html.section("Ledger", id: "ledger") { html in
+                html.element(
+                    "p",
+                    "The ledger is at block \(height). Members: \(members.joined(separator: ", "))."
+                )
+                html.worklist(open, empty: "No proposal is open.")
+                html.element("p") { $0.linkButton("See blocks and signatures", "/network") }
+            }
+        }
+    }
+}

@@ -1,0 +1,136 @@
+import CairnClient
+import ConsoleKit
+import Contracts
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// A common change to the whole ledger that an administrator can propose with a form.
+struct Motion {
+    let name: String
+    let title: String
+    /// The first version of the members contract that has the command.
+    let version: UInt32
+    let fields: [Field]
+    /// The command for validated values.
+    let command: (FormValues) throws -> [UInt8]
+
+    var path: String { "/votes/new/\(name)" }
+}
+
+extension Handlers {
+    /// As `cairn network` does by default.
+    private static let proposalDays: UInt64 = 7
+    /// A proposal's window opens before that of the transaction that carries it, which a browser
+    /// dates a minute back.
+    private static let proposalLeadMs: UInt64 = 90_000
+
+    /// GET and POST /votes/new/{motion}
+    func propose(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        guard let motion = try motions().first(where: { $0.name == call.argument(0) }) else {
+            throw NodeError(
+                .notFound, "this change cannot be proposed now", hint: "choose one under Votes")
+        }
+        let form = Form(
+            motion.title, action: call.path, fields: motion.fields, button: "Continue",
+            cancel: "/votes")
+        return try await answer(call, form: form) { values in
+            var random = SystemRandomNumberGenerator()
+            let nowMs = ledgerTimeMs
+            let intent = Intent(
+                network: node.identity.genesis.digest, channel: CairnNode.channel,
+                author: try call.requireCaller().person,
+                notBeforeMs: nowMs - Handlers.proposalLeadMs,
+                notAfterMs: nowMs + Handlers.proposalDays * 86_400_000,
+                nonce: Identifier(using: &random), contract: "members",
+                contractVersion: try version(of: "members", least: motion.version),
+                command: try motion.command(values))
+            let isAlone = try node.peers.members().count { $0.until == nil } == 1
+            let request = SignatureRequest(
+                title: motion.title,
+                sentence: "Propose to \(try await named(ActWords.text(intent))).",
+                detail: isAlone
+                    ? "Yours is the only member, so this takes effect at once."
+                    : "It takes effect once administrators of more than half of the members have "
+                        + "approved, within \(Handlers.proposalDays) days. Sign within five "
+                        + "minutes.",
+                commands: [.init("approvals", Act.propose(intent.bytes))], next: "/votes")
+            return try await signaturePage(call, request)
+        }
+    }
+
+    /// The changes that are possible in the ledger's present state.
+    func motions() throws -> [Motion] {
+        let state = node.engine.state
+        let parameters = try state.parameters()
+        let own = parameters.ownRoles.map(\.name).filter(parameters.roles.contains)
+        let contracts = try state.contracts().contracts
+            .filter { !["members", "emergency"].contains($0.name) }
+        let quorum = try Consensus.quorum(state.overlay)
+        let quorums = [WireFinalityQuorum.majority, .twoThirds].filter { $0 != quorum }
+        let others = try node.peers.members()
+            .filter { $0.until == nil && $0.id != node.identity.member }
+        // Without approvals, a vote could not resume it.
+        let running = contracts.filter { !$0.paused && $0.name != "approvals" }
+        let choices: [Motion?] = [
+            newRole(beside: parameters.roles),
+            choice("retire-role", "Retire a role", 4, "Role", own.map { ($0, $0) }) {
+                Act.role($0, like: nil)
+            },
+            choice(
+                "quorum", "Change the finality quorum", Consensus.membersVersion,
+                "Members that must cosign a block", quorums.map { ($0.name, words([$0.name])) }
+            ) { WireFinalityQuorum(name: $0).map(Act.setQuorum) },
+            choice("pause", "Pause a contract", 2, "Contract", running.map { ($0.name, $0.name) }) {
+                Act.pause($0)
+            },
+            choice(
+                "resume", "Resume a contract", 2, "Contract",
+                contracts.filter(\.paused).map { ($0.name, $0.name) }
+            ) { Act.resume($0) },
+            choice(
+                "remove-member", "Remove a member", 3, "Member",
+                others.map { ("\($0.id)", $0.name) }
+            ) { Identifier(hex: $0).map(Act.strike) },
+        ]
+        return choices.compactMap { $0 }
+    }
+
+    /// A motion with one question; `nil` where there is nothing to choose.
+    private func choice(
+        _ name: String, _ title: String, _ version: UInt32, _ label: String,
+        _ options: [Field.Option], _ command: @escaping (String) -> [UInt8]?
+    ) -> Motion? {
+        guard !options.isEmpty else { return nil }
+        let field = Field("choice", label, .radio(options), isRequired: true)
+        return Motion(name: name, title: title, version: version, fields: [field]) { values in
+            guard let bytes = values["choice"].flatMap(command) else {
+                throw FormError("choice", "Choose a listed option.")
+            }
+            return bytes
+        }
+    }
+
+    private func newRole(beside roles: [String]) -> Motion {
+        let models = Role.recordAuthors.map { ($0.rawValue, words([$0.rawValue])) }
+        let fields = [
+            Field("name", "Name", isRequired: true, hint: "For example midwife."),
+            Field("like", "With the permissions of", .select(models), isRequired: true),
+        ]
+        return Motion(name: "role", title: "Add a role", version: 4, fields: fields) { values in
+            let name = values["name"] ?? ""
+            guard LedgerCore.Name.isValid(name) else {
+                throw FormError("name", "Use up to 64 lower-case letters, digits and hyphens.")
+            }
+            guard Role(rawValue: name) == nil, !roles.contains(name) else {
+                throw FormError("name", "This role exists already.")
+            }
+            return Act.role(name, like: values["like"].flatMap(Role.init(rawValue:)))
+        }
+    }
+}

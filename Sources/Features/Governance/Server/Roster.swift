@@ -1,0 +1,78 @@
+import FeatureKit
+import FoundationEssentials
+import LedgerCore
+import Synchronization
+
+/// What administrators know of their member's people beside the ledger. It grants nothing.
+final class Roster: Sendable {
+    /// Relative to the data directory.
+    static let path = "roster"
+    /// An invitation or a key request lasts a week, which covers a holiday.
+    static let waitingMs: UInt64 = 7 * 86_400_000
+
+    struct Entry: Codable, Equatable {
+        /// For somebody without a Practitioner record, which administrators cannot write.
+        var name: String?
+        /// Held before the last suspension or removal. They keep the person on the list.
+        var formerRoles: [String]?
+        var invitation: Invitation?
+        var request: KeyRequest?
+    }
+
+    /// Lets somebody who cannot log in yet ask for a key.
+    struct Invitation: Codable, Equatable {
+        /// The SHA-256 of the link's secret.
+        let digest: String
+        let untilMs: UInt64
+    }
+
+    /// A public key that a person made in a browser, for an administrator to register.
+    struct KeyRequest: Codable, Equatable {
+        /// `p256:` or `webauthn:`, then base64url.
+        let text: String
+        let relyingParty: String?
+        let origin: String?
+        let untilMs: UInt64
+
+        /// `nil` where the fields do not describe a valid key.
+        var key: PublicKey? {
+            let parts = text.split(separator: ":", maxSplits: 1)
+            guard parts.count == 2, let bytes = Base64.decodeURL(String(parts[1])) else {
+                return nil
+            }
+            if parts[0] == "p256" { return try? PublicKey(scheme: .p256, bytes: bytes) }
+            guard parts[0] == "webauthn", let relyingParty, let origin,
+                let party = try? RelyingParty(id: relyingParty, origins: [origin])
+            else { return nil }
+            return try? PublicKey(scheme: .webauthn, bytes: bytes, relyingParty: party)
+        }
+    }
+
+    private let folder: SealedFolder
+    private let writing = Mutex(())
+
+    init(_ folder: SealedFolder) { self.folder = folder }
+
+    func people() throws -> [Identifier] { try folder.names() }
+
+    subscript(person: Identifier) -> Entry {
+        folder.read(person).flatMap { try? JSONDecoder().decode(Entry.self, from: Data($0)) }
+            ?? Entry()
+    }
+
+    func change(_ person: Identifier, _ body: (inout Entry) throws -> Void) throws {
+        try writing.withLock { _ in
+            var entry = self[person]
+            try body(&entry)
+            guard entry != Entry() else { return try folder.remove(person) }
+            try folder.write(Array(try JSONEncoder().encode(entry)), as: person)
+        }
+    }
+}
+
+extension Digest {
+    /// The start of a key's id, for two people to compare aloud.
+    var code: String {
+        (0..<4).map { Hex.encode(bytes[2 * $0..<2 * $0 + 2]) }.joined(separator: " ")
+    }
+}
