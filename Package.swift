@@ -212,13 +212,13 @@ let api: [Target] = [
     target(
         .api, "HTTPKit",
         ["CZlib", "FHIRXML", "FeatureKit", coreMetrics, hummingbird, logging, nioHTTPTypes]),
-    target(.api, "ConsoleKit", ["ConsoleAssets", "HTTPKit"]),
+    target(.api, "ConsoleKit", ["ConsoleAssets", "FHIRAPI"]),
     target(.api, "FHIRAPI", ["HTTPKit"]),
     target(.api, "LedgerAPI", ["HTTPKit"]),
     target(.api, "PeerAPI", ["HTTPKit", hummingbirdTLS, lifecycle, nioSSL]),
     target(.api, "RecordsCLI", ["CLIKit", "FHIRPath", "FHIRXML"]),
     target(.api, "AdminCLI", ["CQREncode", "RecordsCLI"]),
-    target(.api, "SignIn", ["ConsoleKit", "FHIRAPI"]),
+    target(.api, "SignIn", ["ConsoleKit"]),
     target(.api, "Console", ["LedgerAPI", "SignIn"]),
     target(.api, "Gateway", ["Console", lifecycle]),
 ]

@@ -3,7 +3,13 @@ import HTTPKit
 extension APIOperation {
     static var home: APIOperation {
         APIOperation(
-            summary: "The console's home page.",
+            summary: "The console's start page.",
+            answers: [(200, [("text/html", APISchema.string)]), (303, [])], form: .page)
+    }
+
+    static var homePage: APIOperation {
+        APIOperation(
+            summary: "The work that waits for the caller's roles.",
             answers: [(200, [("text/html", APISchema.string)]), (303, [])], form: .page)
     }
 

@@ -12,6 +12,10 @@ package enum ConsoleEndpoints: EndpointProvider {
             .get, "/", name: "home", permission: .everyone, traits: [.page], documentation: .home
         ) { try await $0.home($1) },
         Endpoint(
+            .get, "/home", name: "homePage", permission: .ownPeople, traits: [.page, .onRecords],
+            documentation: .homePage
+        ) { try await $0.homePage($1) },
+        Endpoint(
             .get, "/assets/{name}", name: "asset", permission: .open, documentation: .asset
         ) { try $0.asset($1) },
         Endpoint(

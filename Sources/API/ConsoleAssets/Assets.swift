@@ -23,6 +23,7 @@ package enum Asset {
         "console.css": File(PackageResources.console_css, "text/css; charset=utf-8"),
         "ask.js": File(PackageResources.ask_js, script),
         "browserkey.js": File(PackageResources.browserkey_js, script),
+        "forms.js": File(PackageResources.forms_js, script),
         "login.js": File(PackageResources.login_js, script),
         "keys.js": File(PackageResources.keys_js, script),
         "passkey.js": File(PackageResources.passkey_js, script),

@@ -33,6 +33,9 @@ package struct ConsolePage {
     package var nowMs: UInt64?
     /// The newest block's: the ledger takes nothing that is stamped for long before it.
     var ledgerMs: UInt64 = 0
+    var links: [PageLink] = []
+    /// Of this page, to mark it in the navigation bar.
+    var path = ""
 
     package init(
         title: String, kind: String, guardToken: String? = nil, caller: Caller? = nil,
@@ -63,6 +66,7 @@ package struct ConsolePage {
             try html.element("body", [("data-page", kind)]) { html in
                 html.element("a", [("class", "skip"), ("href", "#main")], "Skip to content")
                 header(&html)
+                html.navigation(links, current: path)
                 if hasWaitingKey {
                     html.element("p", [("class", "waiting")]) { html in
                         html.text("Others have registered a new key for you. To reject it, ")
@@ -238,12 +242,29 @@ extension Handlers {
         let who: WhoIsIn? = if let caller = call.caller { await whoIsIn(caller) } else { nil }
         let nowMs = clock()
         let keys = (try? call.caller.flatMap { try node.people.person($0.person) })?.keys ?? []
-        return ConsolePage(
+        var page = ConsolePage(
             title: title, kind: kind, guardToken: call.session?.guardToken, caller: call.caller,
             who: who, network: node.identity.genesis.body.name, query: query,
             preload: preload, hasWaitingKey: keys.contains { $0.fromMs > nowMs },
             hasDoubtedKey: keys.contains { node.passkeys.isDoubted($0.id) }, nowMs: nowMs,
             ledgerMs: node.engine.head.tip.timeMs)
+        (page.links, page.path) = (navigation(for: call.caller), call.path)
+        return page
+    }
+
+    /// A page whose heading is its title.
+    ///
+    /// - Parameter kind: `work` is a column for lists and tables.
+    package func page(
+        _ call: Call, title: String, kind: String = "work", status: HTTPResponse.Status = .ok,
+        _ content: (inout HTML) throws -> Void
+    ) async rethrows -> Response {
+        let page: ConsolePage = await page(call, title: title, kind: kind)
+        let html = try page.html { html in
+            html.element("h1", title)
+            try content(&html)
+        }
+        return Response.page(html, status: status)
     }
 }
 

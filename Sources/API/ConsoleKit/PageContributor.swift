@@ -3,6 +3,7 @@ import FeatureKit
 package import HTTPKit
 package import Identity
 package import NodeSupport
+package import RecordStore
 
 /// A place in one of the console's own pages that features may fill.
 package enum PageSlot: Sendable {
@@ -13,6 +14,18 @@ package enum PageSlot: Sendable {
     case refusedPatient(id: String)
     /// On the page of the network, above its members.
     case network
+}
+
+/// A place that features fill from the records that the caller may read.
+package enum ContentSlot: Sendable {
+    /// The caller's home page.
+    case home
+    /// The row of buttons below a patient's name.
+    case patientActions(patient: StoredVersion)
+    /// On a patient's page, between the summary and the timeline.
+    case patient(StoredVersion)
+    /// In the panel of a record, on the page of the Patient with this FHIR id.
+    case record(StoredVersion, patient: String)
 }
 
 /// Writes a part of a page.
@@ -26,6 +39,13 @@ package protocol PageContributor: Feature {
     /// What it shows a caller in a slot; `nil` for nothing.
     static func section(_ slot: PageSlot, for caller: Caller?, _ handlers: Handlers) throws
         -> PageSection?
+
+    /// What it shows from the caller's records in a slot; `nil` for nothing.
+    static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers) async throws
+        -> PageSection?
+
+    /// Its entries in the navigation bar of one of this member's people. Asked for every page.
+    static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink]
 }
 
 extension PageContributor {
@@ -34,6 +54,12 @@ extension PageContributor {
     package static func section(_ slot: PageSlot, for caller: Caller?, _ handlers: Handlers) throws
         -> PageSection?
     { nil }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    { nil }
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] { [] }
 }
 
 extension Handlers {
@@ -42,5 +68,16 @@ extension Handlers {
         try node.features.all((any PageContributor.Type).self).compactMap {
             try $0.section(slot, for: caller, self)
         }
+    }
+
+    /// What all features show from the caller's records in a slot.
+    package func content(_ slot: ContentSlot, _ call: Call) async throws -> [PageSection] {
+        var sections: [PageSection] = []
+        for feature in node.features.all((any PageContributor.Type).self) {
+            if let section = try await feature.content(slot, call, self) {
+                sections.append(section)
+            }
+        }
+        return sections
     }
 }

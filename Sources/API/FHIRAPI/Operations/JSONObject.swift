@@ -22,6 +22,9 @@ package struct JSONObject: JSONWritable {
         if let value, !value.isEmptyJSON { members.append((name, value)) }
     }
 
+    /// Appends the members of another object.
+    package mutating func add(contentsOf other: JSONObject) { members += other.members }
+
     /// The object as JSON text.
     package var bytes: [UInt8] {
         var writer = JSONWriter()

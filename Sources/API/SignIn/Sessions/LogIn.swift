@@ -1,3 +1,4 @@
+import AccessPolicy
 import ConsoleKit
 import FHIR
 import FeatureKit
@@ -123,6 +124,15 @@ extension Handlers {
                 network: node.identity.genesis.body.name,
                 problem: authenticator.leftAlone(call.head), accountLink: accountLink())
         }
+        let hasHome =
+            caller.member == node.identity.member && !caller.roles.isEmpty
+            && node.sealedRecords == nil && node.access.hold(on: caller.person) == nil
+        return hasHome ? Response.redirect("/home") : try await startingPlace(call)
+    }
+
+    /// Where somebody starts whose home page has nothing to show, or is closed to them.
+    package func startingPlace(_ call: Call) async throws -> Response {
+        let caller = try call.requireCaller()
         let isHere = caller.member == node.identity.member
         if isHere, caller.roles.contains(where: Permissions.authors.contains) {
             return Response.redirect("/patients")

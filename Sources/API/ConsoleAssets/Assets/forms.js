@@ -1,0 +1,101 @@
+// Submits forms with the session's CSRF token. What was typed stays on the page until it is saved.
+
+import { sentence } from "./ask.js";
+
+const guard = document.querySelector("meta[name=guard]")?.content ?? "";
+const two = (number) => String(number).padStart(2, "0");
+const local = (date) => new Date(date - date.getTimezoneOffset() * 60_000).toISOString().slice(0, 16);
+
+/** A local date and time with its offset from UTC, as FHIR requires. */
+function withOffset(value) {
+  const minutes = -new Date(value).getTimezoneOffset();
+  const size = Math.abs(minutes);
+  return `${value.slice(0, 16)}:00${minutes < 0 ? "-" : "+"}${two(Math.floor(size / 60))}:${two(size % 60)}`;
+}
+
+function showTimes() {
+  for (const input of document.querySelectorAll("input[data-moment]")) {
+    const date = input.dataset.moment === "now" ? new Date() : new Date(input.dataset.moment);
+    if (!Number.isNaN(date.getTime())) input.value = local(date);
+  }
+}
+
+const base64url = (file) => new Promise((resolve, reject) => {
+  const reader = new FileReader();
+  reader.onload = () => resolve(reader.result.replace(/^.*,/, "").replace(/[+/=]/g, (sign) => ({ "+": "-", "/": "_", "=": "" })[sign]));
+  reader.onerror = () => reject(new Error("The file could not be read. Choose it again."));
+  reader.readAsDataURL(file);
+});
+
+async function body(form) {
+  const pairs = new URLSearchParams();
+  for (const input of form.querySelectorAll("[name]")) {
+    const { name, type, value } = input;
+    if (input.validity?.badInput) throw new Error(`${input.labels[0].firstChild.textContent}: complete this field or clear it.`);
+    if (type === "file" && input.files.length) {
+      const [file, limit] = [input.files[0], Number(input.dataset.bytesMax)];
+      if (file.size > limit) throw new Error(`The file is larger than ${limit / 2 ** 20} MiB. Choose a smaller one.`);
+      pairs.append(name, await base64url(file));
+      pairs.append(`${name}.name`, file.name);
+      pairs.append(`${name}.type`, file.type);
+    } else if (input.checked || !["radio", "checkbox"].includes(type)) {
+      pairs.append(name, type === "datetime-local" && value ? withOffset(value) : value);
+    }
+  }
+  return pairs;
+}
+
+/** Shows the page that came back. Chosen files stay chosen. */
+function replacePage(text) {
+  const next = new DOMParser().parseFromString(text, "text/html").getElementById("main");
+  const main = document.getElementById("main");
+  const files = [...main.querySelectorAll("input[type=file]")];
+  main.replaceChildren(...next.childNodes);
+  for (const { id, files: chosen } of files) {
+    const input = document.getElementById(id);
+    if (input) input.files = chosen;
+  }
+  // A browser does not run scripts that DOMParser has read.
+  for (const { src } of main.querySelectorAll("script[src]")) import(src);
+  showTimes();
+  (main.querySelector(".alert") ?? main).focus();
+}
+
+function go(place) {
+  const next = new URL(place, location.href);
+  const isSamePage = next.pathname + next.search === location.pathname + location.search;
+  location.assign(next);
+  if (isSamePage && next.hash) location.reload();
+}
+
+async function submit(form) {
+  const options = { method: "POST", headers: { "x-cairn-guard": guard }, body: await body(form) };
+  const answer = await fetch(form.getAttribute("action"), options).catch(() => {
+    throw new Error("The node is not responding. Check the connection, then try again.");
+  });
+  if (answer.status === 204) return go(answer.headers.get("location"));
+  if (answer.headers.get("content-type")?.startsWith("text/html")) return replacePage(await answer.text());
+  if (answer.status === 401) throw new Error("Your session has ended. Copy what you typed, then reload this page to log in.");
+  const error = (await answer.json().catch(() => null))?.error;
+  throw new Error([error?.message ?? "the request failed", error?.hint].filter(Boolean).map(sentence).join(" "));
+}
+
+document.addEventListener("submit", async (event) => {
+  const form = event.target;
+  if (!form.matches("[data-form]")) return;
+  event.preventDefault();
+  if (form.ariaBusy) return;
+  form.ariaBusy = "true";
+  try {
+    await submit(form);
+  } catch (error) {
+    const alert = Object.assign(document.createElement("p"), { className: "alert", role: "alert", tabIndex: -1, textContent: error.message });
+    form.querySelector(".alert")?.remove();
+    form.prepend(alert);
+    alert.focus();
+  } finally {
+    form.ariaBusy = null;
+  }
+});
+
+showTimes();

@@ -1,0 +1,108 @@
+import FHIR
+package import HTTPKit
+import HTTPTypes
+import LedgerCore
+import NodeSupport
+
+/// What was typed into a form, without surrounding white space. An empty field has no value.
+package struct FormValues: Sendable {
+    /// An uploaded file. The browser's name and type for it are the user's text.
+    package struct File: Sendable {
+        package let name: String
+        package let mediaType: String
+        package let bytes: [UInt8]
+    }
+
+    /// Enough for a scanned letter. The file API takes larger ones.
+    package static let fileBytesMax = 16 * 1024 * 1024
+    /// Several long texts in a script whose characters take nine bytes when encoded.
+    private static let textBytesMax = 512 * 1024
+    static let mediaType = "application/x-www-form-urlencoded"
+    /// The hidden field that identifies one filling-in of a form.
+    static let keyName = "form-key"
+
+    private var values: [String: [String]] = [:]
+
+    init(initial fields: [Field]) {
+        for field in fields where !field.initial.isEmpty { values[field.name] = [field.initial] }
+    }
+
+    /// Reads the body of a POST, without validating it.
+    package init(_ call: Call, takesFile: Bool = false) async throws {
+        let type = call.header(.contentType).flatMap { MediaRange.list($0).first }?.type
+        guard !call.body.isAnnounced || type == Self.mediaType else {
+            throw NodeError(
+                .unsupportedMediaType, "a form requires a form-encoded body",
+                hint: "send Content-Type: \(Self.mediaType)")
+        }
+        let limit = Self.textBytesMax + (takesFile ? Self.fileBytesMax / 3 * 4 : 0)
+        let pairs = try await call.body.collect(limitBytes: limit) { body in
+            guard let pairs = String(validating: body, as: UTF8.self).flatMap(Self.pairs) else {
+                throw NodeError(.badRequest, "the form is not URL-encoded UTF-8, or is too long")
+            }
+            return pairs
+        }
+        for (name, value) in pairs {
+            let value = Self.trimmed(value)
+            if !value.isEmpty { values[name, default: []].append(value) }
+        }
+    }
+
+    private static func pairs(_ text: String) -> [(name: String, value: String)]? {
+        try? QueryString.pairs(text)
+    }
+
+    private static func trimmed(_ text: String) -> String {
+        var text = text.drop(while: \.isWhitespace)
+        while text.last?.isWhitespace == true { text.removeLast() }
+        return String(decoding: text.utf8.filter { $0 != 0x0d }, as: UTF8.self)
+    }
+
+    /// The value of a field.
+    package subscript(name: String) -> String? { values[name]?.first }
+
+    /// The ticked options of a field.
+    package func list(_ name: String) -> [String] { values[name] ?? [] }
+
+    /// The value of a numeric field.
+    package func number(_ name: String) -> DecimalText? {
+        self[name].flatMap(DecimalText.init(typed:))
+    }
+
+    /// The value of a file field, which the page's script sends in base64url.
+    package func file(_ name: String) -> File? {
+        guard let bytes = self[name].flatMap(Base64.decodeURL) else { return nil }
+        let title = (self["\(name).name"] ?? "").unicodeScalars.filter { $0.value >= 0x20 }
+        let type = self["\(name).type"]?.wholeMatch(of: /[a-z]{1,20}\/[a-z0-9.+-]{1,100}/)
+        return File(
+            name: String(String.UnicodeScalarView(title.prefix(Field.lineCharactersMax))),
+            mediaType: type.map { String($0.output) } ?? "application/octet-stream", bytes: bytes)
+    }
+
+    /// The same for every submission of one filling-in, so that a repeated one writes nothing.
+    package var idempotencyKey: String? {
+        self[Self.keyName].flatMap { Identifier(hex: $0) }.map { "form-\($0)" }
+    }
+
+    func errors(in fields: [Field]) -> [FormError] {
+        fields.compactMap { field in
+            if case .file = field.kind, self[field.name] != nil, file(field.name) == nil {
+                return FormError(field.name, "The file could not be read. Choose it again.")
+            }
+            return field.problem(with: list(field.name)).map { FormError(field.name, $0) }
+        }
+    }
+}
+
+/// Sends a form back with what was typed.
+package struct FormError: Error {
+    /// The name of the field at fault; `nil` for the whole form.
+    let field: String?
+    /// A sentence.
+    let message: String
+
+    package init(_ field: String?, _ message: String) {
+        self.field = field
+        self.message = message
+    }
+}

@@ -1,0 +1,120 @@
+import FHIR
+package import FHIRAPI
+package import HTTPKit
+import HTTPTypes
+package import Hummingbird
+import Identity
+import NodeSupport
+package import RecordStore
+
+extension Handlers {
+    /// Shows a form on GET. On POST, validates it and passes the values to `submit`.
+    ///
+    /// Invalid values, and a `FormError` from `submit`, bring the form back with what was typed
+    /// (422). After any other error the page stays as it is and shows the message.
+    ///
+    /// - Parameter submit: answers with `Response.saved`, or with a page to show instead.
+    package func answer(
+        _ call: Call, form: Form, submit: (FormValues) async throws -> Response
+    ) async throws -> Response {
+        guard call.head.method == .post else { return await page(call, form: form) }
+        let takesFile = form.fields.contains { if case .file = $0.kind { true } else { false } }
+        let values = try await FormValues(call, takesFile: takesFile)
+        let errors = values.errors(in: form.fields)
+        guard errors.isEmpty else {
+            return await page(call, form: form, draft: values, errors: errors)
+        }
+        do {
+            return try await submit(values)
+        } catch let error as FormError {
+            return await page(call, form: form, draft: values, errors: [error])
+        }
+    }
+
+    /// The page of a form.
+    package func page(
+        _ call: Call, form: Form, draft: FormValues? = nil, errors: [FormError] = []
+    ) async -> Response {
+        let status: HTTPResponse.Status = errors.isEmpty ? .ok : .unprocessableContent
+        return await page(call, title: form.title, kind: "form", status: status) { html in
+            form.introduction?(&html)
+            form.write(&html, draft: draft, errors: errors)
+        }
+    }
+
+    /// Writes the entries of a transaction bundle as the caller, once for each filling-in.
+    @discardableResult
+    package func save(
+        _ entries: [JSONObject], _ call: Call, _ values: FormValues
+    ) async throws -> [WriteOutcome] {
+        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
+        do {
+            return try await records.bundle(bundle.bytes, try writeRequest(call, values)).entries
+                .compactMap { if case .written(let outcome) = $0 { outcome } else { nil } }
+        } catch let error as NodeError
+            where error.code == .unprocessable && error.message.contains("Idempotency-Key")
+        {
+            throw NodeError(
+                .conflict, "this form was already saved",
+                hint: "check the record, and open a new form to add another entry")
+        }
+    }
+
+    /// A write by the caller that a repeated submission does not repeat.
+    package func writeRequest(_ call: Call, _ values: FormValues) throws -> WriteRequest {
+        WriteRequest(
+            caller: try call.requireCaller(), idempotencyKey: values.idempotencyKey,
+            base: call.serverBase, reader: try reader(call))
+    }
+
+    /// A FHIR Reference to the caller: their Practitioner if they have one, and their ledger id.
+    package func author(_ call: Call) async throws -> JSONObject {
+        let person = try call.requireCaller().person
+        return JSONObject([
+            "reference": try await records.introduction("Practitioner", of: person)?.row.reference,
+            "identifier": JSONObject(["system": Records.personSystem, "value": "\(person)"]),
+            "display": await name(of: person, isOwn: false),
+        ])
+    }
+}
+
+extension Response {
+    /// Tells a form's script where to go. It would follow a redirect itself, and so read the next
+    /// page twice.
+    package static func saved(next path: String) -> Response {
+        guarded(empty(.noContent, headers: [.location: path]))
+    }
+}
+
+extension Endpoint {
+    /// The GET and POST routes of a form. The second is named `name` + "Submit".
+    package static func form(
+        _ pattern: String, name: String, permission: Permissions.Rule,
+        traits: Traits = [.onRecords],
+        summary: String, handler: @escaping Handler
+    ) -> [Endpoint] {
+        [
+            Endpoint(
+                .get, pattern, name: name, permission: permission, traits: traits.union(.page),
+                documentation: .page(summary, problems: [404, 409, 410, 422]), handler: handler),
+            post(
+                pattern, name: name + "Submit", permission: permission, traits: traits,
+                summary: summary, handler: handler),
+        ]
+    }
+
+    /// The route to which a form or a button is posted.
+    package static func post(
+        _ pattern: String, name: String, permission: Permissions.Rule,
+        traits: Traits = [.onRecords],
+        summary: String, handler: @escaping Handler
+    ) -> Endpoint {
+        Endpoint(
+            .post, pattern, name: name, permission: permission, traits: traits.union(.page),
+            documentation: APIOperation(
+                summary: summary, body: [(FormValues.mediaType, APISchema.any)],
+                bodyIsRequired: false,
+                answers: [(200, [("text/html", APISchema.string)]), (204, [])],
+                problems: [404, 409, 410, 412, 413, 415, 422], form: .page), handler: handler)
+    }
+}

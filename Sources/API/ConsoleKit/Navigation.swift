@@ -1,0 +1,50 @@
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// An entry of the navigation bar.
+package struct PageLink: Sendable {
+    let label: String
+    let path: String
+
+    package init(_ label: String, _ path: String) {
+        self.label = label
+        self.path = path
+    }
+}
+
+extension Handlers {
+    /// The few pages that a caller's roles work with.
+    func navigation(for caller: Caller?) -> [PageLink] {
+        guard let caller, caller.member == node.identity.member, !caller.roles.isEmpty else {
+            return []
+        }
+        var links = [PageLink("Home", "/home")]
+        if caller.roles.contains(where: Permissions.authors.contains) {
+            links.append(PageLink("Patients", "/patients"))
+        }
+        links += node.features.all((any PageContributor.Type).self).flatMap {
+            $0.navigation(for: caller, self)
+        }
+        if caller.holds(.administrator) || caller.holds(.auditor) {
+            links.append(PageLink("Network", "/network"))
+        }
+        var paths: Set<String> = []
+        return links.filter { paths.insert($0.path).inserted }
+    }
+}
+
+extension HTML {
+    mutating func navigation(_ links: [PageLink], current: String) {
+        guard !links.isEmpty else { return }
+        element("nav", [("class", "pages"), ("aria-label", "Pages")]) { html in
+            for link in links {
+                let mark: [Attribute] = link.path == current ? [("aria-current", "page")] : []
+                html.element("a", [("href", link.path)] + mark, link.label)
+            }
+        }
+    }
+}
