@@ -104,7 +104,8 @@ extension RecordReader {
     /// What concerns the caller, the newest first. Who is told the name of another member's record
     /// leaves a receipt of that.
     package func notices(sinceMs: UInt64?) async throws -> [Notice] {
-        let notices = try await access.notices(for: request, sinceMs: sinceMs)
+        let sourced = try await access.sourcedNotices(for: self, upTo: access.clock())
+        let notices = try await access.notices(for: request, sinceMs: sinceMs, with: sourced)
         try note(told: notices)
         return notices
     }

@@ -1,8 +1,8 @@
-import AccessPolicy
+package import AccessPolicy
 import BreakGlass
 import FeatureKit
 import Identity
-import LedgerCore
+package import LedgerCore
 import LedgerRuntime
 
 /// Emergencies that nobody reviews although whoever can was told: somebody above hears of it.
@@ -44,6 +44,22 @@ extension AccessControl {
         let heads = others.filter { $0.attributes.contains(head) }
         let told = heads.isEmpty ? others.filter { $0.knownRoles.contains(.administrator) } : heads
         return Set(told.map(\.id))
+    }
+
+    /// To whom it escalates when people leave something undone: for each, first the supervisors of
+    /// their units, then the member's heads or, without any, its administrators.
+    package func escalationPaths(
+        of people: Set<Identifier>
+    ) throws -> [Identifier: (supervisors: Set<Identifier>, heads: Set<Identifier>)] {
+        guard !people.isEmpty else { return [:] }
+        let (directory, all) = (PeopleDirectory(state: state), try superiors())
+        return Dictionary(
+            uniqueKeysWithValues: try people.map { id in
+                let supervisors = try directory.person(id).map {
+                    AccessControl.supervisors(of: $0, among: all)
+                }
+                return (id, (supervisors ?? [], AccessControl.heads(over: id, among: all)))
+            })
     }
 
     /// Emergencies that came to this after one moment, and up to another, with who is told then:

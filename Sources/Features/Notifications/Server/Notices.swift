@@ -27,13 +27,14 @@ extension AccessControl {
     /// - Parameters:
     ///   - request: with the patients whom the caller is or acts for.
     ///   - sinceMs: what awaits the caller is told however old it is.
+    ///   - sourced: the notices of each `RecordNoticeSource`.
     package func notices(
-        for request: AccessRequest, sinceMs: UInt64?
+        for request: AccessRequest, sinceMs: UInt64?, with sourced: [Notice] = []
     ) async throws -> [Notice] {
         let now = clock()
         let since = sinceMs ?? now - min(now, AccessControl.noticesMs)
         let person = request.caller.person
-        var notices = try recoveryNotices(for: person)
+        var notices = try sourced + recoveryNotices(for: person)
         if let changedMs = try state.person(person)?.changedMs, changedMs > 0 {
             // The ledger knows no more than when it was over.
             notices.append(Notice(kind: .person, atMs: min(now, changedMs), about: "\(person)"))

@@ -97,6 +97,7 @@ extension AccessControl {
             news += try overdueNews(
                 to: listener.request.caller, after: place.seenMs, upTo: newest.seenMs)
             news += try arrivalNews(to: listener, after: place.seenMs, upTo: newest.seenMs)
+            news += try await sourcedNews(for: listener, after: place.seenMs, upTo: newest.seenMs)
             news += try await reads(
                 for: listener.request, after: place.byHour, upTo: newest.byHour)
         }

@@ -61,6 +61,10 @@ extension Subscriptions {
         let escalated = try access.escalated(after: progress.escalatedMs, upTo: now)
         for event in escalated { people.formUnion(event.told) }
         progress.escalatedMs = escalated.map(\.dueMs).max() ?? progress.escalatedMs
+        for source in access.recordNoticeSources {
+            // A source that fails is asked again, and holds up no other mail.
+            people.formUnion((try? await source.takeUrgentRecipients(atMs: now)) ?? [])
+        }
         progress.height = last
         for person in people { progress.waiting[person] = now + Subscriptions.givenUpMs }
         let hadWaiting = !progress.waiting.isEmpty

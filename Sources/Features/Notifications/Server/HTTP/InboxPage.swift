@@ -12,7 +12,9 @@ extension Handlers {
         try requireNoQuery(call)
         let reader = try reader(call)
         let notices = try await reader.notices(sinceMs: nil)
-        let lines = try InboxLine.all(notices) { try address(ofRecord: $0) }
+        let lines = try InboxLine.all(notices, node.access.recordNoticeSources) {
+            try address(ofRecord: $0)
+        }
         let patients = try reader.request.own.compactMap { try node.reference(ofSubject: $0) }
             .sorted()
         let page = await page(call, title: "Inbox", kind: "inbox")
@@ -65,14 +67,19 @@ struct InboxLine {
     ///
     /// - Parameters:
     ///   - notices: the newest first.
+    ///   - sources: have pages for their own notices.
     ///   - address: where the console shows a record, `Type/id`.
     static func all(
-        _ notices: [Notice], address: (String) throws -> String?
+        _ notices: [Notice], _ sources: [any RecordNoticeSource],
+        address: (String) throws -> String?
     ) rethrows -> [InboxLine] {
         var (awaited, told) = ([InboxLine](), [InboxLine]())
         for notice in notices {
             var line = InboxLine(kind: notice.kind, lastMs: notice.atMs)
-            if notice.kind == .arrived {
+            if let page = sources.compactMap({ $0.address(of: notice) }).first {
+                line.address = page
+                if notice.kind.isAwaited { awaited.append(line) } else { told.append(line) }
+            } else if notice.kind == .arrived {
                 let isHere = notice.about.contains("/")
                 line.address = try isHere ? address(notice.about) : nil
                 line.command = isHere ? "cairn get \(notice.about)" : "cairn share list"
