@@ -1,13 +1,13 @@
 import AccessPolicy
 import ConsoleKit
 import Contracts
-import Directory
+package import Directory
 import FHIR
 import FeatureKit
 import HTTPKit
 import Hummingbird
 import LedgerCore
-import LedgerRuntime
+package import LedgerRuntime
 import NodeSupport
 
 /// GET /patients/{id}/consents: what a patient permits and forbids, and where they say it.
@@ -94,15 +94,15 @@ enum ConsentForm {
 }
 
 /// A consent as a sentence. What narrows it is at least mentioned.
-enum ConsentWords {
+package enum ConsentWords {
     /// What somebody should know before they take something back.
-    static let end =
+    package static let end =
         "A rule that you withdraw ends immediately, and copies that another member received under "
         + "it are destroyed. Anything already read, printed or copied into another record "
         + "remains."
 
     /// Who said it, where it was not the patient.
-    static func speaker(_ consent: Consents.Known) -> String {
+    package static func speaker(_ consent: Consents.Known) -> String {
         switch (Capacity(rawValue: consent.basis.opened.capacity), consent.draft.legal) {
         case (.guardian, "prn"), (.guardian, "mth"), (.guardian, "fth"): " Signed by a parent."
         case (.guardian, "guard"), (.guardian, ""): " Signed by a guardian."
@@ -112,14 +112,18 @@ enum ConsentWords {
         }
     }
 
+    /// Who may see the records, or may not.
     ///
     /// - Parameter choices: what people and teams are called.
-    static func sentence(
+    package static func sentence(
         _ draft: ConsentDraft, _ members: [PeerDirectory.Member],
         _ choices: [CareDirectory.Grantee]
     ) -> String {
         let provision = draft.provision
         let member = members.first { $0.id == draft.grantee }?.name ?? "this member"
+        if draft.portalToken != nil {
+            return "Whoever signed this rule sees them in their own account at \(member)."
+        }
         var words = who(provision.whom, choices)
         words += provision.whom == .everyone(true) ? ", at every member, " : " at \(member) "
         words += draft.forbids ? "may not see them" : "may see them"

@@ -1,0 +1,83 @@
+package import AccessPolicy
+import Contracts
+import FoundationEssentials
+package import LedgerCore
+import LedgerRuntime
+import RecordStore
+
+/// The consent by which patients read one member's records in their account at another, their
+/// *home member*. It names their person there and nobody else.
+///
+/// Its FHIR `policy` holds a token from the home member. Only that member can make the token, so
+/// nobody can attach records to a stranger's account, and a consent for a relative is not taken
+/// for one.
+package enum PortalConsent {
+    private static let prefix = #"{"policy":[{"uri":"urn:cairn:portal:"#
+    private static let suffix = #""}]}"#
+
+    /// - Parameter subject: the patient at the home member, as `Sidecar.patient` has them. It is
+    ///   random, and not on the ledger.
+    package static func token(subject: Identifier, person: Identifier) -> Digest {
+        Digest.sha256(Array("cairn portal consent".utf8) + subject.bytes + person.bytes)
+    }
+
+    /// All records of all classes, at the patient's request, for one person of the home member.
+    package static func draft(home: Identifier, person: Identifier, token: Digest) -> ConsentDraft {
+        var draft = ConsentDraft()
+        draft.grantee = home
+        draft.provision = provision(person)
+        draft.stated = "\(prefix)\(token)\(suffix)"
+        return draft
+    }
+
+    private static func provision(_ person: Identifier) -> WireTermsProvision {
+        var provision = WireTermsProvision()
+        provision.person = person.bytes.field
+        provision.purposes = Choice([PurposeOfUse.patrqt]).codes
+        provision.operations = Choice([AccessOperation.read, .export]).codes
+        provision.sensitivity = Choice<Sensitivity>.all.codes
+        return provision
+    }
+
+    static func token(in stated: String, _ provision: WireTermsProvision) -> Digest? {
+        guard stated.hasPrefix(prefix), stated.hasSuffix(suffix),
+            let person = Identifier(provision.person), provision == self.provision(person)
+        else { return nil }
+        return Digest(hex: String(stated.dropFirst(prefix.count).dropLast(suffix.count)))
+    }
+}
+
+extension WireShareTerms {
+    /// The token of a `PortalConsent`; `nil` for all other terms.
+    package var portalToken: Digest? { PortalConsent.token(in: stated, provision) }
+
+    /// Whether they are another member's `PortalConsent` for this local patient, who thereby
+    /// confirms that its Patient (`patient`) is the same person.
+    ///
+    /// - Parameter subject: as `Sidecar.patient` has them.
+    package func connects(_ subject: Identifier) -> Bool {
+        guard let token = portalToken, let person = Identifier(provision.person) else {
+            return false
+        }
+        return PortalConsent.token(subject: subject, person: person) == token
+    }
+}
+
+extension ConsentDraft {
+    /// The token of a `PortalConsent`; `nil` for any other rule.
+    package var portalToken: Digest? { PortalConsent.token(in: stated, provision) }
+}
+
+extension AccessControl {
+    /// The local patient, as `Sidecar.patient` has them, whom another member's `PortalConsent`
+    /// connects with its Patient (`terms.patient`); `nil` for all other terms.
+    package func portalSubject(of terms: WireShareTerms) throws -> Identifier? {
+        guard terms.portalToken != nil, let person = Identifier(terms.provision.person)
+        else { return nil }
+        let own = try records.patients(ofPerson: person).compactMap {
+            try records.index.subject(of: $0.record)
+        }
+        let wards = try records.index.wards(of: person, atMs: Int64(clamping: clock())).keys
+        return (own + wards).first(where: terms.connects)
+    }
+}
