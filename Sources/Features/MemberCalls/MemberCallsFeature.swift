@@ -1,0 +1,16 @@
+package import FeatureKit
+import NodeSupport
+
+/// Requests and replies between members, for other features, also where only one of two listens.
+package enum MemberCallsFeature: NodeFeature {
+    package static func open(_ context: NodeContext) {
+        let calls = MemberCalls(context)
+        context.services.add(calls)
+        context.services.add(CallPoller(calls: calls))
+    }
+}
+
+extension CairnNode {
+    /// Asks other members.
+    package var memberCalls: MemberCalls { services[MemberCalls.self] }
+}

@@ -1,0 +1,80 @@
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import Replication
+
+/// Fetches and answers the requests of nodes that cannot call this one.
+struct CallPoller: PrimaryWorker {
+    let calls: MemberCalls
+
+    /// Between two looks for new nodes, and after a failure.
+    private static let retry = Duration.milliseconds(500)
+    /// Between two polls of a node that calls this one itself.
+    private static let rest = Duration.seconds(30)
+    /// Before the next poll after an empty one, so that a faulty node causes no busy loop.
+    private static let pause = Duration.milliseconds(50)
+
+    func prepare(_ environment: WorkerEnvironment) { calls.connect(environment) }
+
+    func run(_ environment: WorkerEnvironment) async {
+        await withDiscardingTaskGroup { group in
+            for (position, partner) in environment.partners.enumerated() {
+                guard let post = partner.post else { continue }
+                group.addTask {
+                    await poll(post) {
+                        let member = try await partner.peer().member
+                        calls.note(partner: position, of: member)
+                        return member
+                    }
+                }
+            }
+            var polled = Set<Identifier>()
+            while !Task.isCancelled {
+                for node in environment.peers.nodes() where polled.insert(node).inserted {
+                    group.addTask {
+                        await poll(MemberCalls.route(to: node, environment.peers)) {
+                            try calls.otherMember(of: node)
+                        }
+                    }
+                }
+                try? await Task.sleep(for: CallPoller.retry)
+            }
+        }
+    }
+
+    /// - Parameter member: whose node it is; `nil` if that is not to be polled now.
+    private func poll(_ post: @escaping MemberCalls.Post, member: () async throws -> Identifier?)
+        async
+    {
+        while !Task.isCancelled {
+            let pause: Duration
+            do {
+                if let member = try await member() {
+                    pause = try await serve(member, post)
+                } else {
+                    pause = CallPoller.rest
+                }
+            } catch {
+                // The caller over there sees this member as unreachable.
+                pause = CallPoller.retry
+            }
+            try? await Task.sleep(for: pause)
+        }
+    }
+
+    /// Polls once, and says how long to wait before the next time.
+    private func serve(_ member: Identifier, _ post: @escaping MemberCalls.Post) async throws
+        -> Duration
+    {
+        let batch: CallMessage.Batch = try CallMessage.decode(await post("/peer/v1/calls", []))
+        await withDiscardingTaskGroup { group in
+            for request in batch.requests.prefix(MemberCalls.batchMax) {
+                group.addTask {
+                    let reply = await calls.reply(to: request, from: member)
+                    _ = try? await MemberCalls.send(reply, to: "/peer/v1/replies", post)
+                }
+            }
+        }
+        return batch.dials ? CallPoller.rest : batch.requests.isEmpty ? CallPoller.pause : .zero
+    }
+}
