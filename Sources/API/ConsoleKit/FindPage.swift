@@ -5,6 +5,7 @@ import FeatureKit
 package import HTTPKit
 package import Hummingbird
 import Identity
+import LedgerCore
 package import NodeSupport
 package import RecordStore
 
@@ -79,6 +80,7 @@ extension Handlers {
             sets.append(dates + typed.names.map { ("name:contains", FindPage.quoted($0)) })
         }
         var found = [StoredVersion]()
+        var people = Set<Identifier>()
         var withheld: NodeError?
         var isAll = true
         for set in sets {
@@ -90,9 +92,10 @@ extension Handlers {
             let page = try await reader.search(query)
             withheld = page.withheld ?? withheld
             isAll = isAll && page.nextCursor == nil && page.unread.isEmpty
-            for version in page.versions
-            where !found.contains(where: { $0.row.record == version.row.record }) {
-                found.append(version)
+            for version in page.versions {
+                // Each search finds a person once, but two may find different Patients of theirs.
+                let person = try reader.combined(version.row.record).patients.first?.row.record
+                if people.insert(person ?? version.row.record).inserted { found.append(version) }
             }
         }
         isAll = isAll && found.count <= Self.patientsShown

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import Contracts
 import FHIR
 import FeatureKit
 package import HTTPKit

@@ -159,12 +159,9 @@ enum SearchBundle {
             }
         }
         if let withheld = page.withheld {
-            let issue = Issue(
-                .transient, severity: .warning,
-                "some shared copies of other members' records are omitted: \(withheld.message)")
             writer.append(
                 BundleWriter.Entry(
-                    resource: OperationOutcome.json([issue]), searchMode: .outcome))
+                    resource: OperationOutcome.json(withheld.issues), searchMode: .outcome))
         }
         if !page.unread.isEmpty {
             let issue = Issue(

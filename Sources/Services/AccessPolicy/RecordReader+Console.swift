@@ -4,7 +4,7 @@ import NodeSupport
 package import RecordStore
 import SearchIndex
 
-/// What the console asks for: everything about one patient, whatever its type.
+/// What the console asks for: everything about one patient and the Patients linked to them.
 extension RecordReader {
     /// The newest, not deleted versions of one type in a patient's compartment, oldest record
     /// first, to be opened. Where there are more than the limit, those that changed last.
@@ -15,11 +15,13 @@ extension RecordReader {
     package func versions(
         ofPatient patient: Identifier, type: String, atMost limit: Int, onlyActive: Bool = false
     ) throws -> [VersionRow] {
-        var query = IndexQuery(type: type, clauses: try clauses(patient), limit: limit + 1)
+        let person = try combined(patient)
+        var query = IndexQuery(
+            type: type, clauses: [.subject(anyOf: person.subjects)], limit: limit + 1)
         // An index that an earlier program made does not know them.
         if onlyActive, try records.index.hasAllMarks { query.clauses.append(EssentialMark.present) }
         let found = try records.index.rows(query, in: scope)
-        guard found.count > limit else { return try noted(found) }
+        guard found.count > limit else { return try noted(withoutDuplicates(found, of: person)) }
         return try newest(ofPatient: patient, type: type, atMost: limit).reversed()
     }
 
@@ -27,18 +29,11 @@ extension RecordReader {
     package func newest(
         ofPatient patient: Identifier, type: String, atMost limit: Int
     ) throws -> [VersionRow] {
-        try rows(
-            IndexQuery(
-                type: type, clauses: try clauses(patient), sort: .lastUpdatedDescending,
-                limit: limit))
-    }
-
-    private func clauses(_ patient: Identifier) throws -> [IndexClause] {
-        [.subject(anyOf: try records.index.subject(of: patient).map { [$0] } ?? [])]
-    }
-
-    private func rows(_ query: IndexQuery) throws -> [VersionRow] {
-        try noted(try records.index.rows(query, in: scope))
+        let person = try combined(patient)
+        let query = IndexQuery(
+            type: type, clauses: [.subject(anyOf: person.subjects)], sort: .lastUpdatedDescending,
+            limit: limit)
+        return try noted(withoutDuplicates(records.index.rows(query, in: scope), of: person))
     }
 
     private func noted(_ found: [FoundRecord]) throws -> [VersionRow] {
@@ -53,7 +48,7 @@ extension RecordReader {
         let missing = NodeError(.notFound, "this patient has no \(type) with this id")
         guard let found = try records.index.found(type: type, fhirID: id),
             let subject = found.data.subject,
-            try subject == records.index.subject(of: patient)
+            try combined(patient).subjects.contains(subject)
         else {
             trail.add(AccessNote(.refusal, of: nil, nil))
             throw missing

@@ -25,7 +25,7 @@ extension RecordReader {
     var isPatientOrGuardian: Bool { caller.roles.allSatisfy { $0 == .patient || $0 == .guardian } }
 
     /// Of a copy, the member that keeps the record: it is told of the read.
-    func custodian(of found: FoundRecord) -> Identifier? {
+    package func custodian(of found: FoundRecord) -> Identifier? {
         found.data.share.flatMap(access.shares.share).flatMap { Identifier($0.custodian) }
     }
 
@@ -74,7 +74,7 @@ extension RecordReader {
         return (try reader.decide(found.data, operation, needsRelationship: !isAuthors), nil)
     }
 
-    private func decide(
+    func decide(
         _ data: AccessedData, _ operation: AccessOperation, needsRelationship: Bool? = nil
     ) throws -> AccessDecision {
         var house = house
@@ -87,9 +87,10 @@ extension RecordReader {
         if let classes = data.subject.flatMap({ request.unseen[$0] }) {
             house.restricted.bits |= classes.bits
         }
-        return try access.decide(
+        let decision = try access.decide(
             data, operation, for: request, caller, at: house, since: moment, granted: granted,
             steps: steps)
+        return try linkedRefusal(of: data, operation, despite: decision) ?? decision
     }
 }
 

@@ -13,7 +13,7 @@ extension RecordReader {
         let finding = doing(.search)
         var query = IndexHistoryQuery(
             type: type, sinceMs: asked.sinceMs, limit: asked.count, cursor: asked.cursor)
-        if isPatientOrGuardian { query.subjects = request.own.sorted() }
+        if isPatientOrGuardian { query.subjects = try ownSubjects() }
         var page = try records.index.history(query, in: finding.scope)
         query.limit = try await records.fitting(page.versions.map(\.row), room)
         if query.limit < page.versions.count {

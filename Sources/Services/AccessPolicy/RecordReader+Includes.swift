@@ -33,7 +33,7 @@ extension RecordReader {
             }
             newest = []
             let lookups =
-                targets(steps, of: origins).map { ($0, scopes.forward) }
+                try targets(steps, of: origins).map { ($0, scopes.forward) }
                 + referrers(steps, to: origins).map { ($0, scopes.reverse) }
             for case (var query, let scope) in lookups {
                 query.limit = SearchInclude.resourcesMax + matches.count + 1
@@ -89,14 +89,20 @@ extension RecordReader {
         return queries
     }
 
-    private func referrers(_ includes: [SearchInclude], to origins: [Origin]) -> [IndexQuery] {
+    private func referrers(_ includes: [SearchInclude], to origins: [Origin]) throws -> [IndexQuery]
+    {
         let byType = Dictionary(grouping: origins, by: \.row.type)
         var queries: [IndexQuery] = []
         var known = Set<SearchInclude.Link>()
         for link in includes.filter(\.isReverse).flatMap(\.links) where known.insert(link).inserted
         {
-            let names = byType.filter { link.leads(to: $0.key) }.flatMap(\.value).flatMap {
-                $0.names(withCanonical: link.hasCanonicals)
+            let targets = byType.filter { link.leads(to: $0.key) }.flatMap(\.value)
+            var names = targets.flatMap { $0.names(withCanonical: link.hasCanonicals) }
+            // A search finds one Patient of each person, and that one stands for the others.
+            for target in targets
+            where target.row.type == "Patient" && Self.personParameters.contains(link.entryName) {
+                let ids = try linked(id: target.row.fhirID)?.ids ?? []
+                names += ids.map { ReferenceMatch(type: "Patient", id: $0) }
             }
             queries += Self.queries(link.source, names) {
                 .reference(parameter: link.entryName, anyOf: $0)

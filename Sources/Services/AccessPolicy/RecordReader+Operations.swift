@@ -17,34 +17,48 @@ extension RecordReader {
     /// Why copies of other members' records are missing from lists; `nil` where none are.
     package var withheldCopies: NodeError? { silence ?? sensitiveSilence }
 
-    /// All current records of a type that the caller may search, or those about one patient.
+    /// All current records of a type that the caller may search, or those about one patient and
+    /// the Patients linked to them.
     ///
     /// - Parameter subject: `Sidecar.patient`.
     package func list(_ type: String, about subject: Identifier? = nil) throws -> [FoundRecord] {
-        try list(IndexQuery(type: type, clauses: subject.map { [.subject(anyOf: [$0])] } ?? []))
+        if let person = try subject.flatMap(linked(subject:)) { return try list(type, of: person) }
+        return try list(type, subject.map { [.subject(anyOf: [$0])] } ?? [])
+    }
+
+    /// The same of one person, each record once.
+    package func list(_ type: String, of person: CombinedPatient) throws -> [FoundRecord] {
+        try withoutDuplicates(list(type, [.subject(anyOf: person.subjects)]), of: person)
     }
 
     /// All matches of a search, whatever its page size.
     package func list(matching search: SearchQuery) async throws -> [FoundRecord] {
-        let clauses = try await resolved([search]).flatMap { plan($0).clauses }
-        var query = IndexQuery(type: search.type, clauses: clauses, limit: IndexLimits.pageRowsMax)
-        let finding = doing(.search)
-        let scope = finding.scope
-        var found: [FoundRecord] = []
-        repeat {
-            let page = try records.index.page([query], in: scope)
-            found += page.found
-            for linked in page.linked { _ = try finding.note(.listing, linked) }
-            query.cursor = page.nextCursor
-        } while query.cursor != nil
+        let (found, linked) = try all(plan(try await resolved([search])))
+        for record in linked { _ = try doing(.search).note(.listing, record) }
         if found.isEmpty { trail.add(AccessNote(.listing, of: nil, nil)) }
         return found
     }
 
-    private func list(_ query: IndexQuery) throws -> [FoundRecord] {
-        var query = query
-        query.limit = .max
-        return try records.index.rows(query, in: doing(.search).scope)
+    /// The matches of all pages in the order of creation, and the records that their chains pass.
+    func all(_ plan: SearchPlan) throws -> (found: [FoundRecord], linked: [FoundRecord]) {
+        var plan = plan
+        plan.queries = plan.queries.map {
+            IndexQuery(type: $0.type, clauses: $0.clauses, limit: IndexLimits.pageRowsMax)
+        }
+        let scope = doing(.search).scope
+        var (found, linked) = ([FoundRecord](), [FoundRecord]())
+        while true {
+            let page = try page(plan, in: scope)
+            found += page.found
+            linked += page.linked
+            guard let cursor = page.nextCursor else { return (found, linked) }
+            for place in plan.queries.indices { plan.queries[place].cursor = cursor }
+        }
+    }
+
+    private func list(_ type: String, _ clauses: [IndexClause]) throws -> [FoundRecord] {
+        try records.index.rows(
+            IndexQuery(type: type, clauses: clauses, limit: .max), in: doing(.search).scope)
     }
 
     /// The target of a reference; `nil` alike where it is unknown, deleted or hidden.

@@ -23,7 +23,7 @@ extension RecordReader {
             if case .all(let isPermitted) = known { return isPermitted }
             let isPermitted = try judge(found, .read).decision.isPermitted
             if known == nil {
-                let isByRecord = try tellsRecordsApart(of: row.subject)
+                let isByRecord = try tellsRecordsApart(like: found.data)
                 filter.keep(isByRecord ? .byRecord : .all(isPermitted), for: label)
             }
             return isPermitted
@@ -31,10 +31,12 @@ extension RecordReader {
     }
 
     /// Whether records of one patient, type and label may be decided differently.
-    private func tellsRecordsApart(of subject: Identifier?) throws -> Bool {
+    private func tellsRecordsApart(like data: AccessedData) throws -> Bool {
         if request.caller.scope?.grants.contains(where: { $0.query != nil }) == true { return true }
-        return try access.rules(about: subject, for: caller, since: moment, granted: granted)
-            .contains(where: \.tellsRecordsApart)
+        return try ([data.subject] + objectingSubjects(linkedTo: data)).contains { subject in
+            try access.rules(about: subject, for: caller, since: moment, granted: granted)
+                .contains(where: \.tellsRecordsApart)
+        }
     }
 }
 

@@ -25,13 +25,14 @@ extension RecordReader {
         guard let query = queries.first else { throw NodeError(.badRequest, "no type to search") }
         let finding = doing(.search)
         let scope = finding.scope
-        var plans = try await resolved(queries).map(plan)
-        var page = try records.index.page(plans, in: scope)
+        var plan = try plan(try await resolved(queries))
+        var page = try self.page(plan, in: scope)
         let fitting = try await records.fitting(page.found.map(\.row), room)
         if fitting < page.found.count {
-            for place in plans.indices { plans[place].limit = fitting }
-            page = try records.index.page(plans, in: scope)
+            for place in plan.queries.indices { plan.queries[place].limit = fitting }
+            page = try self.page(plan, in: scope)
         }
+        let plans = plan.queries
         let included = try await included(query.includes, with: page.found)
         let shown = try page.found.filter(finding.noteShown)
         for found in page.linked { _ = try finding.note(.listing, found) }
@@ -45,10 +46,11 @@ extension RecordReader {
         }
         let (versions, unread) = try await open(
             (shown + included.filter(doing(.reading).noteShown)).map(\.row))
+        let withheld = try await withheld(from: plan)
         let matches = Set(shown.map(\.row.record))
         var result = SearchPage(
             versions: versions.filter { matches.contains($0.row.record) }, total: page.total,
-            nextCursor: page.nextCursor, withheld: silence ?? sensitiveSilence,
+            nextCursor: page.nextCursor, withheld: withheld,
             sealedDocuments: sealed, unread: unread)
         result.included = versions.filter { !matches.contains($0.row.record) }
         (result.summary, result.elements) = (query.summary, query.elements)
@@ -80,16 +82,6 @@ extension RecordReader {
                 return query
             }
         }
-    }
-
-    /// The query of the index. A search of a patient or guardian that names nobody is about
-    /// themselves, and those for whom they act: else it would look at every record that there is.
-    func plan(_ query: SearchQuery) -> IndexQuery {
-        var plan = query.indexQuery
-        if isPatientOrGuardian, !plan.clauses.contains(where: \.isOfFew) {
-            plan.clauses.append(.subject(anyOf: request.own.sorted()))
-        }
-        return plan
     }
 
     /// Resources come whole; patients are looked for before one of them is opened.
@@ -168,7 +160,7 @@ extension RecordReader {
 
 extension IndexClause {
     /// Whether it names records, or patients whom they are about.
-    fileprivate var isOfFew: Bool {
+    var isOfFew: Bool {
         switch self {
         case .fhirId, .record, .subject: true
         case .reference(_, let targets): targets.allSatisfy { ($0.type ?? "Patient") == "Patient" }

@@ -38,6 +38,7 @@ package struct RecordReader: Sendable {
     /// Where prescriptions say what a medicine is called that is a record of its own: those that
     /// were looked up.
     private(set) var medicines: KnownMedicines?
+    let linkCache = LinkCache()
 
     /// The same for several answers that are in memory together.
     package func together() -> RecordReader {

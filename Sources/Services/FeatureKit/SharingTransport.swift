@@ -13,6 +13,8 @@ package struct SharingTransport: Sendable {
     package var hand: @Sendable (_ batch: [UInt8]) async throws -> [UInt8]
     /// Says whose names this node has; gives whose the other has.
     package var list: @Sendable (_ news: [UInt8]) async throws -> [UInt8]
+    /// Posts to any other peer route; `nil` where the peer network reaches that node.
+    package var post: (@Sendable (_ path: String, _ body: [UInt8]) async throws -> [UInt8])?
 
     package init(
         peer: @escaping @Sendable () async throws -> PeerDirectory.Node,

@@ -1,5 +1,5 @@
 import Contracts
-package import FeatureKit
+import FeatureKit
 import FoundationEssentials
 package import LedgerCore
 import LedgerRuntime

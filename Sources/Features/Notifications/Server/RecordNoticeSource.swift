@@ -1,6 +1,7 @@
 package import AccessPolicy
 package import FeatureKit
 package import LedgerCore
+import NodeSupport
 
 /// A service whose notices follow from records, of which the ledger says nothing: a result that
 /// awaits its acknowledgement, for example.

@@ -1,0 +1,186 @@
+import AccessAudit
+package import FHIRSearch
+import Identity
+import LedgerCore
+import RecordStore
+import SearchIndex
+import Synchronization
+
+/// A search as the index answers it, widened to linked Patients.
+struct SearchPlan {
+    var queries: [IndexQuery] = []
+    /// The linked people whom it is about.
+    var people: [CombinedPatient] = []
+    /// Records for which another stands if that matches too.
+    var duplicates: [Identifier: [Identifier]] = [:]
+    /// Whether the same goes for the Patients of one person.
+    var findsPeople = false
+}
+
+extension RecordReader {
+    /// Parameters that say whom a record is about. Others, such as `Patient.link` or
+    /// `Provenance.target`, mean one resource and not a person.
+    static let personParameters: Set<String> = [
+        "patient", "subject", "beneficiary", "actor", "_compartment",
+    ]
+    /// Patients that one identifier in a chain may find.
+    private static let chainedMax = 32
+    /// Records in one query of the index.
+    private static let candidatesMax = 500
+
+    /// The linked people whom a search is about.
+    package func people(in search: SearchQuery) throws -> [CombinedPatient] {
+        var widening = Widening(reader: self)
+        _ = try widening.query(search)
+        return widening.people
+    }
+
+    func plan(_ searches: [SearchQuery]) throws -> SearchPlan {
+        var widening = Widening(reader: self)
+        var plan = SearchPlan(queries: try searches.map { try widening.query($0) })
+        plan.people = widening.people
+        for query in plan.queries {
+            for person in plan.people {
+                plan.duplicates.merge(
+                    try duplicates(of: query.type, about: person), uniquingKeysWith: +)
+            }
+        }
+        // Who asks for Patients by id means those resources.
+        plan.findsPeople =
+            searches.contains { search in
+                search.type == "Patient" && !search.criteria.contains { $0.code == "_id" }
+            } && linkSource != nil
+        return plan
+    }
+
+    /// One page, in which each person and each duplicated record stands once.
+    ///
+    /// A row is left out if one that can stand for it is visible and matches too. That depends on
+    /// no cursor, so totals and pages agree. A scope cannot run a query, so this assumes that it
+    /// holds, checks afterwards, and repeats the page if it did not.
+    func page(_ plan: SearchPlan, in scope: IndexScope) throws -> RecordIndex.Page {
+        guard plan.findsPeople || !plan.duplicates.isEmpty else {
+            return try records.index.page(plan.queries, in: scope)
+        }
+        var matches: [Identifier: Bool] = [:]
+        while true {
+            let assumed = Assumptions()
+            let once = IndexScope { [matches] row in
+                guard try scope.admits(row) else { return false }
+                let others = try standIns(for: row, plan).filter { matches[$0] != false }
+                if !others.isEmpty, !others.contains(where: { matches[$0] == true }) {
+                    assumed.standIns.withLock { $0[row.type, default: []].append(others) }
+                }
+                return others.isEmpty
+            }
+            let page = try records.index.page(plan.queries, in: once)
+            let byType = assumed.standIns.withLock { $0 }
+            for (type, lists) in byType {
+                let candidates = Set(lists.joined())
+                let query = plan.queries.first { $0.type == type }
+                let found = try query.map { try matching($0, among: candidates, in: scope) } ?? []
+                for record in candidates { matches[record] = found.contains(record) }
+            }
+            let held = byType.values.joined().allSatisfy { $0.contains { matches[$0] == true } }
+            if held { return page }
+        }
+    }
+
+    private func standIns(for row: IndexRow, _ plan: SearchPlan) throws -> [Identifier] {
+        guard row.type == "Patient" else { return plan.duplicates[row.record] ?? [] }
+        guard plan.findsPeople else { return [] }
+        return try links(of: row.record).prefix { $0.record != row.record }
+            .compactMap { $0.found?.row.record }
+    }
+
+    private func matching(
+        _ query: IndexQuery, among candidates: Set<Identifier>, in scope: IndexScope
+    ) throws -> Set<Identifier> {
+        let all = Array(candidates)
+        var found: Set<Identifier> = []
+        for start in stride(from: 0, to: all.count, by: Self.candidatesMax) {
+            let some = Array(all[start...].prefix(Self.candidatesMax))
+            let narrow = IndexQuery(
+                type: query.type, clauses: query.clauses + [.record(anyOf: some)], limit: .max)
+            found.formUnion(try records.index.rows(narrow, in: scope).map(\.row.record))
+        }
+        return found
+    }
+
+    private final class Assumptions: Sendable {
+        /// By type, for each row that was left out, the records assumed to match.
+        let standIns = Mutex<[String: [[Identifier]]]>([:])
+    }
+
+    /// Rewrites the clauses of one search, and collects the people whom they name.
+    private struct Widening {
+        let reader: RecordReader
+        private(set) var people: [CombinedPatient] = []
+        private var byID: [String: CombinedPatient?] = [:]
+        private var ownSubjects: [Identifier]?
+
+        init(reader: RecordReader) { self.reader = reader }
+
+        /// A search of a patient or guardian that names nobody is about themselves, and those for
+        /// whom they act: else it would look at every record that there is.
+        mutating func query(_ search: SearchQuery) throws -> IndexQuery {
+            var query = search.indexQuery
+            let isOwn = reader.isPatientOrGuardian && !query.clauses.contains(where: \.isOfFew)
+            for (place, criterion) in search.criteria.enumerated()
+            where search.type != "Patient" && personParameters.contains(criterion.code) {
+                if reader.linkSource != nil { query.clauses[place] = try widened(criterion.clause) }
+            }
+            if isOwn { query.clauses.append(.subject(anyOf: try own())) }
+            return query
+        }
+
+        private mutating func own() throws -> [Identifier] {
+            if let ownSubjects { return ownSubjects }
+            var subjects = reader.request.own
+            for subject in reader.request.own.sorted() {
+                guard let person = try reader.linked(subject: subject) else { continue }
+                subjects.formUnion(person.subjects)
+                add(person)
+            }
+            ownSubjects = subjects.sorted()
+            return subjects.sorted()
+        }
+
+        private mutating func widened(_ clause: IndexClause) throws -> IndexClause {
+            switch clause {
+            case .reference(let parameter, let targets):
+                let ids = targets.filter { !$0.isPrefix && ($0.type ?? "Patient") == "Patient" }
+                return .reference(
+                    parameter: parameter, anyOf: targets + (try linked(to: ids.map(\.id))))
+            case .chain(let link, let inner) where link.type == "Patient" && inner.isOfFew:
+                let query = IndexQuery(type: "Patient", clauses: [inner], limit: chainedMax)
+                let found = try reader.records.index.rows(query, in: reader.doing(.search).scope)
+                let more = try linked(to: found.map(\.row.fhirID))
+                guard !more.isEmpty else { return clause }
+                return .any([clause, .reference(parameter: link.parameter, anyOf: more)])
+            case .any(let clauses): return .any(try clauses.map { try widened($0) })
+            default: return clause
+            }
+        }
+
+        /// The other Patients of the people with these ids.
+        private mutating func linked(to ids: [String]) throws -> [ReferenceMatch] {
+            var more: Set<String> = []
+            for id in ids {
+                let person = try byID[id] ?? reader.linked(id: id)
+                byID[id] = .some(person)
+                guard let person else { continue }
+                more.formUnion(person.ids)
+                add(person)
+            }
+            return more.subtracting(ids).sorted().map { ReferenceMatch(type: "Patient", id: $0) }
+        }
+
+        private mutating func add(_ person: CombinedPatient) {
+            let first = person.links.first?.record
+            if !people.contains(where: { $0.links.first?.record == first }) {
+                people.append(person)
+            }
+        }
+    }
+}

@@ -1,0 +1,160 @@
+import AccessAudit
+import Contracts
+package import FHIR
+import Identity
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Vault
+
+/// A service that knows which members' nodes have gone silent.
+package protocol MemberLivenessSource: Sendable {
+    /// Whether none of a member's nodes has been heard from lately.
+    func isSilent(member: Identifier) throws -> Bool
+}
+
+/// A member whose records of a patient are absent from what a reader sees, or may be.
+package struct MissingMember: Sendable, Hashable {
+    /// Why. An objection at that member looks like a share that was never made.
+    package enum Reason: Sendable {
+        case notShared
+        /// The reader has some records, such as an order, but no access to the whole.
+        case partlyShared
+        case unreachable
+    }
+
+    package let member: Identifier
+    package let name: String
+    package let reason: Reason
+    /// The ledger id of its Patient; `nil` if it did not say whether it has one.
+    package let patient: Identifier?
+
+    /// What is missing and why.
+    package var sentence: String {
+        switch reason {
+        case .notShared: "\(name) holds records that are not shared with you."
+        case .partlyShared: "\(name) has shared only part of its records with you."
+        case .unreachable: "\(name) cannot be reached. Its records may be missing or out of date."
+        }
+    }
+
+    /// The same for an OperationOutcome.
+    package var issue: Issue {
+        Issue(reason == .unreachable ? .transient : .suppressed, severity: .warning, sentence)
+    }
+}
+
+extension RecordReader {
+    /// People of one search about whom the other members are asked, since each takes a round trip.
+    private static let locatedMax = 4
+
+    /// The members whose records of a patient the caller lacks and may know of. It asks the other
+    /// members, which decide whether to reveal that they have this patient.
+    package func missingMembers(asking patient: Identifier) async throws -> [MissingMember] {
+        try await missingMembers(of: combined(patient), asks: true)
+    }
+
+    /// The same for the people of one search.
+    package func missingMembers(of people: [CombinedPatient]) async throws -> [MissingMember] {
+        var missing: [MissingMember] = []
+        for (place, person) in people.enumerated() {
+            missing += try await missingMembers(of: person, asks: place < Self.locatedMax)
+        }
+        return missing
+    }
+
+    private func missingMembers(
+        of person: CombinedPatient, asks: Bool
+    ) async throws -> [MissingMember] {
+        var gaps: [Identifier: Gap] = [:]
+        if asks, mayKnowMembers(of: person) {
+            for source in access.services.all((any PatientLinkSource).self) {
+                let (holders, unreached) = try await source.locate(person.record, for: self)
+                for member in unreached { gaps[member] = (.unreachable, nil) }
+                for holder in holders { gaps[holder.member] = (.notShared, holder.record) }
+            }
+        }
+        // A copy that the caller may not read names no member: the patient may have objected.
+        let copies = try person.links.filter(\.rank.isCopy).compactMap(\.found).filter(
+            heard.mayRead)
+        for case (let member?, let patients) in Dictionary(grouping: copies, by: custodian) {
+            gaps[member] = try gap(in: patients, of: member)
+        }
+        guard !gaps.isEmpty else { return [] }
+        // Where else somebody is a patient is data about them.
+        if let patient = person.patients.first { _ = try note(.listing, patient) }
+        return try PeerDirectory(state: access.state).members().compactMap { member in
+            gaps[member.id].map {
+                MissingMember(member: member.id, name: member.name, reason: $0, patient: $1)
+            }
+        }
+    }
+
+    private typealias Gap = (reason: MissingMember.Reason, patient: Identifier?)
+
+    /// Whether the caller may learn of members that share nothing with them: the patient, and staff
+    /// who read this member's Patient for treatment. A guardian with a limited scope may not, since
+    /// a member's name can tell of an illness.
+    private func mayKnowMembers(of person: CombinedPatient) -> Bool {
+        let local = person.patients.filter { $0.data.share == nil }.compactMap(\.data.subject)
+        guard !local.isEmpty, local.allSatisfy({ request.unseen[$0] == nil }) else { return false }
+        return local.contains(where: request.own.contains)
+            || caller.member == access.member && caller.isStaff
+                && [.treat, .etreat].contains(request.purpose)
+    }
+
+    /// What is lacking of the Patients that a member shares with the caller.
+    private func gap(in patients: [FoundRecord], of member: Identifier) throws -> Gap? {
+        let sources = access.services.all((any MemberLivenessSource).self)
+        let isSilent = try sources.contains { try $0.isSilent(member: member) }
+        if isSilent || withheldCopies != nil { return (.unreachable, patients.first?.row.record) }
+        return try patients.first { try !readsWholeRecord(of: $0) }
+            .map { (.partlyShared, $0.row.record) }
+    }
+
+    /// Whether the caller could read a new, ordinary record of a Patient that is a copy. The answer
+    /// depends on no record, so it reveals none.
+    private func readsWholeRecord(of patient: FoundRecord) throws -> Bool {
+        if try doing(.read).judge(patient, .read).decision.step == .emergency { return true }
+        guard let subject = patient.data.subject else { return false }
+        var person = self
+        person.steps.removeAll { $0 == .scope }
+        var probe = AccessedData(
+            record: subject, type: "Condition", subject: subject,
+            dataMs: Int64(clamping: access.clock()))
+        probe.contexts = []
+        return try access.shares.bases(about: subject).contains { id, share in
+            guard let terms = try records.vault.keystore.shareTerms(share.terms),
+                terms.records.isEmpty, terms.contexts.isEmpty
+            else { return false }
+            probe.share = id
+            return try person.decide(probe, .read).isPermitted
+        }
+    }
+
+    /// Why records are missing from an answer about some people, as the issues of its
+    /// OperationOutcome.
+    package func omissions(_ missing: [MissingMember]) -> [Issue] {
+        let withheld = withheldCopies.map {
+            Issue(
+                .transient, severity: .warning,
+                "some shared copies of other members' records are omitted: \($0.message)")
+        }
+        var seen: Set<String> = []
+        return [withheld].compactMap(\.self)
+            + missing.map(\.issue).filter { seen.insert($0.diagnostics).inserted }
+    }
+
+    /// `SearchPage.withheld`, whose issues are `omissions`.
+    func withheld(from plan: SearchPlan) async throws -> NodeError? {
+        let asksForRecords = plan.queries.contains { $0.type != "Patient" }
+        let missing = asksForRecords ? try await missingMembers(of: plan.people) : []
+        guard withheldCopies != nil || !missing.isEmpty else { return nil }
+        let names = Set(missing.map(\.name)).sorted().joined(separator: ", ")
+        return NodeError(
+            .unavailable, withheldCopies?.message ?? "records at \(names) are missing",
+            hint: withheldCopies?.hint, issues: omissions(missing))
+    }
+}
