@@ -1,4 +1,5 @@
 package import FeatureKit
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 

@@ -3,6 +3,7 @@ package import ConsoleKit
 import FeatureKit
 package import HTTPKit
 package import Identity
+import NodeSupport
 import SignIn
 
 extension BreakGlassFeature: PageContributor {

@@ -1,5 +1,6 @@
 import CairnClient
 import ConsoleKit
+import Contracts
 import FHIR
 import FeatureKit
 import HTTPKit
