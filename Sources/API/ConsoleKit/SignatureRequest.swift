@@ -73,6 +73,7 @@ package struct SignatureRequest: Sendable {
             [
                 ("id", "signature"), ("data-commands", encoded.joined(separator: " ")),
                 ("data-follow-up", followUp?.path ?? ""), ("data-next", next),
+                ("class", "buttons"),
             ]
         ) { html in
             for (name, value) in followUp?.fields ?? [] {

@@ -104,7 +104,10 @@ import Testing
         try await desk.sign("was justified.")
         try await desk.see("Confirmed by <b>the ward</b>")
         let listed = try await hospital.run(["emergency", "list"])
-        #expect(listed.stdout.contains("\"justified\""), "\(listed)")
+        #expect(listed.stdout.contains("review: justified"), "\(listed)")
+        try await desk.open("/access-report")
+        try await desk.see("needs a closer look")
+        try await desk.look("insider-report")
         try await browser.quit()
     }
 

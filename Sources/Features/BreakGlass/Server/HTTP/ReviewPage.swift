@@ -147,7 +147,7 @@ extension Handlers {
         }
         let patients = isTracer ? try await tracedPatients(try patients(in: reads), call) : []
         return { [facts] html in
-            html.element("dl", [("class", "facts part"), ("id", "emergency")]) { html in
+            html.element("dl", [("class", "facts"), ("id", "emergency")]) { html in
                 for (name, path) in patients {
                     html.element("dt", "Patient")
                     html.element("dd") { $0.element("a", [("href", path)], name) }
