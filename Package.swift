@@ -131,7 +131,7 @@ let features = [
     Feature("Erasure", [.tests]),
     Feature("FHIROperations", uses: ["FHIRPath"]),
     Feature("NetworkStatus", [.tests]),
-    Feature("Governance"),
+    Feature("Governance", [.assets]),
     Feature("Reindexing"),
     Feature("Releases", [.contract, .assets, .tests]),
     Feature("Replicas", uses: ["Erasure"]),

@@ -213,6 +213,13 @@ struct Question: Sendable {
         "addCheckpoint", "snapshot", "audit", "network", "events", "invite", "joinRequests",
         "ordering", "checkEtcd", "erasures",
         "erasure", "erasureCertificate", "erasureAbsence", "emergencies",
+        // People, their keys, and votes.
+        "peopleList", "personPage", "enrolPerson", "enrolPersonSubmit", "namePerson",
+        "namePersonSubmit", "grantRole", "changePerson", "introduceOneself", "requestKey",
+        "invitationPage", "answerInvitation", "voteList", "vote", "propose", "proposeSubmit",
+        // Reviews of accesses, which no nurse reaches.
+        "emergencyList", "emergencyReview", "emergencyReviewSubmit", "keepReviewNote",
+        "insiderPage",
         // For officers, from whom nothing is hidden; in emergencies; once others have agreed.
         "accessReport", "labels", "relabel", "duties", "prepareDuty", "breakGlass",
         "leaveToConfirm",

@@ -3,20 +3,32 @@
 import { ask } from "./ask.js";
 import { draw, forget, kept } from "./browserkey.js";
 import { passkeys } from "./passkey.js";
-import { attempt, field, own, stamp } from "./stamp.js";
+import { attempt, field, own, post, stamp } from "./stamp.js";
 import { compressed, concat, unhex } from "./wire.js";
 
 const base64url = (bytes) => btoa(String.fromCharCode(...bytes))
   .replaceAll("+", "-").replaceAll("/", "_").replace(/=+$/, "");
 
-/** What an administrator runs to register a new key. */
-function line(place, key) {
-  const code = document.createElement("code");
-  code.textContent = `cairn person add-key ${own.person} ${key}`;
+/** The secret of the invitation link that opened this page, if one did. */
+const invitation = new URLSearchParams(location.hash.slice(1)).get("invitation");
+
+/** Sends a new key to the administrators, and says what happens next. */
+async function request(place, key, party = {}) {
+  const answer = await post(
+    invitation === null ? "/key-requests" : location.pathname, "application/x-www-form-urlencoded",
+    new URLSearchParams({ key, ...party, invitation: invitation ?? "" }).toString());
   const words = new DocumentFragment();
-  words.append(`The key is stored ${place}. Have an administrator register it: `, code,
-    ". If you have other keys, it becomes valid after a delay, or at once if you run the command "
-    + "with one of them and an administrator approves.");
+  words.append(`The key is stored ${place}, and your administrator has been asked to register it. `
+    + `Tell them this code: ${(await answer.json()).code}.`);
+  if (invitation !== null) {
+    document.getElementById("make").remove();
+    return words;
+  }
+  const code = document.createElement("code");
+  code.textContent = `cairn person add-key ${own.person} ${key}`
+    + Object.entries(party).map(([name, value]) => ` --${name} ${value}`).join("");
+  words.append(" If you have other keys, it becomes valid after a delay. To skip the delay, run ",
+    code, " with your wallet and have an administrator approve.");
   return words;
 }
 
@@ -43,11 +55,11 @@ async function make() {
   }).catch(explain);
   // The last of the key's DER form: 4, then x and y of the point (RFC 5480).
   const point = new Uint8Array(response.getPublicKey()).slice(-65);
-  return line("on this device", `webauthn:${base64url(compressed(point))}`
-    + ` --relying-party ${location.hostname} --origin ${location.origin}`);
+  return request("on this device", `webauthn:${base64url(compressed(point))}`,
+    { "relying-party": location.hostname, origin: location.origin });
 }
 
-const keep = async () => line("in this browser", `p256:${base64url(await draw())}`);
+const keep = async () => request("in this browser", `p256:${base64url(await draw())}`);
 
 async function revoke(key) {
   await stamp("people", 3, field(3, concat(field(1, unhex(own.person)), field(2, unhex(key)))));
