@@ -26,7 +26,7 @@ enum Exceptions {
         "AccessAudit": 1, "AccessPolicy": 1, "Backup": 1, "CLIKit": 11, "CairnClient": 6,
         "ChainStore": 13, "ConsoleAssets": 1, "ConsoleKit": 2, "Contracts": 5, "HTTPKit": 17,
         "Identity": 4, "KeyValue": 1, "LedgerCore": 8, "LedgerRuntime": 1, "NodeSupport": 5,
-        "RecordStore": 9, "SearchIndex": 11, "SignIn": 1, "Vault": 9,
+        "RecordStore": 9, "SearchIndex": 11, "SignIn": 1, "Vault": 8,
     ]
 
     /// Files above `RepositoryTests.fileBytesMax`: test vectors and fixtures only.

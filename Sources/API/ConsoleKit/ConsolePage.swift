@@ -120,7 +120,7 @@ package struct ConsolePage {
 
     private func header(_ html: inout HTML) {
         html.element("header", [("class", "bar")]) { html in
-            html.element("a", [("class", "brand"), ("href", "/")]) { html in
+            html.element("a", [("class", "brand"), ("href", "/"), ("aria-label", "Cairn")]) { html in
                 html.raw("<img src=\"/assets/cairn.svg\" alt=\"\" width=\"22\" height=\"22\">")
                 html.element("span", "Cairn")
             }
@@ -148,7 +148,7 @@ package struct ConsolePage {
     private func navigation(_ html: inout HTML, _ caller: Caller) {
         if let who {
             let title = "\(who.roles) at \(who.member)"
-            html.element("span", [("class", "me wide"), ("title", title)]) { html in
+            html.element("span", [("class", "me"), ("title", title)]) { html in
                 html.element("span", who.person)
                 html.element("span", [("class", "quiet")], who.member)
             }
@@ -156,9 +156,11 @@ package struct ConsolePage {
         if !caller.roles.isEmpty {
             html.element("a", [("class", "inbox"), ("href", "/inbox")], "Inbox")
         }
+        // Others need no block numbers, only the mark and a word when the connection is lost.
+        let style = caller.holds(.administrator) || caller.holds(.auditor) ? "head" : "head brief"
         html.element(
             "a",
-            [("class", "head"), ("href", "/network"), ("title", "Latest block, updated live")]
+            [("class", style), ("href", "/network"), ("title", "Latest block, updated live")]
         ) { html in
             html.raw("<span class=\"mark half\" data-live=\"mark\" aria-hidden=\"true\"></span>")
             html.raw("<span class=\"wide\">Block </span><span data-live=\"height\">…</span>")

@@ -70,12 +70,18 @@ extension Handlers {
         }
     }
 
-    /// What all features show from the caller's records in a slot.
+    /// What all features show from the caller's records in a slot. A record that cannot be read
+    /// costs only its feature's part.
     package func content(_ slot: ContentSlot, _ call: Call) async throws -> [PageSection] {
         var sections: [PageSection] = []
         for feature in node.features.all((any PageContributor.Type).self) {
-            if let section = try await feature.content(slot, call, self) {
-                sections.append(section)
+            do {
+                if let section = try await feature.content(slot, call, self) {
+                    sections.append(section)
+                }
+            } catch let error as NodeError where [.damaged, .unavailable].contains(error.code) {
+                let words = "Part of this page is missing: \(error.message)."
+                sections.append { $0.element("p", [("class", "alert"), ("role", "alert")], words) }
             }
         }
         return sections

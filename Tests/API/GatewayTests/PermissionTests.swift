@@ -29,6 +29,7 @@ import Testing
         ("POST /oauth/introspect", "*"),
         ("POST /oauth/revoke", "*"),
         ("GET /", "+"),
+        ("GET /home", "h"),
         ("GET /assets/{name}", "*"),
         ("POST /console/session", "*"),
         ("DELETE /console/session", "+"),

@@ -85,7 +85,7 @@ struct Question: Sendable {
         "/api/v1/erasures/scope?record=\(sugar)", "/api/v1/erasures/scope?subject=parent",
         "/api/v1/storage/places?record=\(sugar)", "/api/v1/storage/places?subject=parent",
         "/api/v1/consents?subject=parent",
-        "/patients", "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02",
+        "/home", "/patients", "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02",
         "/patients/parent", "/patients/parent/timeline", "/patients/parent/consents",
         "/patients/parent/records/\(sugar)", "/patients/parent/records/\(sugar)/proof",
         "/patients/parent/records/DocumentReference/parent-letter/files/0",

@@ -41,7 +41,7 @@ function checkpoint(data) {
     + (isFinal ? `It is final: ${count.replace("signed", data.members.length === 1 ? "member" : "members")} signed it.`
       : `It is not final yet: ${count}.`));
   for (const member of data.members) {
-    const row = document.querySelector(`[data-member="${CSS.escape(member.id)}"]`);
+    const row = document.querySelector(`tr[data-member="${CSS.escape(member.id)}"]`);
     if (!row) continue;
     row.querySelector("[data-live=mark]").className = `mark ${member.atMs ? "full" : "hollow"}`;
     row.querySelector("[data-live=signed]").textContent =
@@ -177,7 +177,10 @@ document.addEventListener("keydown", (event) => {
   }
 });
 
-for (const one of document.querySelectorAll("time")) one.textContent = moment(Number(one.dataset.ms));
+for (const one of document.querySelectorAll("time")) {
+  const at = new Date(Number(one.dataset.ms));
+  one.textContent = `${at.toLocaleDateString("en-GB", { dateStyle: "long" })}, ${at.toLocaleTimeString("en-GB", { timeStyle: "short" })}`;
+}
 const known = document.querySelector("#blocks tbody")?.dataset.blocks;
 if (known) for (const one of JSON.parse(known)) block(one);
 if (document.body.dataset.page !== "login") {

@@ -38,11 +38,11 @@ extension Handlers {
             }
         }
         let findings = [("justified", "Justified"), ("not-justified", "Not justified")]
+        let finding = Field("finding", "Finding", .radio(findings), isRequired: true)
         let form = Form(
             "Review a break-glass access", action: call.path,
-            fields: [
-                Field("finding", "Finding", .radio(findings), isRequired: true), Self.noteField,
-            ], button: "Continue", cancel: "/emergencies", introduction: facts)
+            fields: isOfOwnPatient(entry) ? [finding, Self.noteField] : [finding],
+            button: "Continue", cancel: "/emergencies", introduction: facts)
         return try await answer(call, form: form) { values in
             var command = WireEmergencyCommand()
             command.review.emergency = id.bytes.field
@@ -68,6 +68,9 @@ extension Handlers {
             throw NodeError(
                 .conflict, "you have not reviewed this access", hint: "sign your review first")
         }
+        guard isOfOwnPatient(entry) else {
+            throw NodeError(.conflict, "a review about another member's patient takes no note")
+        }
         var field = Self.noteField
         field.isRequired = true
         let form = Form("Note on a review", action: call.path, fields: [field])
@@ -80,6 +83,11 @@ extension Handlers {
             try reviewNotes.keep(text, on: id, about: try patients(in: reads).map(\.record))
             return .saved(next: "/emergencies/\(id)")
         }
+    }
+
+    /// Another member's erasure of its patient would not reach a note that is kept here.
+    private func isOfOwnPatient(_ entry: WireEmergencyState) -> Bool {
+        Identifier(entry.event.custodian) == node.identity.member
     }
 
     private func emergency(_ call: Call) throws -> (Digest, WireEmergencyState) {
@@ -127,6 +135,10 @@ extension Handlers {
         ]
         if let member = try Identifier(entry.event.custodian).flatMap(node.engine.state.member) {
             facts.append(("Records of", member.description_p.name))
+            if isTracer, !reads.subjects.isEmpty, try patients(in: reads).isEmpty {
+                let gone = "The copies have been destroyed. Ask \(member.description_p.name)."
+                facts.append(("Patient", isOfOwnPatient(entry) ? "Deleted or erased" : gone))
+            }
         }
         let touched = [
             ("Opened", reads.opened), ("Exported", reads.exported),
