@@ -96,13 +96,17 @@ struct EtcdLog: Sendable {
     }
 
     /// Appends a batch and takes its submissions off the queue, unless the head has moved.
-    func append(_ logged: LoggedBatch, dequeuing keys: [String]) async throws {
+    ///
+    /// - Returns: whether it was appended.
+    @discardableResult
+    func append(_ logged: LoggedBatch, dequeuing keys: [String]) async throws -> Bool {
         try await client.transact(
             if: [.value(head, logged.previous.value)],
             then: [
                 .put(key(ofBatch: logged.position.height), logged.value),
                 .put(head, logged.position.value),
-            ] + keys.map { .delete(EtcdRange($0)) })
+            ] + keys.map { .delete(EtcdRange($0)) }
+        ).succeeded
     }
 
     /// The first few batches that are kept in a range of heights.

@@ -41,7 +41,8 @@ extension EtcdOrdering {
             guard let logged else { return }
             shared.mirror?.append(logged, nowMs: nowMs)
             shared.status.height = max(shared.status.height ?? 0, logged.position.height)
-            shared.status.isCutter = shared.proposed == logged.position.batch
+            shared.status.isCutter = shared.proposed.contains(logged.position)
+            shared.proposed.removeAll { $0.height <= logged.position.height }
             shared.isYielding = !shared.status.isCutter
         }
     }
@@ -95,7 +96,7 @@ extension EtcdOrdering {
             // Block times never decrease, so of two clocks that disagree the earlier one is safe.
             let timeMs = isSkewed ? min(nowMs, log.client.timeMs ?? nowMs) : nowMs
             let (batch, keys) = mirror.cut(nowMs: nowMs, timeMs: timeMs)
-            shared.withLock { $0.proposed = batch.position.batch }
+            shared.withLock { $0.proposed.append(batch.position) }
             try await log.append(batch, dequeuing: keys)
             // The watch brings this batch, or the one that came first.
             await shared.wait(atMost: .seconds(1)) { $0.mirror?.position == mirror.position }

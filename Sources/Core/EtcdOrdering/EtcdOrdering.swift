@@ -21,8 +21,8 @@ package final class EtcdOrdering: Sendable {
         /// How many connections there have been, and when the last one was seen to work.
         var connections = 0
         var workedAt = ContinuousClock.now
-        /// The digest of the batch that this node last tried to append.
-        var proposed: Digest?
+        /// The batches that this node has tried to append after the newest that it has seen.
+        var proposed: [LogPosition] = []
         /// Whether the last batch that was seen here was another node's.
         var isYielding = false
         /// A revision that the watch must come to.
@@ -68,7 +68,7 @@ package final class EtcdOrdering: Sendable {
         return status
     }
 
-    /// Puts a submission into etcd's queue.
+    /// Appends a submission as a batch of its own if nothing else waits, or else queues it.
     package func forward(_ bytes: [UInt8]) async -> FollowedOrdering.Forwarded {
         guard bytes.count <= WireLimit.transactionBytes + (64 << 10) else {
             return .refused(reason: "the submission is too large for etcd")
@@ -79,6 +79,9 @@ package final class EtcdOrdering: Sendable {
         }
         guard let connection else { return .uncertain }
         do {
+            if let batch = batchAtOnce(bytes), try await log.append(batch, dequeuing: []) {
+                return .taken
+            }
             let revision = try await log.enqueue(bytes)
             shared.withLock { $0.expectedRevision = max($0.expectedRevision, revision) }
             return .taken
@@ -87,6 +90,22 @@ package final class EtcdOrdering: Sendable {
                 shared.change { if $0.connections == connection { $0.failure = failure } }
             }
             return .uncertain
+        }
+    }
+
+    /// The batch that spares a submission the queue, and etcd half its work; `nil` if the submission
+    /// might overtake another, or this node is behind or has a doubtful clock.
+    private func batchAtOnce(_ bytes: [UInt8]) -> LoggedBatch? {
+        guard !status.isClockSkewed else { return nil }
+        let (height, nowMs) = (ledger.height, clock())
+        return shared.withLock { shared in
+            guard shared.isRecent, shared.proposed.isEmpty, let mirror = shared.mirror,
+                mirror.isQueueEmpty, mirror.revision >= shared.expectedRevision,
+                height >= mirror.position.height
+            else { return nil }
+            let batch = mirror.batch([bytes], nowMs: nowMs, timeMs: nowMs)
+            shared.proposed.append(batch.position)
+            return batch
         }
     }
 
@@ -172,6 +191,7 @@ package final class EtcdOrdering: Sendable {
             shared.connections += 1
             shared.workedAt = .now
             (shared.mirror, shared.failure, shared.expectedRevision) = (mirror, nil, 0)
+            shared.proposed.removeAll { $0.height <= head.height }
             shared.status.isConnected = true
             shared.status.isRecovering = false
             shared.status.problem = nil

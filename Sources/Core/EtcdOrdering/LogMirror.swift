@@ -53,10 +53,15 @@ struct LogMirror: Sendable {
             bytes += entry.value.count + entry.key.utf8.count
             return bytes <= EtcdLog.batchBytesMax
         }
-        let entries = taken.map(\.value)
+        return (batch(taken.map(\.value), nowMs: nowMs, timeMs: timeMs), taken.map(\.key))
+    }
+
+    var isQueueEmpty: Bool { queue.isEmpty }
+
+    /// The next batch, if it holds these submissions.
+    func batch(_ entries: [[UInt8]], nowMs: UInt64, timeMs: UInt64) -> LoggedBatch {
         let seal = Batch.Seal(rawValue: seals.mark(for: entries, nowMs: nowMs).rawValue) ?? .none
-        let batch = Batch(timeMs: timeMs, seal: seal, submissions: entries)
-        return (LoggedBatch(batch, after: position), taken.map(\.key))
+        return LoggedBatch(Batch(timeMs: timeMs, seal: seal, submissions: entries), after: position)
     }
 }
 
