@@ -93,8 +93,8 @@ package final class EtcdOrdering: Sendable {
         }
     }
 
-    /// The batch that spares a submission the queue, and etcd half its work; `nil` if the submission
-    /// might overtake another, or this node is behind or has a doubtful clock.
+    /// The batch that spares a submission the queue, and etcd half its work; `nil` if the
+    /// submission might overtake another, or this node is behind or has a doubtful clock.
     private func batchAtOnce(_ bytes: [UInt8]) -> LoggedBatch? {
         guard !status.isClockSkewed else { return nil }
         let (height, nowMs) = (ledger.height, clock())

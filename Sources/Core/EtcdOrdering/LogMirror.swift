@@ -16,6 +16,10 @@ struct LogMirror: Sendable {
     /// Since when there is work, and no batch has come.
     private var waitingSince = ContinuousClock.now
 
+    /// A few transactions. Every member computes each state root before it cosigns, so more of them
+    /// share one.
+    private static let sealAtOnceBytesMax = 4 << 10
+
     init(position: LogPosition, revision: Int64, isSealed: Bool, nowMs: UInt64) {
         self.position = position
         self.revision = revision
@@ -60,7 +64,8 @@ struct LogMirror: Sendable {
 
     /// The next batch, if it holds these submissions.
     func batch(_ entries: [[UInt8]], nowMs: UInt64, timeMs: UInt64) -> LoggedBatch {
-        let seal = Batch.Seal(rawValue: seals.mark(for: entries, nowMs: nowMs).rawValue) ?? .none
+        let mark = seals.mark(for: entries, nowMs: nowMs, atOnceBytesMax: Self.sealAtOnceBytesMax)
+        let seal = Batch.Seal(rawValue: mark.rawValue) ?? .none
         return LoggedBatch(Batch(timeMs: timeMs, seal: seal, submissions: entries), after: position)
     }
 }

@@ -24,9 +24,15 @@ package struct SealSchedule: Sendable {
     }
 
     /// What the next batch asks for, if it holds these entries.
-    package func mark(for entries: [[UInt8]], nowMs: UInt64) -> SealMark {
-        let isLight = entries.reduce(unsealedBytes) { $0 + $1.count } <= SealRule.smallBytesMax
-        let isSmall = !hasBegun && entries.count <= SealRule.smallBatchEntriesMax && isLight
+    ///
+    /// - Parameter atOnceBytesMax: with more unsealed than this, a seal waits until it is due.
+    package func mark(
+        for entries: [[UInt8]], nowMs: UInt64, atOnceBytesMax: Int = SealRule.smallBytesMax
+    ) -> SealMark {
+        let bytes = entries.reduce(unsealedBytes) { $0 + $1.count }
+        let isLight = bytes <= SealRule.smallBytesMax
+        let isSmall =
+            !hasBegun && entries.count <= SealRule.smallBatchEntriesMax && bytes <= atOnceBytesMax
         let isDue = elapsed(since: lastSealedMs, nowMs) >= SealRule.intervalMs
         guard entries.isEmpty || isSmall || isDue else { return .none }
         return isLight ? .now : .begin
