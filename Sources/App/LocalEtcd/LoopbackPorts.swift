@@ -1,20 +1,33 @@
 import Glibc
+import Synchronization
 
 /// Finds TCP ports on 127.0.0.1 for servers whose address must be known before they start.
 package enum LoopbackPorts {
     /// Below Linux's ephemeral range, so that no outgoing connection takes a stopped server's port.
-    private static let range = 10_000..<20_000
+    package static let usual = 10_000..<20_000
 
-    /// Distinct ports that are free now.
-    package static func free(_ count: Int) throws -> [Int] {
-        var ports: [Int] = []
-        for port in range.shuffled() where isFree(port) {
-            ports.append(port)
-            if ports.count == count { return ports }
+    /// A port stays its server's while that is starting or stopped.
+    private static let given = Mutex<Set<Int>>([])
+
+    /// The first of some consecutive ports that are free now, and that this process has not been
+    /// given before.
+    package static func reserve(_ count: Int = 1, in range: Range<Int> = usual) throws -> Int {
+        try given.withLock { given in
+            for first in range.dropLast(count - 1).shuffled() {
+                let ports = first..<first + count
+                guard given.isDisjoint(with: ports), ports.allSatisfy(isFree) else { continue }
+                given.formUnion(ports)
+                return first
+            }
+            throw LocalProcessError(
+                "too few ports from \(range.lowerBound) to \(range.upperBound) are free",
+                hint: "stop some of the servers on this machine")
         }
-        throw LocalProcessError(
-            "fewer than \(count) ports from \(range.lowerBound) to \(range.upperBound) are free",
-            hint: "stop some of the servers on this machine")
+    }
+
+    /// Distinct ports, as `reserve` gives them.
+    package static func free(_ count: Int) throws -> [Int] {
+        try (0..<count).map { _ in try reserve() }
     }
 
     static func isFree(_ port: Int) -> Bool {

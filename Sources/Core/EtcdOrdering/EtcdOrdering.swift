@@ -2,7 +2,7 @@ package import Etcd
 import LedgerCore
 package import Ordering
 
-/// Ordering by etcd, on one node: queues the node's submissions there, delivers the batches that
+/// Ordering by etcd, on one node: sends the node's submissions there, delivers the batches that
 /// etcd has decided, and cuts batches when it is this node's turn.
 ///
 /// Each connection begins by comparing etcd's log with the node's own chain. A log that is shorter

@@ -1,4 +1,5 @@
 import Foundation
+import LocalEtcd
 
 #if canImport(Glibc)
     import Glibc
@@ -206,24 +207,9 @@ final class Network {
         }
     }
 
-    /// A port that nobody listens on.
-    static func freePort() throws -> Int {
-        // Below those that the system gives to connections: it must still be free when it is used.
-        for _ in 0..<100 {
-            let port = Int.random(in: 20_000..<32_000)
-            let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-            defer { close(socket) }
-            var address = sockaddr_in()
-            address.sin_family = sa_family_t(AF_INET)
-            address.sin_addr.s_addr = in_addr_t(0x7f00_0001).bigEndian
-            address.sin_port = in_port_t(port).bigEndian
-            let isFree = withUnsafePointer(to: address) {
-                $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                    bind(socket, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
-                }
-            }
-            if isFree { return port }
-        }
-        throw Problem(description: "no free port")
+    /// The first of some ports that nobody listens on, and that no other test has. They are apart
+    /// from those that a demo or a benchmark chooses in its own process.
+    static func freePort(count: Int = 1) throws -> Int {
+        try LoopbackPorts.reserve(count, in: 20_000..<32_000)
     }
 }
