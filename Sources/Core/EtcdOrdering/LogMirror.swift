@@ -16,6 +16,10 @@ struct LogMirror: Sendable {
     /// Since when there is work, and no batch has come.
     private var waitingSince = ContinuousClock.now
 
+    /// A few transactions. Every member computes each state root before it cosigns, so more of them
+    /// share one.
+    private static let sealAtOnceBytesMax = 4 << 10
+
     init(position: LogPosition, revision: Int64, isSealed: Bool, nowMs: UInt64) {
         self.position = position
         self.revision = revision
@@ -53,10 +57,16 @@ struct LogMirror: Sendable {
             bytes += entry.value.count + entry.key.utf8.count
             return bytes <= EtcdLog.batchBytesMax
         }
-        let entries = taken.map(\.value)
-        let seal = Batch.Seal(rawValue: seals.mark(for: entries, nowMs: nowMs).rawValue) ?? .none
-        let batch = Batch(timeMs: timeMs, seal: seal, submissions: entries)
-        return (LoggedBatch(batch, after: position), taken.map(\.key))
+        return (batch(taken.map(\.value), nowMs: nowMs, timeMs: timeMs), taken.map(\.key))
+    }
+
+    var isQueueEmpty: Bool { queue.isEmpty }
+
+    /// The next batch, if it holds these submissions.
+    func batch(_ entries: [[UInt8]], nowMs: UInt64, timeMs: UInt64) -> LoggedBatch {
+        let mark = seals.mark(for: entries, nowMs: nowMs, atOnceBytesMax: Self.sealAtOnceBytesMax)
+        let seal = Batch.Seal(rawValue: mark.rawValue) ?? .none
+        return LoggedBatch(Batch(timeMs: timeMs, seal: seal, submissions: entries), after: position)
     }
 }
 
