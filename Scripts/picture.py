@@ -56,7 +56,7 @@ def main():
             for theme in ["light", "dark"]:
                 browser = Browser(driver_port, WIDTH, HEIGHT, theme == "dark")
                 browser.open(link(folder, port))
-                browser.wait("location.pathname === '/patients'")
+                browser.wait("location.pathname === '/home'")
                 browser.open(f"http://localhost:{port + 1}/patients?q={PATIENT}")
                 browser.wait("document.querySelector('main a[href*=\"/patients/\"]')")
                 browser.run("document.querySelector('main a[href*=\"/patients/\"]').click()")

@@ -120,7 +120,8 @@ package struct ConsolePage {
 
     private func header(_ html: inout HTML) {
         html.element("header", [("class", "bar")]) { html in
-            html.element("a", [("class", "brand"), ("href", "/"), ("aria-label", "Cairn")]) { html in
+            html.element("a", [("class", "brand"), ("href", "/"), ("aria-label", "Cairn")]) {
+                html in
                 html.raw("<img src=\"/assets/cairn.svg\" alt=\"\" width=\"22\" height=\"22\">")
                 html.element("span", "Cairn")
             }

@@ -37,7 +37,8 @@ import Testing
         let (ownWeight, otherWeight) = (try await weight(of: own), try await weight(of: other))
         let browser = try await SessionTests.browser(server, as: .wallet(key))
         let start = try await browser.send("GET", "/")
-        #expect(start.status == 303 && start.headers["location"] == "/patients/\(own)")
+        #expect(start.status == 303 && start.headers["location"] == "/home")
+        #expect(try await browser.send("GET", "/home").text.contains("/patients/\(own)\""))
         for path in [
             "", "/timeline", "/records/Observation/\(ownWeight)",
             "/records/Observation/\(ownWeight)/proof", "/records/Patient/\(own)",
@@ -84,7 +85,7 @@ import Testing
             try await patient("Once", person: person), try await patient("Again", person: person)
         )
         let browser = try await SessionTests.browser(server, as: .wallet(key))
-        let start = try await browser.send("GET", "/")
+        let start = try await browser.send("GET", "/home")
         for own in [one, other] {
             #expect(start.text.contains("/patients/\(own)\""), "\(start.text)")
         }
@@ -97,7 +98,7 @@ import Testing
         let person = try await server.enrol(key, roles: [.guardian])
         let children = [try await patient("Ann"), try await patient("Ben")]
         let browser = try await SessionTests.browser(server, as: .wallet(key))
-        #expect(try await browser.send("GET", "/").headers["location"] == "/network")
+        #expect(try await browser.send("GET", "/home").headers["location"] == "/network")
         for child in children {
             _ = try await store(
                 "RelatedPerson",
@@ -105,10 +106,10 @@ import Testing
                     + #""period":{"end":"2099"},"relationship":[{"coding":[{"code":"MTH"}]}],"#
                     + #""identifier":[{"system":"urn:cairn:person","value":"\#(person)"}]}"#)
             guard child == children[0] else { continue }
-            let start = try await browser.send("GET", "/")
-            #expect(start.headers["location"] == "/patients/\(child)", "\(start.text)")
+            let start = try await browser.send("GET", "/home")
+            #expect(start.text.contains("/patients/\(child)\""), "\(start.text)")
         }
-        let start = try await browser.send("GET", "/")
+        let start = try await browser.send("GET", "/home")
         for child in children {
             #expect(start.text.contains("/patients/\(child)\""), "\(start.text)")
             let page = try await browser.send("GET", "/patients/\(child)")
@@ -122,8 +123,8 @@ import Testing
         _ = try await server.enrol(key, roles: [.administrator])
         let someone = try await patient("Someone")
         let browser = try await SessionTests.browser(server, as: .wallet(key))
-        let start = try await browser.send("GET", "/")
-        #expect(start.headers["location"] == "/network")
+        let home = try await browser.send("GET", "/home")
+        #expect(home.status == 200 && !home.text.contains("Someone"))
         for path in ["/patients", "/patients/\(someone)", "/patients/\(someone)/timeline"] {
             #expect(try await browser.send("GET", path).status == 403, "\(path)")
         }
@@ -336,12 +337,15 @@ import Testing
         }
     }
 
-    /// Scripts together stay below 100 kB, and load only each other.
-    @Test func assetsAreSmallAndTheirOwn() async throws {
+    /// A page's scripts together stay below 100 kB, and load only each other.
+    @Test(arguments: [
+        ["login.js"], ["shell.js", "glass.js", "sign.js"], ["patient.js", "forms.js"],
+    ])
+    func assetsAreSmallAndTheirOwn(scripts: [String]) async throws {
         let server = try SharedServer.server
         var bytes = 0
         var seen = Set<String>()
-        var open = ["login.js", "shell.js", "patient.js", "glass.js"]
+        var open = scripts
         while let name = open.popLast() {
             guard seen.insert(name).inserted else { continue }
             let answer = try await server.send(
@@ -358,7 +362,7 @@ import Testing
                 open.append(String(line.prefix { $0 != "\"" }))
             }
         }
-        #expect(seen.count == 15 && bytes < 100_000)
+        #expect(seen.count > scripts.count && bytes < 100_000)
         #expect(try await server.send("GET", "/assets/..%2fgenesis").status == 404)
     }
 

@@ -370,6 +370,6 @@ import Testing
             #expect(program.status == 401)
         }
         let start = try await browser.send("GET", "/", html)
-        #expect(start.status == 303 && start.headers["location"] == "/patients")
+        #expect(start.status == 303 && start.headers["location"] == "/home")
     }
 }

@@ -76,7 +76,7 @@ struct ConsoleBench: Sendable {
     func browser(width: Int, isDark: Bool = false) async throws -> Browser {
         let browser = try await Browser.start(width: width, isDark: isDark)
         try await browser.open(try await link())
-        try await browser.wait("location.pathname === '/patients'")
+        try await browser.wait("location.pathname === '/home'")
         return browser
     }
 

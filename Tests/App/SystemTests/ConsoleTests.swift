@@ -186,7 +186,7 @@ struct ConsoleTests {
         let link = try await server.run(["link"]).stdout
         let browser = try await Browser.start(width: 1_280)
         try await browser.open(link.trimmingCharacters(in: .whitespacesAndNewlines))
-        try await browser.wait("location.pathname === '/patients'")
+        try await browser.wait("location.pathname === '/home'")
         let head = "document.querySelector('.head').innerText"
         try await browser.wait("/1 of 1 signed/.test(\(head))")
         #expect(try await server.stop().exit == 0)
@@ -265,7 +265,7 @@ struct ConsoleTests {
         try await browser.open(console.url + "/network")
         let link = try await console.link()
         try await browser.open(link.replacingOccurrences(of: "/#", with: "/network#"))
-        try await browser.wait("location.pathname === '/patients' && location.hash === ''")
+        try await browser.wait("location.pathname === '/home' && location.hash === ''")
         try await browser.open(link.replacingOccurrences(of: "/#", with: "/network#"))
         try await browser.wait(
             "/already used/.test(document.querySelector('[role=alert]')?.innerText)")
@@ -371,7 +371,7 @@ struct ConsoleTests {
         let link = try await console.link()
         let first = try await Browser.start(width: 800)
         try await first.open(link)
-        try await first.wait("location.pathname === '/patients'")
+        try await first.wait("location.pathname === '/home'")
         #expect(try await first.text("document.cookie") == "")
         let second = try await Browser.start(width: 800)
         try await second.open(link)

@@ -143,13 +143,13 @@ struct PersonKeyTests {
             "/20[0-9]{2}/.test(document.querySelector('#notices time').textContent)")
     }
 
-    /// Opens the patient's own page by a link.
+    /// Opens the patient's home page by a link.
     private static func logIn(
         _ wallet: String, _ browser: Browser, _ server: RunningServer
     ) async throws {
         let link = try await server.run(["link", "--wallet", wallet])
         try await browser.open(named(link.stdout))
-        try await browser.wait("location.pathname === '/patients/41'")
+        try await browser.wait("location.pathname === '/home'")
     }
 
     /// What comes of an attempt to read the key that the browser keeps.
