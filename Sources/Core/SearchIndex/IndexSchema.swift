@@ -29,7 +29,7 @@ enum IndexSchema {
     }
 
     /// Which program's rows an index has. It goes up with what is read out of records.
-    static let reading: Int64 = 4
+    static let reading: Int64 = 5
 
     /// Strings were folded otherwise before. However many there are, this takes no more memory than
     /// SQLite's caches: the rest goes to the disk.
