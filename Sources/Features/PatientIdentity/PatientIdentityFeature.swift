@@ -1,0 +1,31 @@
+package import FHIR
+package import FeatureKit
+import MemberCalls
+import NodeSupport
+package import RecordStore
+package import SearchIndex
+
+/// Finds the Patients that are one person, at this member and across the network, and links them.
+package enum PatientIdentityFeature: NodeFeature {
+    package static func open(_ context: NodeContext) {
+        let locator = PatientLocator(context.access, context.services[MemberCalls.self])
+        let links = PatientLinks(context.access, locator)
+        context.services.add(links)
+        context.services.add(locator)
+        context.services.add(ReviewQueue(links))
+        context.services.add(MatchResponder(links: links))
+    }
+}
+
+extension PatientIdentityFeature: IndexContributor {
+    package static func indexEntries(of resource: JSONView?, _ row: VersionRow, isCopy: Bool)
+        -> [SearchEntry]
+    {
+        resource.map { IdentityIndex.entries(of: $0, row, isCopy: isCopy) } ?? []
+    }
+}
+
+extension CairnNode {
+    var reviewQueue: ReviewQueue { services[ReviewQueue.self] }
+    var locator: PatientLocator { services[PatientLocator.self] }
+}

@@ -1,0 +1,161 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+import FHIR
+import FHIRAPI
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// What staff can decide about two Patients.
+enum LinkAction: String, CaseIterable, Sendable {
+    /// They are one person.
+    case link
+    /// They are one person, and the second replaces the first.
+    case merge
+    /// They are two people. It also reverses a merge.
+    case unlink
+}
+
+/// Writes a decision as the caller. Every step can be repeated after a failure.
+struct LinkEditor {
+    let reader: RecordReader
+
+    private var records: Records { reader.records }
+    private var request: WriteRequest {
+        WriteRequest(caller: reader.request.caller, reader: reader)
+    }
+
+    /// - Throws: `NodeError.conflict` where another decision says the opposite.
+    func perform(_ action: LinkAction, _ id: String, _ otherID: String) async throws {
+        // Each decision is checked against all before it.
+        let turn = await records.turns.take(["patient links"])
+        defer {
+            reader.links.filter.forget()
+            turn.end()
+        }
+        let one = try await reader.show(patient: id)
+        let other = try await reader.show(patient: otherID)
+        guard one.patient.record != other.patient.record else {
+            throw NodeError(.unprocessable, "a decision needs two different Patients")
+        }
+        let pair = PatientPair(one.patient.record, other.patient.record)
+        var around = try reader.links.neighbourhood(of: [pair.first, pair.second])
+        let earlier = around.decisions.removeValue(forKey: pair)
+        let decision: LinkDecision
+        if action == .unlink {
+            decision = try separation(of: other.patient.record, from: one.patient.record, around)
+        } else {
+            if action == .merge { try requireMergeable(one, into: other) }
+            decision = try union(pair, around)
+        }
+        if decision.isSame != earlier?.isSame {
+            let holder = one.patient.isCopy && !other.patient.isCopy ? other : one
+            _ = try await records.update(
+                type: LinkDecision.type, id: LinkDecision.id(of: pair),
+                body: decision.json(filedWith: holder.stored.row), request)
+        }
+        if action == .merge { try await merge(one, into: other) }
+        if action == .unlink {
+            try await unmerge(one, from: other)
+            try await unmerge(other, from: one)
+        }
+    }
+
+    private func union(_ pair: PatientPair, _ around: Neighbourhood) throws -> LinkDecision {
+        var graph = around.graph
+        graph.apart = Set(around.decisions.values.filter { !$0.isSame }.flatMap(\.pairs))
+        let one = graph.person(of: pair.first, by: LinkBasis.manual)
+        let other = graph.person(of: pair.second, by: LinkBasis.manual)
+        guard !graph.separates(one, from: other) else {
+            throw NodeError(
+                .conflict, "an earlier decision about a linked record keeps these Patients apart",
+                hint: "reverse that decision first, under the patient's linked records")
+        }
+        guard one.union(other).count <= LinkGraph.patientsMax else {
+            throw NodeError(
+                .conflict, "a person can have at most \(LinkGraph.patientsMax) linked Patients")
+        }
+        return LinkDecision(isSame: true, source: pair.first, others: [pair.second])
+    }
+
+    /// Takes a Patient out of a person, with all that staff have linked to it.
+    private func separation(
+        of leaving: Identifier, from staying: Identifier, _ around: Neighbourhood
+    ) throws -> LinkDecision {
+        var graph = around.graph
+        let person = graph.person(of: staying)
+        graph.removeLink(PatientPair(leaving, staying))
+        let group = graph.person(of: leaving, by: LinkBasis.manual)
+        guard !group.contains(staying) else {
+            throw NodeError(
+                .conflict, "these Patients are linked by decisions about a third record",
+                hint: "unlink that record first, under the patient's linked records")
+        }
+        // The Linkage must not tell its readers of records that its author cannot see.
+        let rest = try person.subtracting(group).subtracting([staying]).sorted().filter {
+            try person.contains(leaving) && around.patients[$0].map(reader.mayRead) == true
+        }
+        return LinkDecision(isSame: false, source: leaving, others: [staying] + rest)
+    }
+
+    private func requireMergeable(_ duplicate: ShownPatient, into survivor: ShownPatient) throws {
+        guard !duplicate.patient.isCopy, !survivor.patient.isCopy else {
+            throw NodeError(
+                .unprocessable, "only this member's own Patients can be merged",
+                hint: "link another member's Patient instead")
+        }
+        guard !survivor.patient.isReplaced,
+            duplicate.patient.registration.replacedBy.allSatisfy({ $0 == survivor.id })
+        else {
+            throw NodeError(
+                .conflict, "one of these Patients is already merged into another",
+                hint: "merge with the Patient that replaced it, or unlink them first")
+        }
+        try reader.require(.write, duplicate.stored.row)
+    }
+
+    private func merge(_ duplicate: ShownPatient, into survivor: ShownPatient) async throws {
+        guard !duplicate.patient.isReplaced else { return }
+        let link = JSONObject([
+            "other": JSONObject.reference(survivor.stored.row.reference), "type": "replaced-by",
+        ])
+        let links = duplicate.resource.items("link") + [try JSONDocument(parsing: link.bytes).root]
+        try await rewrite(duplicate, active: false, links: links)
+    }
+
+    private func unmerge(_ patient: ShownPatient, from other: ShownPatient) async throws {
+        let all = patient.resource.items("link")
+        let kept = all.filter {
+            Registration.target(of: $0) != other.id
+                || !["replaced-by", "replaces"].contains($0["type"]?.string)
+        }
+        guard !patient.patient.isCopy, kept.count < all.count else { return }
+        var active = patient.resource["active"]?.bool
+        if patient.patient.registration.replacedBy == [other.id] {
+            active = try await activeBeforeMerge(patient)
+        }
+        try await rewrite(patient, active: active, links: kept)
+    }
+
+    private func activeBeforeMerge(_ patient: ShownPatient) async throws -> Bool? {
+        for row in try records.index.history(record: patient.patient.record) where !row.deleted {
+            let version = try JSONDocument(parsing: try await records.open(row).served()).root
+            if Registration(version).replacedBy.isEmpty { return version["active"]?.bool }
+        }
+        return true
+    }
+
+    private func rewrite(_ patient: ShownPatient, active: Bool?, links: [JSONView]) async throws {
+        var resource = JSONObject([:])
+        for (key, value) in patient.resource.members {
+            if let name = key.string, name != "active", name != "link" { resource.add(name, value) }
+        }
+        resource.add("active", active)
+        resource.add("link", links)
+        _ = try await records.update(
+            type: "Patient", id: patient.id, body: resource.bytes, ifMatch: patient.stored.row.etag,
+            request)
+    }
+}

@@ -1,0 +1,182 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+import Ordering
+import RecordStore
+import Synchronization
+
+/// What one member asks another: no address, no contact and no local identifier.
+struct MatchQuestion: Codable, Sendable {
+    static let name = "patient-match"
+
+    /// The ledger id of the person who asks.
+    let person: String
+    let demographics: Demographics
+}
+
+/// The answer. It is the same for a patient who is unknown and for one who is not revealed.
+struct MatchAnswer: Codable, Sendable {
+    struct Match: Codable, Sendable {
+        let record: String
+        let grade: MatchGrade
+        let score: Double
+        let permitsAutomaticLink: Bool
+    }
+
+    var match: Match?
+}
+
+/// Where else a patient is registered, as far as one reader may know.
+struct Whereabouts: Sendable {
+    struct Holder: Sendable {
+        let patient: LinkedPatient
+        let match: MatchAnswer.Match
+        let isLinked: Bool
+    }
+
+    var holders: [Holder] = []
+    /// The members that did not answer.
+    var unreached: [Identifier] = []
+}
+
+/// Asks the other members whether they have a patient, for somebody with a basis for access.
+final class PatientLocator: Sendable {
+    private struct Key: Hashable {
+        let patient: VersionRow
+        let member: Identifier
+        let person: Identifier
+    }
+
+    private let access: AccessControl
+    private let calls: MemberCalls
+    /// No answer stands for a member that was not reached.
+    private let answers = Mutex<[Key: (answer: MatchAnswer?, until: ContinuousClock.Instant)]>([:])
+
+    /// How long a new objection can go unnoticed. Each question that finds somebody is audited.
+    private static let answerLifetime = Duration.seconds(60)
+    /// Spares the next pages the wait for a member that is away.
+    private static let silenceLifetime = Duration.seconds(5)
+    /// A page must not wait long for a member that hangs. Somebody who asks explicitly will.
+    private static let pageWait = Duration.milliseconds(500)
+    private static let explicitWait = Duration.seconds(5)
+    /// Some 2 MB.
+    private static let answersMax = 10_000
+
+    init(_ access: AccessControl, _ calls: MemberCalls) {
+        (self.access, self.calls) = (access, calls)
+    }
+
+    /// Why a reader may not ask about a local Patient; `nil` if they may. It takes what sharing the
+    /// patient's records would take.
+    func refusal(of patient: IndexedPatient, for reader: RecordReader) throws -> NodeError? {
+        var house = try access.house()
+        guard house.model != .optIn else {
+            return NodeError(
+                .forbidden, "in this network, members reveal a patient only with their consent",
+                hint: "ask the patient to consent; their records then arrive by themselves")
+        }
+        if house.model == .relationship { house.needsRelationship = true }
+        let decision = try access.decide(
+            patient.found.data, .read, for: reader.request, reader.caller, at: house)
+        let treats =
+            reader.caller.roles.contains(where: Permissions.treating.contains)
+            && [.treat, .etreat].contains(reader.request.purpose)
+        let isPatient = decision.step == .own && reader.caller.roles.contains(.patient)
+        guard !decision.isPermitted || !treats && !isPatient else { return nil }
+        return NodeError(
+            .forbidden, "only the patient and staff who treat them may ask other members",
+            hint: "record the visit, appointment or order first")
+    }
+
+    /// Asks the members of whom the reader can read no Patient of this person. Without a basis it
+    /// asks nobody.
+    ///
+    /// - Parameter isExplicit: whether the reader asked for this. Otherwise recent answers will do.
+    func locate(
+        _ record: Identifier, for reader: RecordReader, isExplicit: Bool
+    ) async throws -> Whereabouts {
+        var members = try otherMembers()
+        guard !members.isEmpty else { return Whereabouts() }
+        let around = try reader.links.neighbourhood(of: [record])
+        let person = around.graph.person(of: record)
+        let readable = try person.sorted().compactMap { around.patients[$0] }.filter(reader.mayRead)
+        members.removeAll(where: readable.map(\.member).contains)
+        guard let local = readable.first(where: { !$0.isCopy && !$0.isReplaced }),
+            try refusal(of: local, for: reader) == nil
+        else { return Whereabouts() }
+        let keys = members.map {
+            Key(patient: local.found.row, member: $0, person: reader.caller.person)
+        }
+        let now = ContinuousClock.now
+        let stale = answers.withLock { answers in
+            keys.filter { isExplicit || answers[$0]?.until ?? now <= now }
+        }
+        try await ask(
+            stale, about: local, of: person.compactMap { around.patients[$0] },
+            within: isExplicit ? Self.explicitWait : Self.pageWait)
+        var found = Whereabouts()
+        for key in keys {
+            guard let answer = answers.withLock({ $0[key]?.answer }) else {
+                found.unreached.append(key.member)
+                continue
+            }
+            guard let match = answer.match, let theirs = Identifier(hex: match.record),
+                let entry = try access.state.record(theirs), entry.erasure.isEmpty,
+                Identifier(entry.custodian) == key.member, (0...1).contains(match.score),
+                !around.graph.separates(person, from: [theirs])
+            else { continue }
+            found.holders.append(
+                Whereabouts.Holder(
+                    patient: LinkedPatient(member: key.member, record: theirs), match: match,
+                    isLinked: match.permitsAutomaticLink || person.contains(theirs)))
+        }
+        return found
+    }
+
+    /// Those that should answer. Two followers of an ordering node have no connection by default.
+    private func otherMembers() throws -> [Identifier] {
+        let directory = PeerDirectory(state: access.state)
+        let reachesAll =
+            try directory.isOrderedByEtcd() || access.identity.leader == access.identity.node
+        return try directory.members().filter { $0.until == nil }.map(\.id).filter {
+            $0 != access.member && (reachesAll || calls.isReachable($0))
+        }
+    }
+
+    private func ask(
+        _ keys: [Key], about local: IndexedPatient, of person: [IndexedPatient],
+        within limit: Duration
+    ) async throws {
+        guard !keys.isEmpty else { return }
+        // The question reveals the patient just as an answer does.
+        let disclosure = try Disclosure(of: person, access)
+        let demographics = local.registration.demographics.forOtherMembers
+        answers.withLock { if $0.count > Self.answersMax { $0.removeAll() } }
+        await withDiscardingTaskGroup { group in
+            for key in keys {
+                let question = MatchQuestion(person: "\(key.person)", demographics: demographics)
+                group.addTask { [self] in
+                    let answer: MatchAnswer? = try? await withTimeout(limit) { [calls] in
+                        guard try disclosure.isPermitted(to: key.member) else {
+                            return MatchAnswer()
+                        }
+                        return try await calls.ask(key.member, MatchQuestion.name, question)
+                    }
+                    let lifetime = answer == nil ? Self.silenceLifetime : Self.answerLifetime
+                    answers.withLock { $0[key] = (answer, .now + lifetime) }
+                }
+            }
+        }
+    }
+}
+
+extension PatientLocator: ErasureParticipant {
+    func erase(_ records: [Identifier], for erasure: Digest) { answers.withLock { $0.removeAll() } }
+}

@@ -1,0 +1,181 @@
+import AccessPolicy
+import Contracts
+import FeatureKit
+import LedgerCore
+import NodeSupport
+import Ordering
+import RecordStore
+import SearchIndex
+
+/// Two Patients that may be one person, and that nobody has decided about.
+struct QueuedPair: Sendable {
+    let one: IndexedPatient
+    let other: IndexedPatient
+    let comparison: Comparison
+    let grade: MatchGrade
+}
+
+/// Finds the pairs that staff should look at.
+///
+/// It works only when somebody asks for the queue, so that loads cost nothing, and then compares
+/// the Patients that changed since. It keeps ids in memory; a pair is checked again whenever it is
+/// read.
+final class ReviewQueue: Sendable {
+    private struct State {
+        var scores: [PatientPair: Double] = [:]
+        /// The version of each Patient that was compared.
+        var compared: [Identifier: UInt32] = [:]
+        /// The numbers of the pass that was last asked for, and of the last one finished.
+        var asked = 0
+        var finished = 0
+        var hasFailed = false
+        /// Until then, the last pass will do for those who only glance at the queue.
+        var recentUntil = ContinuousClock.now
+    }
+
+    private let links: PatientLinks
+    private let state = Watched(State())
+
+    /// Keeps a thousand copies of one test patient from making a million pairs.
+    private static let pairsPerPatient = 5
+    /// Patients kept decoded during a pass: some 20 MB.
+    private static let cachedMax = 20_000
+    /// Glances start passes for a twentieth of the time at most.
+    private static let pauseFactor = 20
+
+    init(_ links: PatientLinks) { self.links = links }
+
+    /// Has the changed Patients compared, and waits for that at most so long.
+    ///
+    /// - Parameter isGlance: whether a recent pass will do.
+    /// - Returns: whether the queue is complete.
+    func refresh(waiting limit: Duration, isGlance: Bool = false) async -> Bool {
+        let wanted = state.change { state in
+            let isRecent = state.finished == state.asked && ContinuousClock.now < state.recentUntil
+            if !isGlance || !isRecent { state.asked += 1 }
+            return state.asked
+        }
+        await state.wait(atMost: limit) { $0.finished < wanted }
+        return state.withLock { $0.finished >= wanted && !$0.hasFailed }
+    }
+
+    /// The first pairs of which a reader may see both Patients, the likeliest first. Two people
+    /// appear once, however many linked Patients they have. It audits nothing.
+    func pairs(for reader: RecordReader, atMost count: Int) throws -> [QueuedPair] {
+        let all = state.withLock { $0.scores }.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
+        var (found, places) = ([QueuedPair](), [PatientPair: Int]())
+        for (pair, _) in all where found.count < count {
+            let rows = try [pair.first, pair.second].compactMap {
+                try links.access.records.index.found(record: $0)
+            }
+            guard try rows.allSatisfy({ try reader.judge($0, .read).decision.isPermitted }) else {
+                continue
+            }
+            guard let (queued, people) = try pending(pair) else {
+                state.withLock { $0.scores[pair] = nil }
+                continue
+            }
+            if let place = places[people] {
+                // Two local Patients can be merged, which says more than a link does.
+                if !queued.other.isCopy, found[place].other.isCopy { found[place] = queued }
+            } else {
+                places[people] = found.count
+                found.append(queued)
+            }
+        }
+        return found
+    }
+
+    /// A pair that still needs a decision, a local Patient first, and the people they belong to.
+    private func pending(_ pair: PatientPair) throws -> (QueuedPair, people: PatientPair)? {
+        let around = try links.neighbourhood(of: [pair.first, pair.second])
+        guard var one = around.patients[pair.first], var other = around.patients[pair.second],
+            !one.isReplaced, !other.isReplaced
+        else { return nil }
+        if one.isCopy { swap(&one, &other) }
+        let (graph, comparison) = (around.graph, one.compared(with: other))
+        let (person, others) = (graph.person(of: one.record), graph.person(of: other.record))
+        // Local duplicates that meet in a copy are still to be merged.
+        let linked = other.isCopy ? person : graph.person(of: one.record, by: LinkBasis.manual)
+        guard let grade = comparison.grade, !linked.contains(other.record),
+            !graph.separates(person, from: others), !one.isCopy || one.member != other.member
+        else { return nil }
+        return (
+            QueuedPair(one: one, other: other, comparison: comparison, grade: grade),
+            PatientPair(person.min() ?? one.record, others.min() ?? other.record)
+        )
+    }
+
+    private func compareChanged() throws {
+        var cache: [Identifier: IndexedPatient] = [:]
+        func load(_ found: FoundRecord) throws -> IndexedPatient? {
+            if let known = cache[found.row.record], known.found.row == found.row { return known }
+            if cache.count >= Self.cachedMax { cache.removeAll(keepingCapacity: true) }
+            cache[found.row.record] = try links.index.patient(found)
+            return cache[found.row.record]
+        }
+        var (query, present) = (IndexQuery(type: "Patient"), Set<Identifier>())
+        query.limit = IndexLimits.pageRowsMax
+        repeat {
+            let page = try links.access.records.index.page([query], in: .whole)
+            for found in page.found {
+                try Task.checkCancellation()
+                let row = found.row
+                present.insert(row.record)
+                guard state.withLock({ $0.compared[row.record] != row.version }),
+                    let patient = try load(found)
+                else { continue }
+                try compare(patient, load)
+            }
+            query.cursor = page.nextCursor
+        } while query.cursor != nil
+        // A copy that comes again under a new share has the same version.
+        state.withLock { $0.compared = $0.compared.filter { present.contains($0.key) } }
+    }
+
+    private func compare(
+        _ patient: IndexedPatient, _ load: (FoundRecord) throws -> IndexedPatient?
+    ) throws {
+        let candidates = try links.index.candidates(
+            for: patient.registration.demographics, in: .whole, load: load)
+        for candidate in candidates.filter({ $0.patient.record != patient.record })
+            .prefix(Self.pairsPerPatient)
+        {
+            let pair = PatientPair(patient.record, candidate.patient.record)
+            guard try state.withLock({ $0.scores[pair] != nil }) || pending(pair) != nil else {
+                continue
+            }
+            state.withLock { $0.scores[pair] = candidate.comparison.score }
+        }
+        state.withLock { $0.compared[patient.record] = patient.found.row.version }
+    }
+}
+
+extension ReviewQueue: BackgroundWorker {
+    func run(_ environment: WorkerEnvironment) async {
+        await withTaskExecutorPreference(SerialThread("cairn.match")) {
+            while !Task.isCancelled {
+                await state.wait { $0.finished == $0.asked }
+                let (pass, start) = (state.withLock { $0.asked }, ContinuousClock.now)
+                guard state.withLock({ $0.finished < pass }) else { continue }
+                let hasFailed = (try? compareChanged()) == nil
+                let pause = min((ContinuousClock.now - start) * Self.pauseFactor, .seconds(10))
+                state.change {
+                    ($0.finished, $0.hasFailed, $0.recentUntil) = (pass, hasFailed, .now + pause)
+                }
+            }
+        }
+    }
+}
+
+extension ReviewQueue: ErasureParticipant {
+    func erase(_ records: [Identifier], for erasure: Digest) {
+        let erased = Set(records)
+        state.withLock { state in
+            for record in erased { state.compared[record] = nil }
+            state.scores = state.scores.filter {
+                !erased.contains($0.key.first) && !erased.contains($0.key.second)
+            }
+        }
+    }
+}
