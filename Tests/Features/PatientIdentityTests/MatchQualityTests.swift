@@ -105,10 +105,13 @@ struct MatchQualityTests {
             let records = (0..<6).map { _ in Identifier(using: &random) }
             func pair() -> PatientPair {
                 PatientPair(
-records[.random(in: 0..<3, using: &random)], records[.random(in: 2..<6, using: &random)])
+                    records[.random(in: 0..<3, using: &random)],
+                    records[.random(in: 2..<6, using: &random)])
             }
             var graph = LinkGraph()
-            for _ in 0..<7 { graph.add(pair(), LinkBasis.allCases[.random(in: 0..<4, using: &random)]) }
+            for _ in 0..<7 {
+                graph.add(pair(), LinkBasis.allCases[.random(in: 0..<4, using: &random)])
+            }
             graph.apart = Set([pair(), pair()].filter { $0.first != $0.second })
             let people = records.map { graph.person(of: $0) }
             #expect(!people.contains { graph.separates($0, from: $0) }, "\(graph)")

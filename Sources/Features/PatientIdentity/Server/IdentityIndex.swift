@@ -94,6 +94,9 @@ struct IdentityIndex: Sendable {
         return nil
     }
 
+    /// `false` while the Patients that an earlier release indexed are being read again.
+    var isComplete: Bool { records.index.reindexing.state.upgrade == nil }
+
     /// `nil` where it is no Patient, or is deleted.
     func patient(_ record: Identifier) throws -> IndexedPatient? {
         try records.index.found(record: record).flatMap(patient)
@@ -162,7 +165,8 @@ struct IdentityIndex: Sendable {
         return all
     }
 
-    private func holders(of key: String, type: String = "Patient") throws -> [Identifier] {
+    /// All records that have a key.
+    func holders(of key: String, type: String = "Patient") throws -> [Identifier] {
         // No key has a space, and every character in one sorts behind it.
         try records.index.ask {
             try $0.codes(from: key, below: key + " ", of: Self.parameter, types: [type])

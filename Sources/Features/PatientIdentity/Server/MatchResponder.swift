@@ -61,6 +61,9 @@ struct MatchResponder: MemberCallHandler {
         guard question.demographics.isWithinLimits else {
             throw NodeError(.badRequest, "the demographics to match are too long")
         }
+        guard links.index.isComplete else {
+            throw NodeError(.unavailable, "this member is reindexing", hint: "try again later")
+        }
         let match = try await match(question.demographics, for: try asker(question, call.member))
         // Hidden and unknown take equally long.
         try await Task.sleep(until: ResponseTimeQuantizer.next(after: .now, since: start))

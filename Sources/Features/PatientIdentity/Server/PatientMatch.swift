@@ -15,9 +15,11 @@ package struct PatientMatch: Sendable {
     package let grade: MatchGrade
     /// From 0 to 1.
     package let score: Double
-    /// Name, birth date and address in one line.
-    package let summary: String
+    let name: String
+    let details: String
 
+    /// Name, birth date and address in one line.
+    package var summary: String { details.isEmpty ? name : "\(name), \(details)" }
     package var row: VersionRow { stored.row }
     /// Whether another member is its custodian.
     package var isCopy: Bool { stored.sidecar.origin != nil }
@@ -28,21 +30,10 @@ struct Candidate: Sendable {
     let patient: IndexedPatient
     let comparison: Comparison
     let grade: MatchGrade
-}
 
-extension IdentityIndex {
-    /// The Patients within a scope that reach a grade, the best first.
-    func candidates(for demographics: Demographics, in scope: IndexScope) throws -> [Candidate] {
-        try candidates(for: demographics, in: scope) { try patient($0) }
-    }
-
-    /// The same for a caller that keeps Patients decoded.
-    func candidates(
-        for demographics: Demographics, in scope: IndexScope,
-        load: (FoundRecord) throws -> IndexedPatient?
-    ) throws -> [Candidate] {
-        try block(of: demographics, in: scope).compactMap { found -> Candidate? in
-            guard let other = try load(found) else { return nil }
+    /// The Patients that reach a grade, the best first.
+    static func ranked(_ patients: [IndexedPatient], _ demographics: Demographics) -> [Candidate] {
+        patients.compactMap { other in
             let comparison = Comparison(demographics, other.registration.demographics)
             return comparison.grade.map {
                 Candidate(patient: other, comparison: comparison, grade: $0)
@@ -50,6 +41,13 @@ extension IdentityIndex {
         }.sorted {
             ($1.comparison.score, $0.patient.record) < ($0.comparison.score, $1.patient.record)
         }
+    }
+}
+
+extension IdentityIndex {
+    /// The Patients within a scope that reach a grade, the best first.
+    func candidates(for demographics: Demographics, in scope: IndexScope) throws -> [Candidate] {
+        Candidate.ranked(try block(of: demographics, in: scope).compactMap(patient), demographics)
     }
 }
 
@@ -97,7 +95,7 @@ extension RecordReader {
             matches.append(
                 PatientMatch(
                     stored: shown.stored, grade: candidate.grade, score: candidate.comparison.score,
-                    summary: shown.summary))
+                    name: shown.name, details: shown.details))
         }
         return matches
     }

@@ -38,8 +38,6 @@ final class ReviewQueue: Sendable {
 
     /// Keeps a thousand copies of one test patient from making a million pairs.
     private static let pairsPerPatient = 5
-    /// Patients kept decoded during a pass: some 20 MB.
-    private static let cachedMax = 20_000
     /// Glances start passes for a twentieth of the time at most.
     private static let pauseFactor = 20
 
@@ -56,7 +54,7 @@ final class ReviewQueue: Sendable {
             return state.asked
         }
         await state.wait(atMost: limit) { $0.finished < wanted }
-        return state.withLock { $0.finished >= wanted && !$0.hasFailed }
+        return links.index.isComplete && state.withLock { $0.finished >= wanted && !$0.hasFailed }
     }
 
     /// The first pairs of which a reader may see both Patients, the likeliest first. Two people
@@ -86,13 +84,13 @@ final class ReviewQueue: Sendable {
         return found
     }
 
-    /// A pair that still needs a decision, a local Patient first, and the people they belong to.
+    /// A pair that still needs a decision, and the people they belong to.
     private func pending(_ pair: PatientPair) throws -> (QueuedPair, people: PatientPair)? {
         let around = try links.neighbourhood(of: [pair.first, pair.second])
         guard var one = around.patients[pair.first], var other = around.patients[pair.second],
             !one.isReplaced, !other.isReplaced
         else { return nil }
-        if one.isCopy { swap(&one, &other) }
+        if try isSecond(one, beside: other) { swap(&one, &other) }
         let (graph, comparison) = (around.graph, one.compared(with: other))
         let (person, others) = (graph.person(of: one.record), graph.person(of: other.record))
         // Local duplicates that meet in a copy are still to be merged.
@@ -106,14 +104,17 @@ final class ReviewQueue: Sendable {
         )
     }
 
-    private func compareChanged() throws {
-        var cache: [Identifier: IndexedPatient] = [:]
-        func load(_ found: FoundRecord) throws -> IndexedPatient? {
-            if let known = cache[found.row.record], known.found.row == found.row { return known }
-            if cache.count >= Self.cachedMax { cache.removeAll(keepingCapacity: true) }
-            cache[found.row.record] = try links.index.patient(found)
-            return cache[found.row.record]
+    /// A local Patient comes before a copy, and the older of two first: that one is usually kept.
+    private func isSecond(_ patient: IndexedPatient, beside other: IndexedPatient) throws -> Bool {
+        guard !patient.isCopy, !other.isCopy else { return patient.isCopy }
+        let created = try [patient, other].map {
+            try links.access.records.index.version(record: $0.record, 1)?.lastUpdatedMs ?? 0
         }
+        return created[0] > created[1]
+    }
+
+    private func compareChanged() throws {
+        var blocks = BlockCache(index: links.index)
         var (query, present) = (IndexQuery(type: "Patient"), Set<Identifier>())
         query.limit = IndexLimits.pageRowsMax
         repeat {
@@ -123,9 +124,9 @@ final class ReviewQueue: Sendable {
                 let row = found.row
                 present.insert(row.record)
                 guard state.withLock({ $0.compared[row.record] != row.version }),
-                    let patient = try load(found)
+                    let patient = try links.index.patient(found)
                 else { continue }
-                try compare(patient, load)
+                try compare(patient, with: try blocks.neighbours(of: patient))
             }
             query.cursor = page.nextCursor
         } while query.cursor != nil
@@ -133,14 +134,9 @@ final class ReviewQueue: Sendable {
         state.withLock { $0.compared = $0.compared.filter { present.contains($0.key) } }
     }
 
-    private func compare(
-        _ patient: IndexedPatient, _ load: (FoundRecord) throws -> IndexedPatient?
-    ) throws {
-        let candidates = try links.index.candidates(
-            for: patient.registration.demographics, in: .whole, load: load)
-        for candidate in candidates.filter({ $0.patient.record != patient.record })
-            .prefix(Self.pairsPerPatient)
-        {
+    private func compare(_ patient: IndexedPatient, with others: [IndexedPatient]) throws {
+        let candidates = Candidate.ranked(others, patient.registration.demographics)
+        for candidate in candidates.prefix(Self.pairsPerPatient) {
             let pair = PatientPair(patient.record, candidate.patient.record)
             guard try state.withLock({ $0.scores[pair] != nil }) || pending(pair) != nil else {
                 continue
@@ -177,5 +173,35 @@ extension ReviewQueue: ErasureParticipant {
                 !erased.contains($0.key.first) && !erased.contains($0.key.second)
             }
         }
+    }
+}
+
+/// Blocking for one pass over many Patients: several times quicker than a query for each key.
+private struct BlockCache {
+    let index: IdentityIndex
+    private var patients: [Identifier: IndexedPatient] = [:]
+    /// The start of each block that is too large to read again.
+    private var large: [String: [Identifier]] = [:]
+
+    /// Some 20 MB.
+    private static let patientsMax = 20_000
+
+    init(index: IdentityIndex) { self.index = index }
+
+    mutating func neighbours(of patient: IndexedPatient) throws -> [IndexedPatient] {
+        if patients.count > Self.patientsMax { patients.removeAll(keepingCapacity: true) }
+        patients[patient.record] = patient
+        var records: Set<Identifier> = []
+        for key in patient.registration.demographics.blockingKeys {
+            let all = try large[key] ?? index.holders(of: key)
+            let block = all.prefix(Demographics.blockMax)
+            if block.count < all.count { large[key] = Array(block) }
+            records.formUnion(block)
+        }
+        records.remove(patient.record)
+        for record in records where patients[record] == nil {
+            patients[record] = try index.patient(record)
+        }
+        return records.compactMap { patients[$0] }
     }
 }

@@ -29,8 +29,10 @@ struct ShownPatient: Sendable {
         }.filter { !$0.isEmpty }
     }
 
-    var summary: String {
-        [name, birthDate.map { "born \($0)" }, addresses.first].compactMap { $0 }
+    var summary: String { details.isEmpty ? name : "\(name), \(details)" }
+
+    var details: String {
+        [birthDate.map { "born \($0)" }, addresses.first].compactMap { $0 }
             .joined(separator: ", ")
     }
 

@@ -43,7 +43,7 @@ extension PatientIdentityFeature: EndpointProvider {
             ) { try await $0.submitReview($1) },
         ]
         + Endpoint.form(
-            "/patients/{id}/links", name: "patientLinksPage", permission: staff,
+            "/identity/{id}", name: "patientLinksPage", permission: staff,
             summary: "A patient's linked records, and a form to compare another Patient."
         ) { try await $0.linksPage($1) }
 }

@@ -27,7 +27,7 @@ extension PatientIdentityFeature: PageContributor {
         switch slot {
         case .home: return try await handlers.identityHome(call, caller)
         case .patientActions(let patient):
-            return { $0.linkButton("Linked records", "/patients/\(patient.row.fhirID)/links") }
+            return { $0.linkButton("Linked records", "/identity/\(patient.row.fhirID)") }
         case .patient, .record: return nil
         }
     }
@@ -106,7 +106,7 @@ extension Handlers {
             ).filter { !known.contains($0.patient.record) })
         let path = { (other: String) in "/identity/\(patient.id)/\(other)" }
         let form = Form(
-            "Linked records", action: "/patients/\(patient.id)/links",
+            "Linked records", action: "/identity/\(patient.id)",
             fields: [
                 Field(
                     "other", "Compare with another record", isRequired: true,
@@ -114,19 +114,22 @@ extension Handlers {
             ], button: "Compare", cancel: "/patients/\(patient.id)"
         ) { html in
             html.element("p", [("class", "lead")]) { html in
-                html.element("a", [("href", "/patients/\(patient.id)")], patient.summary)
+                html.element("a", [("href", "/patients/\(patient.id)")], patient.name)
+                html.element("span", [("class", "quiet")], " " + patient.details)
             }
             let items = relations.map {
                 WorkItem(
                     $0.other.member, path: path($0.other.id), detail: $0.other.summary,
                     badge: $0.basis?.words ?? "Different person")
             }
-            html.worklist(items, empty: "No other record is linked to this one.")
+            html.worklist(items, empty: "No record that you can see is linked to this one.")
             guard !similar.isEmpty else { return }
             html.section("Similar records", id: "similar") { html in
                 html.worklist(
                     similar.map {
-                        WorkItem($0.summary, path: path($0.row.fhirID), badge: $0.grade.words)
+                        WorkItem(
+                            $0.name, path: path($0.row.fhirID), detail: $0.details,
+                            badge: $0.grade.words)
                     }, empty: "")
             }
         }

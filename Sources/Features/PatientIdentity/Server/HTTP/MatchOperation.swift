@@ -32,6 +32,9 @@ extension Handlers {
                 match.grade, match.score)
         }
         var warnings = reader.withheldCopies.map { [$0.message] } ?? []
+        if !reader.links.index.isComplete {
+            warnings.append("the node is reindexing, so matches may be missing")
+        }
         if try input.flag("network") == true {
             let found = try await whereabouts(of: people.first, reader)
             entries += found.holders.filter { !onlyCertain || $0.match.grade == .certain }

@@ -141,7 +141,7 @@ extension Handlers {
         let one = try await reader.show(patient: call.argument(0))
         let other = try await reader.show(patient: call.argument(1))
         let (first, second) = (one.patient.record, other.patient.record)
-        guard first != second else { return Response.redirect("/patients/\(one.id)/links") }
+        guard first != second else { return Response.redirect("/identity/\(one.id)") }
         let around = try reader.links.neighbourhood(of: [first, second])
         let graph = around.graph
         let review = ReviewPage(
