@@ -55,6 +55,9 @@ package struct BenchCommand: AsyncParsableCommand {
                       durable audit events per second, on 512 tasks. The bound is the disk alone.
               timing  how often the response time reveals whether a record is hidden or does not \
             exist, by id and by search. The bound is random guessing.
+              match   `Patient/$match` requests per second on one connection, among 100,000 \
+            Patients (or --prefill N), each for a registration with errors. The bound is a search \
+            by identifier.
 
             Benchmarks run in a temporary folder, which is removed afterwards. Each result comes \
             with a bound measured in the same run: on a busy machine, the ratio is more \
@@ -81,13 +84,13 @@ package struct BenchCommand: AsyncParsableCommand {
         case receipts
         case vaultShare = "vault-share"
         case vaultErase = "vault-erase"
-        case decision, timing
+        case decision, timing, match
     }
 
     @Argument(
         help: """
             ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
-            file, vault-small, vault-share, vault-erase, receipts, decision or timing.
+            file, vault-small, vault-share, vault-erase, receipts, decision, timing or match.
             """)
     var name: Name
 
@@ -103,7 +106,7 @@ package struct BenchCommand: AsyncParsableCommand {
     @Option(
         help: """
             With ledger: number of transactions in the ledger for the second measurement. With \
-            decision: number of consents in force.
+            decision: number of consents in force. With match: number of Patients.
             """)
     var prefill = 0
 
@@ -136,8 +139,8 @@ package struct BenchCommand: AsyncParsableCommand {
         guard name == .ledger || writes == LedgerLoad.writesUsual else {
             throw ValidationError("--writes only applies to ledger")
         }
-        guard name == .ledger || name == .decision || prefill == 0 else {
-            throw ValidationError("--prefill only applies to ledger and decision")
+        guard [.ledger, .decision, .match].contains(name) || prefill == 0 else {
+            throw ValidationError("--prefill only applies to ledger, decision and match")
         }
         guard (0...BenchCommand.prefillMax).contains(prefill), (1...16).contains(writes) else {
             throw ValidationError(
@@ -177,6 +180,8 @@ package struct BenchCommand: AsyncParsableCommand {
             case .decision:
                 try await DecisionBench.run(seconds: seconds, consents: prefill, folder: folder)
             case .timing: try await TimingBench.run(seconds: seconds, folder: folder)
+            case .match:
+                try await MatchBench.run(seconds: seconds, patients: prefill, folder: folder)
             }
         if output.json {
             Output.json(result.json)
