@@ -140,6 +140,8 @@ let features = [
     Feature("Consent", uses: ["Directory"], [.assets, .tests]),
     Feature("AuditReports", uses: ["Consent", "Directory"], [.tests]),
     Feature("Notifications", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
+    Feature("MemberCalls"),
+    Feature("PatientIdentity", uses: ["Consent", "MemberCalls"], [.assets, .tests]),
     Feature("Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests]),
 ]
@@ -229,7 +231,7 @@ let app: [Target] = [
     target(
         .app, "CairnServer",
         ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),
-    target(.app, "Bench", ["CairnServer", "LocalEtcd"]),
+    target(.app, "Bench", ["CairnServer", "LocalEtcd", "SampleData"]),
     .executableTarget(
         name: "cairn", dependencies: ["AdminCLI", "Bench", "Demo"], path: "Sources/App/cairn",
         swiftSettings: strict),

@@ -10,9 +10,11 @@ package import FeatureKit
 import Governance
 import KeyEscrow
 package import LedgerRuntime
+import MemberCalls
 import NetworkStatus
 package import NodeSupport
 import Notifications
+import PatientIdentity
 import Reindexing
 import Releases
 import Replicas
@@ -30,6 +32,8 @@ package enum StandardFeatures {
         ConsentFeature.self,
         BreakGlassFeature.self,
         SharingFeature.self,
+        MemberCallsFeature.self,
+        PatientIdentityFeature.self,
         BackupFeature.self,
         KeyEscrowFeature.self,
         ReleasesFeature.self,

@@ -38,7 +38,7 @@ struct Question: Sendable {
 
     /// All ways to records but searches of one type (`Probes`), in the order in which they are
     /// asked: what would destroy something if it were not hidden comes last.
-    static let all: [Question] = reads + operations + wideSearches + silent + writes
+    static let all: [Question] = reads + operations + identity + wideSearches + silent + writes
 
     /// A record of somebody of whom the nurse may know nothing.
     private static let sugar = "Observation/parent-sugar"
@@ -60,6 +60,32 @@ struct Question: Sendable {
         "Patient/child/$summary", "Observation/$lastn?patient=parent",
         "Observation/$lastn?patient=child,parent", "\(sugar)/$validate",
     ].flatMap { [Question("GET", "/fhir/\($0)"), Question("POST", "/fhir/\($0)")] }
+
+    /// Matching and linking. None of them writes: no Patient is linked to itself.
+    private static var identity: [Question] {
+        let match = Question(
+            "POST", "/fhir/Patient/$match",
+            body: #"{"resourceType":"Parameters","parameter":[{"name":"resource","resource":"#
+                + #"{"resourceType":"Patient","#
+                + #""identifier":[{"system":"urn:mrn","value":"Q-1"}]}}]}"#
+        )
+        var decision = Question(
+            "POST", "/api/v1/patient-links",
+            body: #"{"action":"link","patient":"parent","other":"parent"}"#)
+        decision.type = "application/json"
+        let forms = [
+            ("/identity/parent/parent", "action=link"), ("/identity/child", "other=parent"),
+        ].map { path, body in
+            var form = Question("POST", path, body: body)
+            form.type = "application/x-www-form-urlencoded"
+            form.isByStatus = true
+            return form
+        }
+        let pages = [
+            "/api/v1/patient-links/parent", "/identity/child/parent", "/identity/parent",
+        ]
+        return [match, decision] + forms + pages.map { Question("GET", $0) }
+    }
 
     /// Searches of compartments and of the system, each by GET and by POST.
     private static let wideSearches: [Question] = [
@@ -228,6 +254,8 @@ struct Question: Sendable {
         // They take several requests: BulkExportTests compares their results.
         "systemExport", "systemExportByPost", "patientExport", "patientExportByPost",
         "groupExport", "groupExportByPost", "exportStatus", "cancelExport", "exportFile",
+        // They take a hidden duplicate, which LinkTests has.
+        "patientLinkQueue", "identityQueuePage",
         // What somebody began themselves.
         "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
         "cancelUpload", "subscriptions", "subscription", "endSubscription",

@@ -36,7 +36,7 @@ import Testing
         let kept = try releasedNode()
         #expect(try await kept.verifyIndex().contains { $0.contains("reindex") })
         let oldSearches = [
-            "Patient?gender=female", "Observation?date=ge2000", "Encounter?date=lt2100",
+            "Patient?gender=other", "Observation?date=ge2000", "Encounter?date=lt2100",
         ]
         try kept.move("providers", to: "unmounted")
         let before = try await kept.serve { server in
@@ -58,6 +58,12 @@ import Testing
         #expect(try await kept.verifyIndex().contains { $0.contains("reindex") })
         try await kept.serve { server in
             try await server.awaitReindexing()
+            let patient = try await server.invoke("Patient?gender=female").entryResources[0]
+            let matches = try await server.invoke(
+                "Patient/$match",
+                #"{"resourceType":"Parameters","parameter":[{"name":"resource","resource":"#
+                    + patient.source + "}]}")
+            #expect(matches.entryResources.map(\.reference).contains(patient.reference))
             let all = try await server.invoke("Observation?_count=1000").entryResources
             let final = all.count { $0["status"]?.string == "final" }
             #expect(final > 100)

@@ -41,6 +41,8 @@ struct CommandTests {
         ["client"], ["client", "add"], ["client", "list"], ["client", "remove"],
         ["release"], ["release", "ask"], ["release", "list"], ["release", "fetch"],
         ["release", "policy"], ["approve"], ["inbox"],
+        ["patient"], ["patient", "queue"], ["patient", "links"], ["patient", "link"],
+        ["patient", "merge"], ["patient", "unlink"],
         ["label"], ["label", "set"], ["label", "show"], ["label", "renew"],
     ]
 

@@ -61,6 +61,8 @@ struct IdentityIndex: Sendable {
     private static let deciding = "l|"
     private static let owning = "p|"
     private static let copied = "c|"
+    private static let guarded = "g|"
+    private static let guarding = "w|"
 
     static func entries(of resource: JSONView, _ row: VersionRow, isCopy: Bool) -> [SearchEntry] {
         if row.type == "Patient" {
@@ -71,6 +73,15 @@ struct IdentityIndex: Sendable {
                 ? [copied] + patient.demographics.numbers.map { copied + Demographics.key(of: $0) }
                 : patient.people.map { owning + $0 }
             return entries(patient, keys: patient.demographics.blockingKeys + links + more)
+        }
+        if !isCopy, Guardianship(resource) != nil,
+            let text = resource["patient"]?["reference"]?.string,
+            case .relative("Patient", let ward, _) = ReferenceTarget(text)
+        {
+            let keys = Registration(resource).people.flatMap {
+                ["\(guarded)\(ward)|\($0)", "\(guarding)\($0)|\(ward)"]
+            }
+            return keys.map { SearchEntry(parameter, .token(system: nil, code: $0)) }
         }
         guard !isCopy, let decision = LinkDecision(resource, row) else { return [] }
         return entries(decision, keys: decision.records.map { deciding + "\($0)" })
@@ -133,6 +144,18 @@ struct IdentityIndex: Sendable {
         try holders(of: Self.replacing + fhirID)
     }
 
+    /// The people whom RelatedPersons name as a patient's guardians, at any time.
+    func guardians(of fhirID: String) throws -> [String] {
+        try keys(after: "\(Self.guarded)\(fhirID)|", type: GuardianMark.type).map(\.rest)
+    }
+
+    /// The Patients whose guardian a person is at any time; without a person, anybody.
+    func wards(of person: Identifier? = nil) throws -> [Identifier] {
+        try keys(after: Self.guarding + (person?.description ?? ""), type: GuardianMark.type)
+            .compactMap { $0.rest.split(separator: "|").last }
+            .compactMap { try records.index.current(type: "Patient", fhirID: String($0))?.record }
+    }
+
     /// This member's Patients that are a person's own record.
     func patients(ofPerson person: Identifier) throws -> [Identifier] {
         try holders(of: Self.owning + "\(person)")
@@ -152,7 +175,7 @@ struct IdentityIndex: Sendable {
     func linkable() throws -> Set<Identifier> {
         let decided = try keys(after: Self.deciding, type: LinkDecision.type)
         var all = Set(decided.compactMap { Identifier(hex: $0.rest) })
-        all.formUnion(try keys(after: Self.owning).map(\.record))
+        all.formUnion(try keys(after: Self.owning).map(\.record) + wards())
         for (survivor, record) in try keys(after: Self.replacing) {
             all.insert(record)
             if let row = try records.index.current(type: "Patient", fhirID: survivor) {

@@ -128,10 +128,11 @@ final class PatientLinks: Sendable {
         guard access.shares.mayHaveCopies, let subject = patient.found.data.subject else {
             return []
         }
+        let people = try patient.registration.people + index.guardians(of: patient.found.row.fhirID)
         let shares =
             patient.isCopy
             ? access.shares.bases(about: subject).map(\.id)
-            : patient.registration.people.compactMap { Identifier(hex: $0) }
+            : people.compactMap { Identifier(hex: $0) }
                 .flatMap { access.shares.named.shares(naming: $0) { _ in 0 }.keys }
         return try shares.flatMap { try connections(under: $0, load) }
             .filter { $0.contains(patient.record) }
@@ -145,7 +146,7 @@ final class PatientLinks: Sendable {
             let copy = try Identifier(terms.patient).flatMap(load),
             copy.member == Identifier(share.custodian)
         else { return [] }
-        return try index.patients(ofPerson: person)
+        return try Set(index.patients(ofPerson: person) + index.wards(of: person))
             .filter { try load($0)?.found.data.subject.map(terms.connects) == true }
             .map { PatientPair(copy.record, $0) }
     }

@@ -192,6 +192,8 @@ extension ShareSender {
     private func mayReach(
         _ given: Given, _ row: VersionRow, _ stored: StoredVersion
     ) throws -> Bool {
+        // A decision about a patient's identity names their records at third members.
+        if row.type == "Linkage", row.fhirID.hasPrefix("patient-link-") { return false }
         // What was filed wrongly goes to nobody once that is mended.
         guard let newest = try records.index.found(record: row.record),
             newest.data.subject == stored.sidecar.patient, try reaches(given, newest)
