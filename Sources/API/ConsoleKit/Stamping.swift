@@ -13,6 +13,8 @@ package struct Stamping {
     package let passkeys: [PublicKey]
     /// Ids of P-256 keys: one of them may be in this browser.
     package let keys: [Digest]
+    /// Ids of Ed25519 keys, which a browser holds only while their wallet is open in it.
+    private let walletKeys: [Digest]
 
     package init(_ person: PeopleDirectory.Person, _ node: CairnNode) throws {
         network = node.identity.genesis.digest
@@ -20,6 +22,7 @@ package struct Stamping {
         let good = try person.keys.compactMap { try node.people.holder(ofKey: $0.id)?.key }
         passkeys = good.filter { $0.scheme == .webauthn }
         keys = good.filter { $0.scheme == .p256 }.map(\.id)
+        walletKeys = good.filter { $0.scheme == .ed25519 }.map(\.id)
     }
 
     package func write(_ html: inout HTML) {
@@ -28,7 +31,7 @@ package struct Stamping {
             [
                 ("id", "stamping"), ("hidden", ""), ("data-network", "\(network)"),
                 ("data-person", "\(person)"),
-                ("data-keys", keys.map(\.description).joined(separator: " ")),
+                ("data-keys", (keys + walletKeys).map(\.description).joined(separator: " ")),
                 (
                     "data-passkeys",
                     passkeys.map { "\($0.id):\(Hex.encode($0.bytes))" }.joined(separator: " ")

@@ -1,8 +1,8 @@
 // Stamps a command with a passkey, or a key of this browser, and hands it in.
 
 import { ask, bytes, sentence } from "./ask.js";
-import { kept, privateKey } from "./browserkey.js";
-import { answered, lowS, meanings } from "./passkey.js";
+import { derivedKey, kept, privateKey, sign } from "./browserkey.js";
+import { answered, meanings } from "./passkey.js";
 import { concat, domain, domainDigest, hex, Message, sha256, signed, unhex, utf8 } from "./wire.js";
 
 /** Of whoever is logged in: network, person, and the keys that the ledger has of them. */
@@ -46,9 +46,14 @@ export const post = (place, type, body) => ask(place, {
   body,
 });
 
+/** This browser has no key that the ledger knows of the signer. */
+export class MissingKey extends Error {
+  message = "You have no key for this browser, or it is not valid yet: see “Your keys”.";
+}
+
 /** The id of the passkey that signed: browsers do not tell which public key it has. */
-async function signer(signature, message) {
-  for (const passkey of own.passkeys.split(" ")) {
+async function passkeyID(signer, signature, message) {
+  for (const passkey of signer.passkeys.split(" ")) {
     const [id, key] = passkey.split(":").map(unhex);
     if (await signed(2, key, signature, message)) return id;
   }
@@ -57,26 +62,30 @@ async function signer(signature, message) {
 
 const asAuthor = 1;
 
-/** An author's stamp by a key in this browser; null where the ledger has none of them. */
-async function byBrowser(message) {
-  if (!own.keys) return null;
-  const id = (await kept()).find((id) => own.keys.split(" ").includes(id));
-  if (!id) return null;
-  const made = new Uint8Array(await crypto.subtle.sign(
-    { name: "ECDSA", hash: "SHA-256" }, await privateKey(id), message));
-  const p256 = 2;
-  return concat(
-    field(1, p256), field(2, asAuthor), field(3, unhex(id)),
-    field(4, lowS(made.subarray(0, 32), made.subarray(32))));
+const stampMessage = (id) => concat(domain("stamp"), [asAuthor], id);
+
+/** An author's stamp on what has this id, by a key in this browser. */
+export async function stampedBy({ id: keyID, key }, id) {
+  const { scheme, signature } = await sign(key, stampMessage(id));
+  return concat(field(1, scheme), field(2, asAuthor), field(3, unhex(keyID)), field(4, signature));
+}
+
+/** A key in this browser that the ledger has of the signer; null where there is none. */
+async function browserKey(signer) {
+  if (!signer.keys) return null;
+  const ids = signer.keys.split(" ");
+  // Where a browser forbids storage, a passkey still signs.
+  const id = (await kept().catch(() => [])).find((id) => ids.includes(id));
+  if (id) return { id, key: await privateKey(id) };
+  const derived = signer.member && await derivedKey(own.person, signer.member).catch(() => null);
+  return ids.includes(derived?.id) ? derived : null;
 }
 
 /** An author's stamp by a passkey. */
-async function byPasskey(message) {
-  if (!own.passkeys) {
-    throw new Error("You have no key for this browser, or it is not valid yet: see “Your keys”.");
-  }
+async function byPasskey(signer, message) {
+  if (!signer.passkeys) throw new MissingKey();
   const { data, client, signature } = await answered(await sha256(message));
-  const key = await signer(signature, concat(data, await sha256(client)));
+  const key = await passkeyID(signer, signature, concat(data, await sha256(client)));
   const webauthn = 4;
   return concat(
     field(1, webauthn), field(2, asAuthor), field(3, key), field(4, signature),
@@ -84,9 +93,9 @@ async function byPasskey(message) {
 }
 
 /** An author's stamp on what has this id. */
-async function stamped(id) {
-  const message = concat(domain("stamp"), [asAuthor], id);
-  return await byBrowser(message) ?? await byPasskey(message);
+async function stamped(id, signer = own) {
+  const key = await browserKey(signer);
+  return key ? stampedBy(key, id) : byPasskey(signer, stampMessage(id));
 }
 
 /** The header that says by one's own key that a request is one's own, where a session is not enough. */
@@ -96,18 +105,26 @@ export async function byOwnKey(method, path) {
   return { "cairn-own-key": `${made}.${hex(await stamped(id))}` };
 }
 
-/** Resolves to the transaction's id once the ledger has accepted it. */
-export async function stamp(contract, version, command) {
+/**
+ * A signed command as a SubmitItem, and its transaction's id. A patient's person at another member
+ * is a signer like `own`, with that `member`.
+ */
+export async function signedItem(contract, version, command, signer = own) {
   const now = ledgerTime();
   const intent = concat(
-    field(1, unhex(own.network)), field(2, "main"), field(3, unhex(own.person)),
+    field(1, unhex(own.network)), field(2, "main"), field(3, unhex(signer.person)),
     field(4, now - 60_000), field(5, now + 240_000),
     field(6, crypto.getRandomValues(new Uint8Array(16))),
     field(7, contract), field(8, version), field(9, command));
   const id = await domainDigest("intent", intent);
+  return { id, item: concat(field(1, intent), field(2, await stamped(id, signer))) };
+}
+
+/** Resolves to the transaction's id once the ledger has accepted it. */
+export async function stamp(contract, version, command) {
+  const { id, item } = await signedItem(contract, version, command);
   const answer = await post(
-    "/api/v1/ledger/main/transactions", "application/x-protobuf",
-    field(1, concat(field(1, intent), field(2, await stamped(id)))));
+    "/api/v1/ledger/main/transactions", "application/x-protobuf", field(1, item));
   const result = new Message(await bytes(answer)).message(1);
   if (result.has(2)) {
     const words = [result.string(2).replace(/^[a-z-]+: /, ""), result.string(3)];

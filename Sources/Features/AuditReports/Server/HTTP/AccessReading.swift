@@ -165,7 +165,13 @@ extension Handlers {
     func trace(
         _ call: Call, of patient: String, _ kind: AccessNote.Kind
     ) async throws -> Trace {
-        var request = try reader(call).request
+        try await trace(try reader(call).request, of: patient, kind)
+    }
+
+    func trace(
+        _ request: AccessRequest, of patient: String, _ kind: AccessNote.Kind
+    ) async throws -> Trace {
+        var request = request
         let subject = try node.subject(ofPatient: patient)
         let isOwn = request.own.contains(subject)
         if !isOwn { request.purpose = .hoperat }

@@ -1,0 +1,94 @@
+package import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import Directory
+import FeatureKit
+package import HTTPKit
+import Identity
+package import LedgerCore
+import LedgerRuntime
+import RecordStore
+
+/// What one reader did with a patient's records on one day (UTC), for one purpose.
+package struct AccessEntry: Codable, Sendable {
+    /// `nil` where the member's policy hides names, or none is known.
+    package var name: String?
+    /// Their roles or their department; empty where a member received copies.
+    package let roles: [String]
+    /// The name of their member.
+    package let member: String
+    /// An HL7 PurposeOfUse code, in lower case.
+    package let purpose: String
+    /// The kinds of audit events, as `AccessNote.Kind` names them.
+    package var kinds: Set<String> = []
+    /// Resource types of the records; at most one more than `typesMax`.
+    package var types: Set<String> = []
+    package let isEmergency: Bool
+    /// The latest of these accesses, in ms since 1970.
+    package let lastMs: Int64
+
+    /// More would not be listed in a sentence.
+    package static let typesMax = 3
+}
+
+extension Handlers {
+    private struct AccessGroup: Hashable {
+        let person: Identifier?
+        let roles: [String]
+        let member, purpose: String
+        let isRefusal, isEmergency: Bool
+        let day: Int64
+    }
+
+    /// Audit events that are summarised, the newest.
+    private static let eventsSummarised = 1_000
+
+    /// Who else accessed a patient's records, the latest first. The caller must be the patient or
+    /// their guardian, and this look is audited.
+    ///
+    /// - Parameters:
+    ///   - alias: the caller's person at another member, whose reads are left out as well.
+    ///   - connection: the consent under which the caller reads there.
+    package func accessEntries(
+        of patient: String, for request: AccessRequest, alias: Identifier? = nil,
+        connection: Digest? = nil
+    ) async throws -> [AccessEntry] {
+        let trace = try await trace(request, of: patient, .listing)
+        let selves = [request.caller.person, alias].compactMap { $0?.bytes.field }
+        let found = try await node.searchReceipts(
+            of: trace.subject, newest: Handlers.eventsSummarised, before: nil
+        ) { receipt in
+            let isHandOver = !receipt.hasTold && receipt.basis == connection?.bytes.field
+            return try !selves.contains(receipt.person) && !isHandOver
+                && !isWithheld(receipt, trace)
+        }
+        let home = try node.engine.state.member(node.identity.member)?.description_p.name ?? ""
+        var entries: [AccessGroup: AccessEntry] = [:]
+        for receipt in found.receipts {
+            let atMs = Int64(clamping: receipt.there?.place.atMs ?? receipt.atMs)
+            let group = AccessGroup(
+                person: trace.readers == .name ? Identifier(receipt.person) : nil,
+                roles: try unit(of: receipt, trace).map { [$0] } ?? receipt.roles,
+                member: try place(of: receipt) ?? home, purpose: receipt.purpose,
+                isRefusal: receipt.kind == AccessNote.Kind.refusal.rawValue,
+                isEmergency: receipt.rule == AccessStep.emergency.rawValue, day: atMs / 86_400_000)
+            var entry =
+                entries[group]
+                ?? AccessEntry(
+                    roles: group.roles, member: group.member, purpose: group.purpose,
+                    isEmergency: group.isEmergency, lastMs: atMs)
+            if entries[group] == nil, let person = group.person {
+                entry.name =
+                    try await name(of: person, isOwn: false) ?? node.access.listings.name(of: person)
+            }
+            entry.kinds.insert(receipt.kind)
+            for record in receipt.records where entry.types.count <= AccessEntry.typesMax {
+                let row = try Identifier(record).flatMap { try records.index.current(record: $0) }
+                if let row { entry.types.insert(row.type) }
+            }
+            entries[group] = entry
+        }
+        return entries.values.sorted { $0.lastMs > $1.lastMs }
+    }
+}

@@ -1,0 +1,193 @@
+package import ArgumentParser
+package import CLIKit
+import CairnClient
+import Contracts
+import FHIR
+import FoundationEssentials
+import Identity
+import LedgerCore
+
+extension PortalFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .privacy: [PortalCommand.self]
+    ]
+}
+
+/// `cairn portal`
+struct PortalCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "portal",
+        abstract: "Use one patient wallet and one account for all members.",
+        discussion: """
+            A wallet derives a separate key for each other member, so the ledger does not link \
+            them. See docs/guides/patients.md.
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn portal key Clinic
+                          cairn portal connect Clinic
+                        """),
+        subcommands: [PortalKeyCommand.self, PortalConnectCommand.self])
+}
+
+/// `cairn portal key`
+struct PortalKeyCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "key",
+        abstract: "Show the person id and public key for another member to enrol.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn portal key Clinic
+                  cairn portal key Clinic --out clinic.wallet --member-server https://clinic.example
+                """))
+
+    @Argument(help: "The other member: its name or id.")
+    var member: String
+
+    @Option(help: "Your person id there, if you already have one. (default: a derived id)")
+    var person: String?
+
+    @Option(help: "Also write a wallet with this key, for commands sent to that member.")
+    var out: String?
+
+    @Option(help: "That member's address, to store in the wallet.")
+    var memberServer: String?
+
+    @Flag(help: "Encrypt that wallet with a passphrase.")
+    var passphrase = false
+
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    init() {}
+
+    func validate() throws {
+        if let person { _ = try PeopleChange.person(person) }
+        guard out != nil || memberServer == nil && !passphrase else {
+            throw ValidationError("--member-server and --passphrase require --out")
+        }
+    }
+
+    func run() async throws {
+        let derived = try await server.withClient { client, wallet in
+            let other = try await MemberLookup.find(member, client, channel.channel).id
+            return try wallet.derived(
+                for: other, person: try person.map(PeopleChange.person) ?? wallet.person(at: other),
+                server: memberServer)
+        }
+        if let out {
+            try derived.write(to: out, passphrase: passphrase ? WalletOpening.newPassphrase() : nil)
+        }
+        let key = "ed25519:" + Base64.encodeURL(derived.defaultKey.publicKey.bytes)
+        output.tell(
+            "person \(derived.person)\nkey    \(key)", [("person", "\(derived.person)"), ("key", key)])
+    }
+}
+
+/// `cairn portal connect`
+struct PortalConnectCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "connect",
+        abstract: "Show another member's records, rules and access log in your account.",
+        discussion: """
+            Signs a consent there for yourself alone. That member must have enrolled the key from \
+            `cairn portal key`.
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn portal connect Clinic
+                          cairn portal connect Clinic --patient 41
+                        """))
+
+    @Argument(help: "The other member: its name or id.")
+    var member: String
+
+    @Option(help: "The patient's id here, for guardians. (default: yourself, or your only ward)")
+    var patient: String?
+
+    @OptionGroup package var channel: ChannelOptions
+    @OptionGroup package var server: ServerOptions
+    @OptionGroup package var output: OutputOptions
+
+    /// How long the first records may take to arrive, and how often that is checked.
+    private static let patience = (total: Duration.seconds(30), step: Duration.milliseconds(100))
+
+    init() {}
+
+    func run() async throws {
+        try await server.withClient { client, wallet in
+            let other = try await MemberLookup.find(member, client, channel.channel)
+            let id = try await account(client).id
+            try await connect(id, to: other.id, client, wallet)
+            let end = ContinuousClock.now + Self.patience.total
+            while ContinuousClock.now < end {
+                let connections = try await account(client).connections
+                if let found = connections.first(where: { $0.member == other.id }) {
+                    return output.tell("connected \(found.id)", [("connection", found.id)])
+                }
+                try await Task.sleep(for: Self.patience.step)
+            }
+            throw ClientError.unexpected(what: "the consent is signed, but no records arrived yet")
+        }
+    }
+
+    private func account(_ client: CairnHTTPClient) async throws -> AccountList.Patient {
+        let all = try await decode(AccountList.self, client, ClientRequest(.get, "/api/v1/portal"))
+            .patients
+        let found = all.first { one in patient.map { $0 == one.id } ?? (!one.isWard || all.count == 1) }
+        guard let found else {
+            throw CommandFailure.usage(
+                all.isEmpty
+                    ? "this wallet has no patient record here" : "specify whose records to connect",
+                hint: all.isEmpty
+                    ? "ask the registration desk to link your account with your record"
+                    : "use --patient with one of: " + all.map(\.id).joined(separator: ", "))
+        }
+        return found
+    }
+
+    private func connect(
+        _ patient: String, to member: Identifier, _ client: CairnHTTPClient, _ wallet: Wallet
+    ) async throws {
+        let challenge = PortalCall.challenge(custodian: member, homePerson: wallet.person)
+        let proof = try wallet.key(at: member).stamp(intent: challenge, purpose: .author)
+        let target = "/api/v1/portal/\(RequestTarget.segment(patient))/connections?member=\(member)"
+        let task = try await decode(SigningTask.self, client, post(Wire.encode(proof.wire), target))
+        let derived = try wallet.derived(for: member, person: task.signer.person)
+        for command in task.commands {
+            let basis = try Wire.decode(
+                WireOpenBasis.self, from: Hex.decode(command) ?? [], what: "command",
+                limitBytes: WireLimit.intentBytes)
+            // The node that relays it must not obtain a consent for its staff in this way.
+            guard basis.kind == AccessRule.Kind.consent.rawValue,
+                basis.purposes == [PurposeOfUse.patrqt.rawValue]
+            else { throw ClientError.unexpected(what: "the consent is not for the patient alone") }
+            var act = CollectedAct(
+                StampedIntent.intent(
+                    contract: Contracts.Name.basis.rawValue, command: ConsentAct.open(basis).bytes,
+                    channel: channel.channel, wallet: derived,
+                    nowMs: await client.stampClock(channel.channel)(), nonce: Fresh.identifier()))
+            try act.stamp(with: derived)
+            _ = try await client.send(post(act.bytes, "/api/v1/portal/transactions?member=\(member)"))
+        }
+    }
+
+    private func post(_ body: [UInt8], _ target: String) -> ClientRequest {
+        ClientRequest(
+            .post, target, headers: [("Content-Type", "application/x-protobuf")],
+            body: .bytes(body, digest: nil))
+    }
+
+    private func decode<Answer: Decodable>(
+        _ type: Answer.Type, _ client: CairnHTTPClient, _ request: ClientRequest
+    ) async throws -> Answer {
+        let body = Data(try await client.send(request).body)
+        guard let answer = try? JSONDecoder().decode(type, from: body) else {
+            throw ClientError.unexpected(what: "it is not the expected JSON")
+        }
+        return answer
+    }
+}

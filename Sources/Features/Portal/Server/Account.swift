@@ -1,0 +1,92 @@
+import AccessPolicy
+import Consent
+import Contracts
+import FHIR
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Vault
+import VaultSharing
+
+/// A local Patient whom the caller is, or is guardian of.
+struct Account: Sendable {
+    let row: VersionRow
+    /// As `Sidecar.patient` has them.
+    let subject: Identifier
+    /// The caller.
+    let person: Identifier
+    let isWard: Bool
+
+    var path: String { "/patients/\(row.fhirID)" }
+}
+
+/// Another member's `PortalConsent` for an account.
+struct Connection: Sendable {
+    let id: Digest
+    let member: Identifier
+    let memberName: String
+    /// The caller's person at that member.
+    let person: Identifier
+}
+
+extension Handlers {
+    /// The caller's own Patients, then their wards'.
+    func accounts(of caller: Caller) throws -> [Account] {
+        let own = try node.access.own(caller)
+        guard !own.isEmpty else { return [] }
+        let selves = caller.holds(.patient) ? try records.patients(ofPerson: caller.person) : []
+        let others = try own.keys.sorted().flatMap {
+            try records.index.records(ofSubject: $0, type: "Patient")
+        }.filter { row in !row.deleted && !selves.contains { $0.record == row.record } }
+        return try (selves.map { ($0, false) } + others.map { ($0, true) }).compactMap { row, isWard in
+            try records.index.subject(of: row.record).map {
+                Account(row: row, subject: $0, person: caller.person, isWard: isWard)
+            }
+        }
+    }
+
+    /// The account in a call's path; anybody else's is not found.
+    func account(_ call: Call) throws -> Account {
+        let id = try call.resourceID(0)
+        let row = try reader(call).named(id, type: "Patient")
+        let all = try accounts(of: call.requireCaller())
+        guard let account = all.first(where: { $0.row.record == row.record }) else {
+            throw try records.state.missing("Patient", id)
+        }
+        return account
+    }
+
+    /// An account's connections that are in force, by the name of their member.
+    func connections(of account: Account) throws -> [Connection] {
+        let (shares, keystore) = (node.access.shares, records.vault.keystore)
+        let named = try shares.named.shares(naming: account.person) { id in
+            guard let terms = shares.share(id).flatMap({ Digest($0.terms) }) else { return nil }
+            return try keystore.terms(terms)?.terms.madeMs
+        }
+        return try named.keys.compactMap { id in
+            guard let share = shares.share(id), !share.isOver(atMs: clock()),
+                try keystore.shareTerms(share.terms)?.connects(account.subject) == true,
+                let member = Identifier(share.custodian), let person = Identifier(share.opener)
+            else { return nil }
+            return Connection(
+                id: id, member: member, memberName: try memberName(member), person: person)
+        }.sorted { ($0.memberName, $0.id) < ($1.memberName, $1.id) }
+    }
+
+    func memberName(_ member: Identifier) throws -> String {
+        try records.state.member(member)?.description_p.name ?? "\(member)"
+    }
+
+    /// How a ward is recognised at another member.
+    func ward(_ row: VersionRow) async throws -> PortalCall.Ward {
+        let stored = try await records.open(row, isDecided: true, room: nil)
+        let patient = try JSONDocument(parsing: stored.served()).root
+        return PortalCall.Ward(
+            birthDate: patient["birthDate"]?.string ?? "",
+            givenName: patient["name"]?.first?["given"]?.first?.string?.lowercased() ?? "")
+    }
+}

@@ -1,0 +1,151 @@
+import AccessPolicy
+import AuditReports
+import ConsoleKit
+import FHIR
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// Who accessed an account's records, at the home member and all connected ones.
+private struct AccessHistory {
+    /// The latest first, each with the name of the member that keeps the records.
+    var entries: [(entry: AccessEntry, custodian: String)] = []
+    /// A sentence for each member that did not answer.
+    var gaps: [String] = []
+    /// The members' names.
+    var members: [String] = []
+
+    func write(_ html: inout HTML, atMost limit: Int = .max) {
+        html.styleSheet("portal.css")
+        for gap in gaps { html.element("p", [("class", "alert")], gap) }
+        guard !entries.isEmpty else {
+            let place = gaps.isEmpty ? "" : " at the other providers"
+            return html.element(
+                "p", [("class", "quiet")], "Nobody else has accessed these records\(place).")
+        }
+        html.element("ul", [("class", "lines")]) { html in
+            for (entry, custodian) in entries.prefix(limit) {
+                html.element("li") { html in
+                    html.element("span") { html in
+                        html.element("strong", entry.actor)
+                        html.text(entry.affiliation + " " + entry.deed(at: custodian) + ".")
+                    }
+                    if entry.isEmergency {
+                        html.element("span", [("class", "badge urgent")], "Emergency access")
+                    }
+                    html.element("span", [("class", "quiet when")]) { $0.time(ms: entry.lastMs) }
+                }
+            }
+        }
+    }
+}
+
+/// The home page and the access log of patients and guardians.
+extension Handlers {
+    /// Lines of the access log on the home page.
+    private static let accessesOnHome = 5
+
+    /// GET /patients/{id}/access-log
+    func accessLogPage(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let account = try account(call)
+        let history = try await accessHistory(account, call)
+        let title = try await title("Access log", of: account, call)
+        return await page(call, title: title) { html in
+            html.element(
+                "p", [("class", "lead")],
+                "Who else accessed the records at \(AccessEntry.list(history.members)), by day.")
+            history.write(&html)
+            html.element("p", [("class", "buttons")]) { html in
+                html.element(
+                    "a", [("href", account.path + "/access")],
+                    "Totals and the complete, verifiable log of \(history.members[0])")
+            }
+        }
+    }
+
+    func accountSections(_ call: Call) async throws -> [PageSection] {
+        let caller = try call.requireCaller()
+        let accounts = try accounts(of: caller)
+        if accounts.isEmpty, !caller.roles.isEmpty,
+            caller.roles.allSatisfy({ $0 == .patient || $0 == .guardian })
+        {
+            let words =
+                "No record is linked to your account yet. Ask the registration desk to link it."
+            return [{ $0.element("p", [("class", "lead")], words) }]
+        }
+        var sections: [PageSection] = []
+        for account in accounts {
+            let history = try await accessHistory(account, call)
+            let name = account.isWard ? try await patientName(account.row, call) : nil
+            let suffix = accounts.count == 1 ? "" : "-\(account.row.fhirID)"
+            sections.append { html in
+                html.section("Who saw \(name.map { "\($0)’s" } ?? "your") data", id: "seen\(suffix)") {
+                    html in
+                    history.write(&html, atMost: Handlers.accessesOnHome)
+                }
+                html.section("\(name.map { "\($0)’s" } ?? "Your") record", id: "account\(suffix)") {
+                    $0.worklist(Handlers.tasks(account, history.members), empty: "")
+                }
+            }
+        }
+        return sections
+    }
+
+    private static func tasks(_ account: Account, _ members: [String]) -> [WorkItem] {
+        [
+            WorkItem(
+                "Open the record", path: account.path,
+                detail: "Diagnoses, medication and results from \(AccessEntry.list(members))"),
+            WorkItem(
+                "Sharing", path: account.path + "/sharing",
+                detail: "Decide who may see the records, and connect other providers"),
+            WorkItem(
+                "Access log", path: account.path + "/access-log",
+                detail: "Everybody who accessed the records"),
+            WorkItem(
+                "Download the whole record", path: account.path + "/download",
+                detail: "One FHIR file to keep or take to another provider"),
+            WorkItem(
+                "Request erasure", path: account.path + "/erasure",
+                detail: "Ask \(members[0]) to erase its records"),
+        ]
+    }
+
+    private func accessHistory(_ account: Account, _ call: Call) async throws -> AccessHistory {
+        let home = try memberName(node.identity.member)
+        var history = AccessHistory(members: [home])
+        history.entries = try await accessEntries(
+            of: account.row.fhirID, for: try reader(call).request
+        ).map { ($0, home) }
+        let remote: [(connection: Connection, answer: [AccessEntry]?, problem: String?)] =
+            await ask(try connections(of: account), .accessLog)
+        for (connection, entries, problem) in remote {
+            let name = connection.memberName
+            if !history.members.contains(name) { history.members.append(name) }
+            history.entries += (entries ?? []).map { ($0, name) }
+            if let problem { history.gaps.append("\(problem) Accesses at \(name) are missing.") }
+        }
+        history.entries.sort { $0.entry.lastMs > $1.entry.lastMs }
+        return history
+    }
+
+    /// A page's title, which tells a guardian whose page it is.
+    func title(_ title: String, of account: Account, _ call: Call) async throws -> String {
+        account.isWard ? "\(title): \(try await patientName(account.row, call))" : title
+    }
+
+    /// The name in a Patient, or its id if the caller may not read it.
+    func patientName(_ row: VersionRow, _ call: Call) async throws -> String {
+        let reader = try reader(call)
+        guard try reader.referenced(type: "Patient", id: row.fhirID) != nil else {
+            return row.reference
+        }
+        let stored = try await reader.read(type: "Patient", id: row.fhirID)
+        return try JSONDocument(parsing: stored.served()).root["name"]?.humanName ?? row.reference
+    }
+}

@@ -1,0 +1,59 @@
+import FHIR
+import FHIRAPI
+import FHIROperations
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import NodeSupport
+
+extension Handlers {
+    /// The file is put together in memory: some 100,000 records, or fewer with scans.
+    private static let downloadBytesMax = 256 << 20
+
+    /// GET /patients/{id}/download: all pages of `$everything` as one collection Bundle. An
+    /// OperationOutcome in it names the members whose records are missing.
+    func download(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        _ = try account(call)
+        var writer = JSONWriter()
+        writer.beginObject()
+        writer.member("resourceType", "Bundle")
+        writer.member("type", "collection")
+        writer.member("timestamp", Instant.format(Int64(clamping: clock())))
+        writer.key("entry")
+        writer.beginArray()
+        var page = call
+        page.query = "_count=\(Int32.max)"
+        var outcomes: Set<[UInt8]> = []
+        while page.query != nil {
+            let bundle = try JSONDocument(parsing: await everythingPage(page)).root
+            for entry in bundle.items("entry") {
+                guard let resource = entry["resource"] else { continue }
+                let url = entry["fullUrl"]?.string
+                // Every page repeats what is missing.
+                guard url != nil || outcomes.insert(Array(resource.rawBytes)).inserted else {
+                    continue
+                }
+                writer.beginObject()
+                writer.member("fullUrl", url ?? RandomUUID.urn())
+                writer.key("resource")
+                writer.raw(resource.rawBytes)
+                writer.endObject()
+            }
+            guard writer.bytes.count <= Handlers.downloadBytesMax else {
+                throw NodeError(
+                    .tooLarge, "the record exceeds \(Handlers.downloadBytesMax >> 20) MiB",
+                    hint: "fetch it in pages with $everything, or ask your provider for an export")
+            }
+            try await call.sight.lease?.reserve(writer.bytes.count)
+            let next = bundle.items("link").first { $0["relation"]?.string == "next" }
+            page.query = next?["url"]?.string?.split(separator: "?", maxSplits: 1).last
+                .map(String.init)
+        }
+        writer.endArray()
+        writer.endObject()
+        return Response.json(
+            writer.bytes, isFHIR: true,
+            headers: [.contentDisposition: #"attachment; filename="health-record.json""#])
+    }
+}

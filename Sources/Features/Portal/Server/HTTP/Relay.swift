@@ -1,0 +1,157 @@
+import AccessPolicy
+import Consent
+import ConsoleKit
+import FeatureKit
+import FoundationEssentials
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+
+/// The person at another member who signs a command, and the keys that the ledger has of them.
+struct Signer: Codable {
+    @HexCoded var member: Identifier
+    @HexCoded var person: Identifier
+    /// As `Stamping` writes them.
+    let keys, passkeys: String
+
+    init(_ id: Identifier, _ node: CairnNode) throws {
+        guard let known = try node.people.person(id) else {
+            throw NodeError(
+                .unavailable, "this node does not know your person at the other member yet",
+                hint: "try again in a moment")
+        }
+        _member = HexCoded(wrappedValue: known.member)
+        _person = HexCoded(wrappedValue: id)
+        keys = known.keys.filter { !$0.revoked }.map { "\($0.id)" }.joined(separator: " ")
+        passkeys = try Stamping(known, node).passkeys.map { "\($0.id):\(Hex.encode($0.bytes))" }
+            .joined(separator: " ")
+    }
+}
+
+/// What is to be signed for another member.
+struct SigningTask: Codable {
+    /// `WireOpenBasis`, in hex.
+    let commands: [String]
+    let signer: Signer
+}
+
+/// The response of GET /api/v1/portal.
+struct AccountList: Codable {
+    struct Patient: Codable {
+        let id: String
+        let isWard: Bool
+        let connections: [Member]
+    }
+
+    struct Member: Codable {
+        let id: String
+        @HexCoded var member: Identifier
+        let name: String
+    }
+
+    let patients: [Patient]
+}
+
+/// The home member's API: it passes a patient's requests on to the custodian.
+extension Handlers {
+    /// A signed consent command has some hundred bytes, with a passkey a few thousand.
+    private static let signedBytesMax = 64 * 1_024
+
+    func listAccounts(_ call: Call) throws -> Response {
+        try requireNoQuery(call)
+        let patients = try accounts(of: call.requireCaller()).map { account in
+            AccountList.Patient(
+                id: account.row.fhirID, isWard: account.isWard,
+                connections: try connections(of: account).map {
+                    AccountList.Member(id: "\($0.id)", member: $0.member, name: $0.memberName)
+                })
+        }
+        return Response.json(
+            [UInt8](try JSONEncoder().encode(AccountList(patients: patients))), isFHIR: false)
+    }
+
+    func prepareConnection(_ call: Call) async throws -> Response {
+        let (account, member) = (try account(call), try otherMember(call))
+        let question = PortalCall.Connecting(
+            person: account.person,
+            token: "\(PortalConsent.token(subject: account.subject, person: account.person))",
+            proof: try await call.body.collect(limitBytes: Handlers.signedBytesMax) { Data($0) },
+            ward: account.isWard ? try await ward(account.row) : nil)
+        return try await prepared(.connect, question, at: member)
+    }
+
+    func prepareRemoteConsent(_ call: Call) async throws -> Response {
+        let account = try account(call)
+        let id = try onlyParameter("connection", call)
+        guard let connection = try connections(of: account).first(where: { "\($0.id)" == id })
+        else {
+            throw NodeError(.notFound, "this patient has no such connection", hint: "connect again")
+        }
+        let consent = try await call.body.collect(limitBytes: GatewayLimits.consentBodyBytesMax) {
+            Data($0)
+        }
+        return try await prepared(
+            .prepare, PortalCall.Drafting(connection: id, consent: consent), at: connection.member)
+    }
+
+    func relayConsent(_ call: Call) async throws -> Response {
+        let member = try otherMember(call)
+        let item = try await call.body.collect(limitBytes: Handlers.signedBytesMax) { Data($0) }
+        let _: String = try await node.memberCalls.ask(member, PortalCall.submit.rawValue, item)
+        return Response.empty(.noContent)
+    }
+
+    private func prepared(_ name: PortalCall, _ question: some Encodable, at member: Identifier)
+        async throws -> Response
+    {
+        let prepared: PortalCall.Prepared = try await node.memberCalls.ask(
+            member, name.rawValue, question)
+        let task = SigningTask(
+            commands: prepared.commands, signer: try Signer(prepared.person, node))
+        return Response.json([UInt8](try JSONEncoder().encode(task)), status: .created, isFHIR: false)
+    }
+
+    /// The member that the query names.
+    func otherMember(_ call: Call) throws -> Identifier {
+        guard let member = Identifier(hex: try onlyParameter("member", call)),
+            member != node.identity.member, try records.state.member(member)?.isStruck == false
+        else { throw NodeError(.notFound, "the network has no other member with this id") }
+        return member
+    }
+
+    private func onlyParameter(_ name: String, _ call: Call) throws -> String {
+        let parameters = FHIRParameters(try call.parameters())
+        try parameters.requireOnly([name])
+        guard let value = parameters.value(name) else {
+            throw NodeError(.badRequest, "the \(name) parameter is missing", hint: "add \(name)=ID")
+        }
+        return value
+    }
+
+    /// Asks the members of some connections side by side; a failure is a sentence.
+    func ask<Answer: Decodable & Sendable>(_ connections: [Connection], _ name: PortalCall) async
+        -> [(connection: Connection, answer: Answer?, problem: String?)]
+    {
+        await withTaskGroup(of: (Int, Answer?, String?).self) { [node] group in
+            for (position, connection) in connections.enumerated() {
+                group.addTask {
+                    do {
+                        let answer: Answer = try await node.memberCalls.ask(
+                            connection.member, name.rawValue, "\(connection.id)")
+                        return (position, answer, nil)
+                    } catch {
+                        let message = (error as? NodeError)?.message ?? "the request failed"
+                        return (position, nil, ConsolePage.sentence(message))
+                    }
+                }
+            }
+            var answers: [(Int, Answer?, String?)] = []
+            for await answer in group { answers.append(answer) }
+            return answers.sorted { $0.0 < $1.0 }.map { (connections[$0.0], $0.1, $0.2) }
+        }
+    }
+}

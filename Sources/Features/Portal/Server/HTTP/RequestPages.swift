@@ -1,0 +1,240 @@
+import AccessPolicy
+import ConsoleKit
+import Directory
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// A request with the names that its reader sees.
+private struct NamedRequest {
+    let kept: RecordsRequest.Kept
+    let party: RecordsRequest.Party
+    let row: VersionRow
+    let patient, requester, grantee, custodian: String
+
+    var request: RecordsRequest { kept.request }
+
+    var status: String {
+        switch request.answer {
+        case nil: "Waiting"
+        case .granted: "Granted"
+        case .declined: "Declined"
+        }
+    }
+
+    var sentence: String {
+        party == .requester
+            ? "You asked to see the records of \(patient) at \(custodian)."
+            : "\(requester) at \(grantee) asks to see the records of \(patient) at \(custodian) "
+                + "for treatment."
+    }
+}
+
+/// Requesting access to another member's records, and answering.
+extension Handlers {
+    /// Requests on a home page; the inbox has all.
+    private static let requestsOnHome = 20
+
+    /// GET and POST /patients/{id}/access-request?member=ID
+    func requestAccess(_ call: Call) async throws -> Response {
+        let (reader, member) = (try reader(call), try otherMember(call))
+        guard reader.caller.roles.contains(where: Permissions.treating.contains) else {
+            throw NodeError(
+                .forbidden, "only clinicians request access",
+                hint: "connect that member to your account under Sharing")
+        }
+        let row = try reader.named(try call.resourceID(0), type: "Patient")
+        let missing = try await reader.missingMembers(asking: row.record)
+        guard let gap = missing.first(where: { $0.member == member }), let patient = gap.patient
+        else {
+            throw NodeError(
+                .notFound, "this member is not known to hold records of the patient that you lack",
+                hint: "the patient's page names the members whose records are missing")
+        }
+        let name = try await patientName(row, call)
+        let form = Form(
+            "Request access", action: "/patients/\(row.fhirID)/access-request?member=\(member)",
+            fields: [], button: "Send request", cancel: "/patients/\(row.fhirID)"
+        ) { html in
+            html.element(
+                "p", [("class", "lead")],
+                "Ask to see the records of \(name) at \(gap.name). The answer arrives in your inbox."
+            )
+        }
+        return try await answer(call, form: form) { _ in
+            var random = SystemRandomNumberGenerator()
+            let request = RecordsRequest(
+                id: Identifier(using: &random), requester: reader.caller.person,
+                grantee: node.identity.member, custodian: member, patient: patient)
+            return Response.saved(
+                next: try node.recordsRequests.add(request, patient: row.record).path)
+        }
+    }
+
+    /// GET /access-requests/{id}
+    func requestPage(_ call: Call) async throws -> Response {
+        let (kept, party) = try request(call)
+        let named = try await named(kept, party, call)
+        let answering = try answering(named, call)
+        return await page(call, title: "Access request", kind: "form") { html in
+            html.element("p", [("class", "lead")], named.sentence)
+            html.element("p") { html in
+                html.element("span", [("class", "badge"), ("id", "answer")], named.status)
+                html.element("span", [("class", "quiet")]) { html in
+                    html.text(" Requested on ")
+                    html.time(ms: Int64(clamping: kept.askedMs))
+                }
+            }
+            answering(&html)
+        }
+    }
+
+    /// POST /access-requests/{id}/decline
+    func declineRequest(_ call: Call) async throws -> Response {
+        let (kept, party) = try request(call)
+        _ = try await FormValues(call)
+        guard party != .requester else {
+            throw NodeError(.forbidden, "only the patient or the holding member can decline")
+        }
+        guard kept.request.answer != .granted else {
+            throw NodeError(
+                .conflict, "this request was already granted", hint: "end the consent or share")
+        }
+        try node.recordsRequests.answer(kept.request.id, .declined)
+        return Response.saved(next: kept.request.path)
+    }
+
+    /// Open requests for those who can answer them, and a clinician's own.
+    func requestSections(_ call: Call) async throws -> [PageSection] {
+        let shown = try node.recordsRequests.all(for: reader(call)).filter {
+            $0.party == .requester || $0.kept.request.answer == nil
+        }
+        var items: [WorkItem] = []
+        for (kept, party) in shown.prefix(Handlers.requestsOnHome) {
+            let named = try await named(kept, party, call)
+            items.append(
+                WorkItem(
+                    party == .requester ? named.patient : named.requester, path: kept.request.path,
+                    detail: named.sentence, badge: party == .requester ? named.status : "To answer",
+                    isUrgent: party != .requester))
+        }
+        guard !items.isEmpty else { return [] }
+        return [
+            { [items] in
+                $0.section("Access requests", id: "access-requests") { $0.worklist(items, empty: "") }
+            }
+        ]
+    }
+
+    private func request(_ call: Call) throws -> (RecordsRequest.Kept, RecordsRequest.Party) {
+        try requireNoQuery(call)
+        let (id, all) = (call.argument(0), try node.recordsRequests.all(for: reader(call)))
+        guard let found = all.first(where: { "\($0.kept.request.id)" == id }) else {
+            throw NodeError(
+                .notFound, "you have no access request with this id",
+                hint: "requests expire after \(RecordsRequests.lifetimeDays) days")
+        }
+        return found
+    }
+
+    private func named(_ kept: RecordsRequest.Kept, _ party: RecordsRequest.Party, _ call: Call)
+        async throws -> NamedRequest
+    {
+        guard let row = try records.index.current(record: kept.patient) else {
+            throw NodeError(.gone, "the patient of this request was erased")
+        }
+        let person = kept.request.requester
+        let requester =
+            try await name(of: person, isOwn: false) ?? node.access.listings.name(of: person)
+        return NamedRequest(
+            kept: kept, party: party, row: row, patient: try await patientName(row, call),
+            requester: requester ?? "A clinician", grantee: try memberName(kept.request.grantee),
+            custodian: try memberName(kept.request.custodian))
+    }
+
+    /// What the caller can do about a request.
+    private func answering(_ named: NamedRequest, _ call: Call) throws -> PageSection {
+        let request = named.request
+        guard named.party != .requester, request.answer == nil else {
+            let isWaiting = request.answer == nil
+            return { html in
+                if isWaiting {
+                    html.element(
+                        "p",
+                        "The patient or \(named.custodian) can answer within "
+                            + "\(RecordsRequests.lifetimeDays) days. You are notified in your inbox."
+                    )
+                }
+                html.element("p", [("class", "buttons")]) {
+                    $0.linkButton("Open the record", "/patients/\(named.row.fhirID)")
+                }
+            }
+        }
+        let stamping = try Stamping(try ledgerPerson(call), node)
+        let granting = try named.party == .staff ? sharing(named) : consenting(named, call)
+        return { html in
+            html.signingTools(stamping)
+            granting(&html)
+            html.element("div", [("class", "buttons")]) {
+                $0.postButton("Decline", action: request.path + "/decline")
+            }
+        }
+    }
+
+    private func sharing(_ named: NamedRequest) -> PageSection {
+        { html in
+            html.element(
+                "form",
+                [
+                    ("class", "stack"), ("data-share", named.row.fhirID),
+                    ("data-grantee", "\(named.request.grantee)"),
+                ]
+            ) { html in
+                html.element(
+                    "p",
+                    "You sign: the clinical staff of \(named.grantee) may see this patient's "
+                        + "records for treatment, except sensitive ones. The patient is notified "
+                        + "and can object.")
+                html.element("button", [("class", "first")], "Sign and share")
+            }
+        }
+    }
+
+    private func consenting(_ named: NamedRequest, _ call: Call) throws -> PageSection {
+        let request = named.request
+        let accounts = try accounts(of: call.requireCaller())
+        guard let account = accounts.first(where: { $0.row.record == named.row.record }) else {
+            throw NodeError(.gone, "the patient of this request was deleted")
+        }
+        let connection = try connections(of: account).first { $0.member == request.custodian }
+        guard connection != nil || request.custodian == node.identity.member else {
+            return { html in
+                html.element("p", "To allow this, first connect \(named.custodian) to your account.")
+                html.element("p", [("class", "buttons")]) {
+                    $0.linkButton("Connect", account.path + "/sharing#connect", isPrimary: true)
+                }
+            }
+        }
+        let attributes: [HTML.Attribute] =
+            try signing(account, connection) + [
+                ("class", "stack"), ("data-rule", ""), ("data-next", account.path + "/sharing"),
+            ]
+        return { html in
+            html.element("form", attributes) { html in
+                html.element(
+                    "p",
+                    "You sign: \(named.requester) may see these records for treatment until you "
+                        + "withdraw this under Sharing.")
+                let audience = "person:\(request.requester):\(request.grantee)"
+                html.void("input", [("type", "hidden"), ("name", "audience"), ("value", audience)])
+                html.sensitiveOption()
+                html.element("button", [("class", "first")], "Sign and allow")
+            }
+        }
+    }
+}

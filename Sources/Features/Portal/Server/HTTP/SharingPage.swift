@@ -1,0 +1,182 @@
+import AccessPolicy
+import Consent
+import ConsoleKit
+import Directory
+import FeatureKit
+import FoundationEssentials
+import HTTPKit
+import Hummingbird
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// The records of one account at one member, and the rules about them.
+private struct Holding {
+    let member: Identifier
+    let name: String
+    /// `nil` at the home member.
+    let connection: Connection?
+    let signing: [HTML.Attribute]
+    let rules: [PortalCall.Rule]?
+    let problem: String?
+}
+
+/// GET /patients/{id}/sharing: a patient's consents and objections at all members.
+extension Handlers {
+    func sharingPage(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let account = try account(call)
+        let holdings = try await holdings(account, call)
+        let members = try node.peers.members().filter { $0.until == nil }
+        let people = try await node.access.careDirectory.choices(atMost: Handlers.choicesMax)
+        let audiences =
+            members.map { ("member:\($0.id)", "All staff at \($0.name)") }
+            + people.map { person in
+                let value = person.value + (person.place == nil ? ":\(node.identity.member)" : "")
+                return (value, "\(person.name), \(person.place ?? holdings[0].name)")
+            }
+        let others = members.filter { member in !holdings.contains { $0.member == member.id } }
+        let stamping = try Stamping(try ledgerPerson(call), node)
+        let title = try await title("Sharing", of: account, call)
+        return await page(call, title: title) { html in
+            html.element(
+                "p", [("class", "lead")],
+                "Changes take effect immediately. If you block access, the only exceptions are "
+                    + "emergencies, legal duties, and orders with their results.")
+            html.signingTools(stamping)
+            for holding in holdings { holding.write(&html, audiences) }
+            html.element("p", [("class", "quiet footnote")], ConsentWords.end)
+            guard !others.isEmpty else { return }
+            html.section("Connect another provider", id: "connect") { html in
+                html.element(
+                    "p",
+                    "Its records, rules and access log then appear in this account. "
+                        + "\(holdings[0].name) keeps a copy of the records; connecting does not "
+                        + "give its staff access.")
+                html.element(
+                    "form", [("class", "stack"), ("data-connect", account.row.fhirID)]
+                ) { html in
+                    html.select("Provider", "member", others.map { ("\($0.id)", $0.name) })
+                    html.element("button", [("class", "first")], "Sign and connect")
+                }
+            }
+        }
+    }
+
+    /// The home member's first.
+    private func holdings(_ account: Account, _ call: Call) async throws -> [Holding] {
+        var (own, problem): ([PortalCall.Rule]?, String?)
+        do {
+            own = try await rules(of: account, try reader(call))
+        } catch let error as NodeError where error.code == .forbidden {
+            problem = ConsolePage.sentence(error.message)
+        }
+        let home = node.identity.member
+        let remote: [(connection: Connection, answer: [PortalCall.Rule]?, problem: String?)] =
+            await ask(try connections(of: account), .rules)
+        return try [
+            Holding(
+                member: home, name: memberName(home), connection: nil,
+                signing: signing(account, nil), rules: own, problem: problem)
+        ]
+            + remote.map { connection, rules, problem in
+                Holding(
+                    member: connection.member, name: connection.memberName, connection: connection,
+                    signing: try signing(account, connection), rules: rules, problem: problem)
+            }
+    }
+
+    /// Tells `sharing.js` whose rule an element changes, and as whom to sign.
+    func signing(_ account: Account, _ connection: Connection?) throws -> [HTML.Attribute] {
+        let patient: HTML.Attribute = ("data-patient", account.row.fhirID)
+        guard let connection else { return [patient] }
+        let signer = try JSONEncoder().encode(Signer(connection.person, node))
+        return [
+            patient, ("data-connection", "\(connection.id)"),
+            ("data-signer", String(decoding: signer, as: UTF8.self)),
+        ]
+    }
+}
+
+extension Holding {
+    fileprivate func write(_ html: inout HTML, _ audiences: [(String, String)]) {
+        html.element("section", [("class", "part"), ("data-member", "\(member)")] + signing) {
+            html in
+            html.element("h2", "Records at \(name)")
+            guard let rules else {
+                return html.element(
+                    "p", [("class", "alert")], "\(problem ?? "") Its rules are not shown.")
+            }
+            if rules.isEmpty {
+                html.element(
+                    "p", [("class", "quiet")],
+                    "You have no rules here, so the usual access rules of \(name) apply.")
+            } else {
+                html.element("ul", [("class", "lines")]) { html in
+                    for rule in rules { html.rule(rule.sentence, "Withdraw", id: rule.id) }
+                }
+            }
+            html.element("details") { html in
+                html.element("summary", "Add a rule")
+                form(&html, audiences)
+            }
+            guard let connection else { return }
+            html.element("details") { html in
+                html.element("summary", "Disconnect \(name)")
+                html.element("p") { html in
+                    html.text("Its records leave this account. Your rules there stay in force. ")
+                    html.element(
+                        "button",
+                        [
+                            ("type", "button"), ("class", "plain"),
+                            ("data-disconnect", "\(connection.id)"),
+                        ], "Sign and disconnect")
+                }
+            }
+        }
+    }
+
+    private func form(_ html: inout HTML, _ audiences: [(String, String)]) {
+        html.element("form", [("class", "stack"), ("data-rule", "")]) { html in
+            html.select("I", "type", [("permit", "allow"), ("deny", "block")])
+            html.select("access to these records for", "audience", audiences)
+            html.element("label") { html in
+                html.text("until (optional)")
+                html.void("input", [("name", "until"), ("type", "date")])
+            }
+            html.sensitiveOption()
+            html.element("button", [("class", "first")], "Sign and save")
+        }
+    }
+}
+
+extension HTML {
+    fileprivate mutating func rule(_ sentence: String, _ action: String, id: String) {
+        element("li") { html in
+            html.element("span", sentence)
+            html.element(
+                "button", [("type", "button"), ("class", "plain"), ("data-end", id)], action)
+        }
+    }
+
+    mutating func sensitiveOption() {
+        element("label", [("class", "option")]) { html in
+            html.void("input", [("name", "sensitive"), ("type", "checkbox")])
+            html.text("Also allow sensitive records, such as mental health or HIV")
+        }
+    }
+
+    /// The status line, the wallet picker for a browser without keys, and the script.
+    mutating func signingTools(_ stamping: Stamping) {
+        styleSheet("portal.css")
+        element("div", [("id", "signing")]) { html in
+            html.element("p", [("role", "status"), ("id", "state")], "")
+            html.element("label", [("id", "wallet"), ("hidden", "")]) { html in
+                html.text("Your wallet file. It stays in this browser until you log out.")
+                html.void("input", [("type", "file")])
+            }
+        }
+        stamping.write(&self)
+        script("sharing.js")
+    }
+}

@@ -1,0 +1,74 @@
+import FoundationEssentials
+import LedgerCore
+
+/// What a patient's home member asks another member, the custodian of some of their records.
+enum PortalCall: String {
+    /// `Connecting`, answered with `Prepared`.
+    case connect = "portal.connect"
+    /// A connection's id, answered with `[Rule]`.
+    case rules = "portal.rules"
+    /// A connection's id, answered with `[AccessEntry]`.
+    case accessLog = "portal.access-log"
+    /// `Drafting`, answered with `Prepared`.
+    case prepare = "portal.prepare"
+    /// A `WireSubmitItem`, answered with the transaction's id.
+    case submit = "portal.submit"
+    /// A `RecordsRequest`, new or answered.
+    case request = "portal.request"
+
+    /// Asks for the consents that connect a patient's records with their home member.
+    struct Connecting: Codable {
+        /// The patient or guardian at the home member.
+        @HexCoded var person: Identifier
+        let token: String
+        /// A `WireStamp` on `challenge`, by a key of their person at the custodian.
+        let proof: Data
+        /// Whom a guardian means; `nil` for the person's own records.
+        let ward: Ward?
+    }
+
+    /// Tells a guardian's wards apart, also twins.
+    struct Ward: Codable, Equatable {
+        let birthDate, givenName: String
+    }
+
+    struct Drafting: Codable {
+        let connection: String
+        /// A FHIR Consent.
+        let consent: Data
+    }
+
+    /// Commands of the contract `basis` (`WireOpenBasis`, in hex), and who must sign them.
+    struct Prepared: Codable {
+        @HexCoded var person: Identifier
+        let commands: [String]
+    }
+
+    /// A consent or an objection.
+    struct Rule: Codable {
+        let id, sentence: String
+    }
+
+    /// What a person signs to show a custodian that both persons are theirs.
+    static func challenge(custodian: Identifier, homePerson: Identifier) -> Digest {
+        Digest.sha256(Array("cairn/v1/portal-connect\0".utf8) + custodian.bytes + homePerson.bytes)
+    }
+}
+
+/// An identifier that JSON has in hexadecimal digits.
+@propertyWrapper
+struct HexCoded: Codable, Hashable, Sendable {
+    let wrappedValue: Identifier
+
+    init(wrappedValue: Identifier) { self.wrappedValue = wrappedValue }
+
+    init(from decoder: any Decoder) throws {
+        guard let id = Identifier(hex: try String(from: decoder)) else {
+            throw DecodingError.dataCorrupted(
+                .init(codingPath: decoder.codingPath, debugDescription: "expected 32 hex digits"))
+        }
+        wrappedValue = id
+    }
+
+    func encode(to encoder: any Encoder) throws { try "\(wrappedValue)".encode(to: encoder) }
+}

@@ -1,0 +1,57 @@
+import FeatureKit
+import LedgerCore
+
+/// A clinician's request to see a patient's records at another member.
+///
+/// It grants nothing and is no health record. Both members keep it until it expires, and the
+/// ledger sees only the consent or share that answers it.
+struct RecordsRequest: Codable, Sendable {
+    enum Answer: String, Codable { case granted, declined }
+
+    @HexCoded var id: Identifier
+    @HexCoded var requester: Identifier
+    /// The requester's member.
+    @HexCoded var grantee: Identifier
+    @HexCoded var custodian: Identifier
+    /// The custodian's Patient record.
+    @HexCoded var patient: Identifier
+    var answer: Answer?
+
+    var path: String { "/access-requests/\(id)" }
+
+    /// A request as one of the two members keeps it.
+    struct Kept: Codable, Sendable {
+        var request: RecordsRequest
+        /// This node's Patient record.
+        @HexCoded var patient: Identifier
+        /// When this node learnt of the request, and of its answer, in ms since 1970.
+        let askedMs: UInt64
+        var answeredMs: UInt64 = 0
+        /// Whether the other member has it as it is here.
+        var isDelivered: Bool
+    }
+
+    /// What somebody has to do with a request.
+    enum Party {
+        case requester
+        /// The patient, or a guardian who decides about all their records.
+        case patient
+        /// The custodian's staff who may share the records.
+        case staff
+    }
+}
+
+/// Each is about the request's id.
+extension Notice.Kind {
+    static let accessRequested = Notice.Kind(
+        "access-requested", isAwaited: true, headline: "A clinician requests access to records"
+    ) { "a clinician requests access to records; answer in the console: /access-requests/\($0)" }
+
+    static let accessGranted = Notice.Kind(
+        "access-granted", headline: "Your access request was granted"
+    ) { "your access request was granted: /access-requests/\($0)" }
+
+    static let accessDeclined = Notice.Kind(
+        "access-declined", headline: "Your access request was declined"
+    ) { "your access request was declined: /access-requests/\($0)" }
+}
