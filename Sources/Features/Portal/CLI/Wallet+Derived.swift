@@ -13,7 +13,8 @@ extension Wallet {
 
     /// The person id to enrol at another member, derived likewise.
     func person(at member: Identifier) throws -> Identifier {
-        try Identifier(field: derive("member-person", member).prefix(Identifier.size).field, of: "id")
+        let bytes = Array(derive("member-person", member)[..<Identifier.size])
+        return try Identifier(field: bytes.field, of: "person")
     }
 
     /// An ordinary wallet for a person at another member.

@@ -1,5 +1,6 @@
 import AccessPolicy
 import Consent
+import ConsoleKit
 import Contracts
 import FHIR
 import FeatureKit

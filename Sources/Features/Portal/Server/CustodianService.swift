@@ -1,6 +1,7 @@
 import AccessAudit
 import AccessPolicy
 import AuditReports
+import CairnClient
 import Consent
 import Contracts
 import Directory

@@ -1,6 +1,7 @@
 import AccessPolicy
 import Consent
 import ConsoleKit
+import Contracts
 import FeatureKit
 import FoundationEssentials
 import HTTPKit
@@ -10,6 +11,7 @@ import LedgerCore
 import LedgerRuntime
 import MemberCalls
 import NodeSupport
+import RecordStore
 
 /// The person at another member who signs a command, and the keys that the ledger has of them.
 struct Signer: Codable {

@@ -1,5 +1,6 @@
 import AccessPolicy
 import ConsoleKit
+import Contracts
 import Directory
 import FeatureKit
 import HTTPKit
@@ -42,13 +43,14 @@ extension Handlers {
 
     /// GET and POST /patients/{id}/access-request?member=ID
     func requestAccess(_ call: Call) async throws -> Response {
-        let (reader, member) = (try reader(call), try otherMember(call))
+        let reader = try reader(call)
         guard reader.caller.roles.contains(where: Permissions.treating.contains) else {
             throw NodeError(
                 .forbidden, "only clinicians request access",
                 hint: "connect that member to your account under Sharing")
         }
         let row = try reader.named(try call.resourceID(0), type: "Patient")
+        let member = try otherMember(call)
         let missing = try await reader.missingMembers(asking: row.record)
         guard let gap = missing.first(where: { $0.member == member }), let patient = gap.patient
         else {

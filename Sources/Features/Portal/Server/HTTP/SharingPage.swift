@@ -9,6 +9,7 @@ import Hummingbird
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import RecordStore
 
 /// The records of one account at one member, and the rules about them.
 private struct Holding {
