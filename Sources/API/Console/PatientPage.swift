@@ -2,6 +2,7 @@ import AccessAudit
 import AccessPolicy
 import ConsoleKit
 import FHIR
+import FHIRAPI
 import FeatureKit
 import HTTPKit
 import Hummingbird
@@ -18,17 +19,26 @@ extension Handlers {
         let reader = try reader(call)
         let stored = try await reader.opened(row)
         let document = try JSONDocument(parsing: try stored.served())
-        let custodian = try stored.sidecar.origin.flatMap { origin in
-            try node.peers.members().first { $0.id == origin.custodian }?.name
-        }
+        let members = try MemberNames(node)
+        let custodian = stored.sidecar.origin.flatMap { members.names[$0.custodian] }
         let note = try stored.sidecar.origin.flatMap { origin in
             try node.records.emergencyNote(of: origin.share)
         }
         let patient = document.root
         let name = patient["name"]?.humanName ?? "No name"
+        async let located = reader.missingMembers(asking: row.record)
         let summary = try await Summary(of: row.record, in: reader.forPeople())
         let launches = (try? launches(call, patient: row.fhirID)) ?? []
-        let isOwn = stored.sidecar.patient.map(reader.request.own.contains) == true
+        let person = try reader.combined(row.record)
+        let main = try await mainPatient(of: person, asked: stored, reader)
+        let own = ([main.row] + person.patients.map(\.row)).first { row in
+            let subject = person.patients.first { $0.row == row }?.data.subject
+            return subject.map(reader.request.own.contains) == true
+        }
+        let actions = try await content(.patientActions(patient: main), call)
+        let sections = try await content(.patient(main), call)
+        let missing = try await located
+        let view = SummaryView(summary, missing: missing, members)
         let page = await page(
             call, title: name, kind: "patient", preload: "/patients/\(row.fhirID)/timeline")
         return Response.page(
@@ -41,23 +51,44 @@ extension Handlers {
                             html.text(Person.line(patient, today: today))
                             PatientPage.identifiers(&html, patient)
                         }
-                        PatientPage.others(&html, patient)
-                        if isOwn {
-                            PatientPage.ownLinks(&html, row.fhirID)
-                        }
+                        PatientPage.others(&html, patient, shown: person.patients.map(\.row.fhirID))
+                        if let own { PatientPage.ownLinks(&html, own.fhirID) }
                         PatientPage.launches(&html, launches)
-                        if let custodian {
+                        if person.patients.count > 1 {
+                            html.element("p", PatientPage.words(combining: person, reader, members))
+                        } else if let custodian {
                             html.element("p", "A copy of records kept by \(custodian)")
-                            if let note {
-                                html.element("p", PatientPage.words(note))
-                            }
+                        }
+                        if let note { html.element("p", PatientPage.words(note)) }
+                    }
+                    if !actions.isEmpty {
+                        html.element("div", [("class", "buttons")]) { html in
+                            for action in actions { action(&html) }
                         }
                     }
-                    PatientPage.summary(&html, summary)
+                    PatientPage.missing(
+                        &html, missing, patient: (own ?? main.row).fhirID, isOwn: own != nil)
+                    view.write(to: &html)
+                    for section in sections { section(&html) }
                     PatientPage.timeline(&html)
                 }
                 PatientPage.panel(&html)
             })
+    }
+
+    /// The Patient that the page's forms write to: the one that was asked for, unless it is a copy
+    /// or was replaced and the caller may read a better one.
+    private func mainPatient(
+        of person: CombinedPatient, asked: StoredVersion, _ reader: RecordReader
+    ) async throws -> StoredVersion {
+        guard let first = person.patients.first?.row, first.record != asked.row.record else {
+            return asked
+        }
+        let isReplaced = try JSONDocument(parsing: asked.served()).root.items("link").contains {
+            $0["type"]?.string == "replaced-by"
+        }
+        guard isReplaced || asked.sidecar.origin != nil else { return asked }
+        return try await reader.read(type: "Patient", id: first.fhirID)
     }
 }
 
@@ -85,12 +116,15 @@ enum PatientPage {
     }
 
     /// Other records of somebody who was registered more than once: an allergy may stand there.
-    static func others(_ html: inout HTML, _ patient: JSONView) {
+    ///
+    /// - Parameter shown: the ids of Patients whose records this page includes.
+    static func others(_ html: inout HTML, _ patient: JSONView, shown: [String]) {
         for link in patient["link"]?.elements.map({ $0 }) ?? [] {
             guard let text = link["other"]?["reference"]?.string,
                 case .relative("Patient", let id, _) = ReferenceTarget(text)
             else { continue }
             let isReplaced = link["type"]?.string == "replaced-by"
+            guard isReplaced || !shown.contains(id) else { continue }
             html.element("p", [("role", "note")]) { html in
                 html.text(
                     isReplaced
@@ -127,60 +161,31 @@ enum PatientPage {
         }
     }
 
-    static func summary(_ html: inout HTML, _ summary: Summary) {
-        html.element("section", [("class", "summary"), ("aria-label", "Summary")]) { html in
-            group(
-                &html, "Allergies", "allergies", summary.allergies,
-                empty: "No allergies are recorded here. The patient may still have some.")
-            group(
-                &html, "Problems", "problems", summary.problems,
-                empty: "No active problem is recorded here.")
-            group(
-                &html, "Medication", "medication", summary.medication,
-                empty: "No current medication is recorded here.")
-            group(
-                &html, "New", "new", summary.news,
-                empty: "Nothing yet. New records will appear here.")
-        }
+    /// Whose registrations of the patient the page combines.
+    static func words(
+        combining person: CombinedPatient, _ reader: RecordReader, _ members: MemberNames
+    ) -> String {
+        let sources = members.list(person.patients.map { reader.custodian(of: $0) ?? members.own })
+        return "Combines \(person.patients.count) linked records: \(sources)"
     }
 
-    private static func group(
-        _ html: inout HTML, _ title: String, _ id: String, _ lines: [Summary.Line], empty: String
+    /// A line for each member whose records are missing, with the way to get them.
+    static func missing(
+        _ html: inout HTML, _ missing: [MissingMember], patient: String, isOwn: Bool
     ) {
-        html.element("section", [("class", id), ("aria-labelledby", "h-\(id)")]) { html in
-            html.element("h2", [("id", "h-\(id)")]) { html in
-                html.text(title)
-                if lines.count > 1 {
-                    html.element("span", [("class", "count")], " \(lines.count)")
-                }
-            }
-            guard !lines.isEmpty else {
-                html.element("p", [("class", "quiet")], empty)
-                return
-            }
-            html.element("ul") { html in
-                for line in lines.prefix(Summary.shownMax) { item(&html, line) }
-            }
-            guard lines.count > Summary.shownMax else { return }
-            html.element("details") { html in
-                html.element("summary", "\(lines.count - Summary.shownMax) more")
-                html.element("ul") { html in
-                    for line in lines.dropFirst(Summary.shownMax) { item(&html, line) }
-                }
-            }
-        }
-    }
-
-    private static func item(_ html: inout HTML, _ line: Summary.Line) {
-        html.element("li") { html in
-            html.element(
-                "a",
-                [("href", "#\(line.reference)"), ("data-record", line.reference)]
-            ) { html in
-                html.element("span", [("class", line.isGrave ? "what grave" : "what")], line.what)
-                if !line.more.isEmpty {
-                    html.text(" ")
-                    html.element("span", [("class", "quiet")], line.more)
+        guard !missing.isEmpty else { return }
+        html.element("ul", [("class", "missing"), ("aria-label", "Missing records")]) { html in
+            for member in missing {
+                html.element("li") { html in
+                    html.element("span", member.sentence)
+                    guard member.reason != .unreachable else { return }
+                    if isOwn {
+                        html.linkButton("Connect \(member.name)", "/patients/\(patient)/sharing")
+                    } else {
+                        html.postButton(
+                            "Request access",
+                            action: "/patients/\(patient)/access-request?member=\(member.member)")
+                    }
                 }
             }
         }

@@ -1,6 +1,7 @@
 import AccessPolicy
 import ConsoleKit
 import FHIR
+import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -11,11 +12,30 @@ struct Summary {
         let reference: String
         let what: String
         let more: String
+        /// The members that keep it, or say the same.
+        var sources: [Identifier] = []
         /// Said to be dangerous: shown so, in words and form.
         var isGrave = false
     }
 
+    private struct Opened {
+        let sidecar: Sidecar
+        let reference: String
+        let reading: Reading
+        let custodian: Identifier
+
+        var resource: JSONView { reading.resource }
+
+        func line(_ more: String, isGrave: Bool = false) -> Line {
+            Line(
+                reference: reference, what: reading.title, more: more, sources: [custodian],
+                isGrave: isGrave)
+        }
+    }
+
     private(set) var allergies: [Line] = []
+    /// Allergy statements that disagree. They are not among `allergies`.
+    private(set) var conflicts: [[Line]] = []
     private(set) var problems: [Line] = []
     private(set) var medication: [Line] = []
     private(set) var news: [Line] = []
@@ -43,30 +63,34 @@ struct Summary {
         try await readNews(patient, reader)
     }
 
+    /// The members that its lines come from.
+    var sources: Set<Identifier> {
+        Set((allergies + conflicts.joined() + problems + medication + news).flatMap(\.sources))
+    }
+
     /// - Returns: what cannot be read at the moment, in a line.
     private func each(
         _ type: String, _ patient: Identifier, _ reader: RecordReader, onlyActive: Bool = false,
-        _ body: (VersionRow, JSONView) -> Void
+        _ body: (Opened) -> Void
     ) async throws -> [Line] {
         let rows = try reader.versions(
             ofPatient: patient, type: type, atMost: Summary.readMax, onlyActive: onlyActive)
         await reader.bring(rows)
         var unread = [VersionRow]()
         for row in rows.reversed() {
-            guard let document = try await document(row, reader) else {
-                unread.append(row)
-                continue
-            }
-            if Reading(resource: document.root).mistake != nil { continue }
-            body(row, document.root)
+            if let record = try await open(row, reader) { body(record) } else { unread.append(row) }
         }
         return Summary.unread(unread)
     }
 
     /// `nil` for what cannot be read at the moment: nobody misses the rest for it.
-    private func document(_ row: VersionRow, _ reader: RecordReader) async throws -> JSONDocument? {
+    private func open(_ row: VersionRow, _ reader: RecordReader) async throws -> Opened? {
         do {
-            return try JSONDocument(parsing: try await reader.opened(row).served())
+            let stored = try await reader.opened(row)
+            return Opened(
+                sidecar: stored.sidecar, reference: row.reference,
+                reading: Reading(resource: try JSONDocument(parsing: try stored.served()).root),
+                custodian: stored.sidecar.origin?.custodian ?? reader.access.member)
         } catch let error as NodeError where error.isOfOne(since: start) {
             return nil
         }
@@ -85,66 +109,84 @@ struct Summary {
 
     private mutating func readAllergies(_ patient: Identifier, _ reader: RecordReader) async throws
     {
-        var lines = [Line]()
-        let unread = try await each("AllergyIntolerance", patient, reader) { row, resource in
-            if resource["clinicalStatus"]?.hasCode(["inactive", "resolved"]) == true { return }
-            let isGrave = resource["criticality"]?.string == "high"
-            var more = [String]()
-            if isGrave { more.append("high risk") }
-            if let reactions = resource["reaction"] {
-                more += reactions.elements.compactMap { $0["manifestation"]?.concept }
-            }
-            lines.append(
-                Line(
-                    reference: row.reference, what: Reading(resource: resource).title,
-                    more: more.joined(separator: ", "), isGrave: isGrave))
+        var comparison = AllergyComparison<Line>()
+        var current = [Line]()
+        let unread = try await each("AllergyIntolerance", patient, reader) { record in
+            let (resource, reading) = (record.resource, record.reading)
+            let isOver = resource["clinicalStatus"]?.hasCode(["inactive", "resolved"]) == true
+            let ended = reading.mistake ?? (isOver ? reading.state : nil)
+            let risk = resource["criticality"]?.string
+            let isGrave = risk == "high" && ended == nil
+            var more = [ended, risk == "high" || risk == "low" ? risk.map { "\($0) risk" } : nil]
+            more += resource.items("reaction").map { $0["manifestation"]?.concept }
+            let line = record.line(
+                more.compactMap(\.self).joined(separator: ", "), isGrave: isGrave)
+            comparison.add(line, resource, from: record.sidecar)
+            if ended == nil { current.append(line) }
         }
+        conflicts = comparison.conflicts
+        let disputed = Set(conflicts.joined().map(\.reference))
+        let lines = Summary.agreeing(current.filter { !disputed.contains($0.reference) })
         allergies = unread + lines.filter(\.isGrave) + lines.filter { !$0.isGrave }
+    }
+
+    /// Lines of different members that read the same, as one with all its sources.
+    private static func agreeing(_ lines: [Line]) -> [Line] {
+        var merged = [Line]()
+        var places = [[String]: Int]()
+        for line in lines {
+            let key = [line.what, line.more]
+            if let place = places[key],
+                !line.sources.contains(where: merged[place].sources.contains)
+            {
+                merged[place].sources += line.sources
+            } else {
+                places[key] = merged.count
+                merged.append(line)
+            }
+        }
+        return merged
     }
 
     private mutating func readProblems(_ patient: Identifier, _ reader: RecordReader) async throws {
         var lines = [(key: String, line: Line)]()
-        let unread = try await each("Condition", patient, reader) { row, resource in
-            guard resource["abatementDateTime"] == nil,
+        let unread = try await each("Condition", patient, reader) { record in
+            let (resource, reading) = (record.resource, record.reading)
+            guard reading.mistake == nil, resource["abatementDateTime"] == nil,
                 resource["clinicalStatus"]?.hasCode(["inactive", "remission", "resolved"]) != true
             else { return }
-            let reading = Reading(resource: resource)
             let since = reading.time.start.map { "since \(FHIRTime.words(String($0.prefix(7))))" }
-            lines.append(
-                (
-                    reading.time.start ?? "",
-                    Line(reference: row.reference, what: reading.title, more: since ?? "")
-                ))
+            lines.append((reading.time.start ?? "", record.line(since ?? "")))
         }
-        problems = unread + lines.sorted { $0.key > $1.key }.map(\.line)
+        problems = unread + Summary.agreeing(lines.sorted { $0.key > $1.key }.map(\.line))
     }
 
     private mutating func readMedication(_ patient: Identifier, _ reader: RecordReader) async throws
     {
         var lines = [(key: String, line: Line)]()
-        var seen = Set<[String]>()
+        var places = [[String]: Int]()
         var unread = [Line]()
         for type in ["MedicationRequest", "MedicationStatement"] {
             // Of many years there are thousands, and each takes its time to open.
-            unread += try await each(type, patient, reader, onlyActive: true) { row, resource in
+            unread += try await each(type, patient, reader, onlyActive: true) { record in
+                let (resource, reading) = (record.resource, record.reading)
                 guard resource["status"]?.string == "active" else { return }
-                let reading = Reading(resource: resource)
                 let dosage = resource["dosageInstruction"] ?? resource["dosage"]
                 let how = dosage?.first?["text"]?.filled
                 // The same again is a renewal. Another dose is none, nor is what has no name.
                 let isSaid = reading.title != Reading.words(type) && (how != nil || dosage == nil)
-                let same = isSaid ? how ?? "" : row.reference
-                guard seen.insert([reading.title, same]).inserted else { return }
+                let key = [reading.title, isSaid ? how ?? "" : record.reference]
+                if let place = places[key] {
+                    if !lines[place].line.sources.contains(record.custodian) {
+                        lines[place].line.sources.append(record.custodian)
+                    }
+                    return
+                }
+                places[key] = lines.count
                 let since = reading.time.start.map {
                     "since \(FHIRTime.words(String($0.prefix(7))))"
                 }
-                lines.append(
-                    (
-                        reading.time.start ?? "",
-                        Line(
-                            reference: row.reference, what: reading.title,
-                            more: how ?? since ?? "")
-                    ))
+                lines.append((reading.time.start ?? "", record.line(how ?? since ?? "")))
             }
         }
         medication = unread + lines.sorted { $0.key > $1.key }.map(\.line)
@@ -160,21 +202,17 @@ struct Summary {
         await reader.bring(rows)
         var unread = [VersionRow]()
         for row in rows {
-            guard let document = try await document(row, reader) else {
+            guard let record = try await open(row, reader) else {
                 unread.append(row)
                 continue
             }
-            let reading = Reading(resource: document.root)
+            let reading = record.reading
             if reading.mistake != nil { continue }
             let when = reading.time.start.map { FHIRTime.words(String($0.prefix(10))) }
             // A sentence goes on with the date.
             let finding = reading.finding.map { $0.hasSuffix(".") ? String($0.dropLast()) : $0 }
             let more = [finding, when].compactMap { $0 }.joined(separator: ", ")
-            lines.append(
-                (
-                    reading.time.start ?? "",
-                    Line(reference: row.reference, what: reading.title, more: more)
-                ))
+            lines.append((reading.time.start ?? "", record.line(more)))
         }
         let sorted = lines.sorted { ($0.key, $1.line.what) > ($1.key, $0.line.what) }
         news = Summary.unread(unread) + sorted.prefix(Summary.newsMax).map(\.line)

@@ -3,14 +3,15 @@ import ConsoleKit
 import FHIR
 import HTTPKit
 import Hummingbird
+import LedgerCore
 import NodeSupport
 import RecordStore
 
 /// A patient's records as points in time: compact, for a script that draws them.
 ///
 /// One array for each record: series, type, id, version, start, end, value, second value, text,
-/// flag. Series say what several records measure; times are milliseconds since 1970. The text of a
-/// value is what stands before it: "<" where less was there than can be measured.
+/// flag, source. Series say what several records measure; times are milliseconds since 1970. The
+/// text of a value is what stands before it: "<" where less was there than can be measured.
 struct Timeline {
     /// Lanes from top to bottom; types of one lane are drawn together.
     static let lanes: [(name: String, types: [String])] = [
@@ -73,12 +74,15 @@ struct Timeline {
         fileprivate let values: [String?]
         fileprivate let text: String
         fileprivate let flag: Int
+        /// The member that keeps the record.
+        fileprivate let custodian: Identifier?
 
         /// Of a text that is drawn; the record has all of it.
         private static let textBytesMax = 256
 
         /// One without a time stands where it was stored.
-        init(_ row: VersionRow, _ resource: JSONView) {
+        init(_ row: VersionRow, _ resource: JSONView, custodian: Identifier) {
+            self.custodian = custodian
             let reading = Reading(resource: resource)
             let (start, end) = reading.time
             var pair = (first: resource["valueQuantity"], second: JSONView?.none)
@@ -117,6 +121,7 @@ struct Timeline {
             values = [nil, nil]
             text = "cannot be read at the moment"
             flag = 0
+            custodian = nil
         }
 
         private static func digits(_ quantity: JSONView?) -> String? {
@@ -136,8 +141,21 @@ struct Timeline {
     private var typeOrder: [String] = []
     private var items = JSONWriter(capacityBytes: 1 << 20)
     private(set) var count = 0
+    private var hasCopies = false
 
-    init() { items.beginArray() }
+    /// The members' names; an item's source is a place in these, or null.
+    private let sources: [String]
+    private let sourcePlaces: [Identifier: Int]
+    /// The place of this member among them.
+    private let own: Int?
+
+    init(_ members: MemberNames) {
+        let all = members.names.sorted { $0.key < $1.key }
+        sources = all.map(\.value)
+        sourcePlaces = Dictionary(uniqueKeysWithValues: zip(all.map(\.key), 0...))
+        own = sourcePlaces[members.own]
+        items.beginArray()
+    }
 
     /// Takes a record in.
     mutating func add(_ point: Point) {
@@ -158,6 +176,9 @@ struct Timeline {
         for value in point.values { items.raw((value ?? "null").utf8) }
         items.string(point.text)
         items.integer(point.flag)
+        let source = point.custodian.flatMap { sourcePlaces[$0] }
+        if let source { items.integer(source) } else { items.raw("null".utf8) }
+        hasCopies = hasCopies || source != nil && source != own
         items.endArray()
         count += 1
     }
@@ -180,6 +201,11 @@ struct Timeline {
         writer.key("types")
         writer.beginArray()
         for type in typeOrder { writer.string(type) }
+        writer.endArray()
+        writer.key("sources")
+        writer.beginArray()
+        // Where all records are this member's, that goes without saying.
+        for name in sources where hasCopies { writer.string(name) }
         writer.endArray()
         writer.key("series")
         writer.beginArray()
@@ -248,6 +274,13 @@ struct Timeline {
         return lanes.firstIndex { $0.types.contains(type) } ?? lanes.count - 1
     }
 
+    /// Whether it is a request that the console made, such as for a correction, and not care.
+    fileprivate static func isPaperwork(_ row: VersionRow, _ resource: JSONView) -> Bool {
+        row.type == "Task"
+            && resource["code"]?["coding"]?.first?["system"]?.string?.hasPrefix("urn:cairn:")
+                == true
+    }
+
     /// 1 where somebody called it abnormal, 2 where critical.
     private static func flag(_ resource: JSONView) -> Int {
         guard let said = resource["interpretation"], Reading(resource: resource).mistake == nil
@@ -270,7 +303,7 @@ extension Handlers {
             rows += try reader.versions(
                 ofPatient: patient.record, type: type, atMost: Timeline.recordsPerTypeMax)
         }
-        var timeline = Timeline()
+        var timeline = Timeline(try MemberNames(node))
         for part in try await points(rows, reader) {
             for point in part { timeline.add(point) }
         }
@@ -292,8 +325,11 @@ extension Handlers {
                     await reader.bring(rows)
                     for row in rows {
                         do {
-                            let served = try await reader.opened(row).served()
-                            part.append(Timeline.Point(row, try JSONDocument(parsing: served).root))
+                            let stored = try await reader.opened(row)
+                            let resource = try JSONDocument(parsing: stored.served()).root
+                            if Timeline.isPaperwork(row, resource) { continue }
+                            let custodian = stored.sidecar.origin?.custodian ?? reader.access.member
+                            part.append(Timeline.Point(row, resource, custodian: custodian))
                         } catch let error as NodeError where error.isOfOne(since: start) {
                             part.append(Timeline.Point(unread: row))
                         }

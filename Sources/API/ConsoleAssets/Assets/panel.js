@@ -71,23 +71,26 @@ export class Panel {
   }
 
   render() {
-    const { title, resource, transaction, versions, files } = this.record;
+    const { title, resource, transaction, versions, files, source, sections } = this.record;
     const newest = versions[0];
     const fields = make("dl");
     for (const [key, value] of Object.entries(resource)) {
       if (silent.has(key) || key.startsWith("_")) continue;
-      if (value?.reference === `Patient/${this.patient}`) continue;
+      const isSubject = ["subject", "patient"].includes(key) && value?.reference?.startsWith("Patient/");
+      if (isSubject || value?.reference === `Patient/${this.patient}`) continue;
       const lines = say(value);
       if (!lines.length) continue;
       fields.append(make("dt", {}, label(key)),
         make("dd", {}, ...lines.map((line) => make("p", {}, this.named(line)))));
     }
-    const stored = make("p", { class: "when" }, `${words(resource.resourceType)}, version ${newest.version}, stored ${time(newest.timeMs)}`);
+    const stored = make("p", { class: "when" }, `${words(resource.resourceType)}, version ${newest.version}, stored ${time(newest.timeMs)} at ${source}`);
     this.files = make("div", { class: "files" });
     files.forEach((file, number) => this.files.append(this.file(file, number)));
+    // What features add is markup from the node, which has escaped the text in it.
+    const added = document.createRange().createContextualFragment(sections);
     this.check = make("div");
     this.root.replaceChildren(
-      this.top(title), stored, fields, this.files,
+      this.top(title), stored, fields, this.files, added,
       make("h3", {}, "Proof"), this.stamps(transaction),
       make("div", { class: "acts" },
         make("button", { type: "button", class: "first", "data-act": "verify", on: () => this.verify() }, "Verify"),

@@ -25,6 +25,7 @@ const title = (item) => {
   const { label } = data.series[item[0]];
   return label.charAt(0).toUpperCase() + label.slice(1);
 };
+const source = (item) => data.sources[item[10]] ?? "";
 const reference = (item) => `${data.types[item[1]]}/${item[2]}`;
 
 /** What was found, and what its laboratory calls it: a colour says that to some alone. */
@@ -35,7 +36,7 @@ function value(item) {
 }
 
 const describe = (item) =>
-  [title(item), value(item), date(item)].filter(Boolean).join(" · ");
+  [title(item), value(item), date(item), source(item)].filter(Boolean).join(" · ");
 
 /** Verified versions keep their mark for as long as the browser's tab lives. */
 function marked(ref, version, state) {
@@ -67,7 +68,8 @@ function row(item) {
   cell("title", title(item));
   const said = cell("value", value(item));
   if (item[9]) said.classList.add("bad");
-  cell("kind", words(data.types[item[1]]));
+  const type = cell("kind", words(data.types[item[1]]));
+  if (source(item)) type.append(Object.assign(document.createElement("span"), { className: "source", textContent: source(item) }));
   const mark = cell("mark", "");
   mark.setAttribute("role", "img");
   paint(mark, sessionStorage.getItem(`mark ${ref} ${item[3]}`) ?? "half");

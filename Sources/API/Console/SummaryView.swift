@@ -1,0 +1,122 @@
+import AccessPolicy
+import ConsoleKit
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+
+/// What the members are called, to name the source of a record.
+struct MemberNames {
+    let own: Identifier
+    let names: [Identifier: String]
+
+    init(_ node: CairnNode) throws {
+        own = node.identity.member
+        names = Dictionary(uniqueKeysWithValues: try node.peers.members().map { ($0.id, $0.name) })
+    }
+
+    /// "Hospital, Clinic", each once.
+    func list(_ members: [Identifier]) -> String {
+        var seen = Set<Identifier>()
+        return members.filter { seen.insert($0).inserted }.compactMap { names[$0] }
+            .joined(separator: ", ")
+    }
+}
+
+/// The summary at the top of a patient's page.
+struct SummaryView {
+    private let summary: Summary
+    private let members: MemberNames
+    /// The members whose records are missing.
+    private let missing: [Identifier]
+    /// Where everything is this member's and nothing is missing, that goes without saying.
+    private let showsSources: Bool
+
+    init(_ summary: Summary, missing: [MissingMember], _ members: MemberNames) {
+        (self.summary, self.members, self.missing) = (summary, members, missing.map(\.member))
+        showsSources = !missing.isEmpty || !summary.sources.isSubset(of: [members.own])
+    }
+
+    func write(to html: inout HTML) {
+        for conflict in summary.conflicts {
+            html.element("section", [("class", "conflict")]) { html in
+                html.element("h2", "These allergy statements disagree")
+                html.element("ul", [("class", "sides")]) { html in
+                    for line in conflict { item(&html, line) }
+                }
+            }
+        }
+        html.element("section", [("class", "summary"), ("aria-label", "Summary")]) { html in
+            // A disputed allergy is still where a reader looks for allergies.
+            let disputed = summary.conflicts.compactMap { conflict -> Summary.Line? in
+                var seen = Set<String>()
+                let names = conflict.map(\.what).filter { seen.insert($0.lowercased()).inserted }
+                return (conflict.first(where: \.isGrave) ?? conflict.first).map {
+                    Summary.Line(
+                        reference: $0.reference, what: names.joined(separator: " / "),
+                        more: "statements disagree", sources: conflict.flatMap(\.sources),
+                        isGrave: true)
+                }
+            }
+            group(
+                &html, "Allergies", "allergies", disputed + summary.allergies,
+                empty: "No allergies are recorded here. The patient may still have some.")
+            group(
+                &html, "Problems", "problems", summary.problems,
+                empty: "No active problem is recorded here.")
+            group(
+                &html, "Medication", "medication", summary.medication,
+                empty: "No current medication is recorded here.")
+            group(
+                &html, "New", "new", summary.news,
+                empty: "Nothing yet. New records will appear here.")
+        }
+    }
+
+    private func group(
+        _ html: inout HTML, _ title: String, _ id: String, _ lines: [Summary.Line], empty: String
+    ) {
+        html.element("section", [("class", id), ("aria-labelledby", "h-\(id)")]) { html in
+            html.element("h2", [("id", "h-\(id)")]) { html in
+                html.text(title)
+                if lines.count > 1 {
+                    html.element("span", [("class", "count")], " \(lines.count)")
+                }
+            }
+            guard !lines.isEmpty else {
+                let unknown = "Unavailable: records from \(members.list(missing)) are missing."
+                html.element("p", [("class", "quiet")], missing.isEmpty ? empty : unknown)
+                return
+            }
+            html.element("ul") { html in
+                for line in lines.prefix(Summary.shownMax) { item(&html, line) }
+            }
+            guard lines.count > Summary.shownMax else { return }
+            html.element("details") { html in
+                html.element("summary", "\(lines.count - Summary.shownMax) more")
+                html.element("ul") { html in
+                    for line in lines.dropFirst(Summary.shownMax) { item(&html, line) }
+                }
+            }
+        }
+    }
+
+    private func item(_ html: inout HTML, _ line: Summary.Line) {
+        html.element("li") { html in
+            html.element(
+                "a",
+                [("href", "#\(line.reference)"), ("data-record", line.reference)]
+            ) { html in
+                html.element("span", [("class", line.isGrave ? "what grave" : "what")], line.what)
+                if !line.more.isEmpty {
+                    html.text(" ")
+                    html.element("span", [("class", "quiet")], line.more)
+                }
+                if showsSources, !line.sources.isEmpty {
+                    html.text(" ")
+                    html.element("span", [("class", "source")], members.list(line.sources))
+                }
+            }
+        }
+    }
+}
