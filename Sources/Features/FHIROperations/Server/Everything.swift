@@ -9,6 +9,7 @@ import RecordStore
 
 /// One page of `Patient/{id}/$everything`: the Patient, the records about them or in their
 /// compartment, and then the shared resources that those refer to. Each comes once over all pages.
+/// Linked Patients and their records count as records about them.
 struct Everything {
     /// Types that belong to no patient and are included where a record refers to them.
     static let sharedTypes: Set<String> = [
@@ -84,9 +85,8 @@ struct Everything {
         var found: [FoundRecord] = []
         let needsShared = !types.isDisjoint(with: Everything.sharedTypes)
         let listed = needsShared ? Set(FHIRDefinitions.shared.resourceTypes) : types
-        if let subject = stored.sidecar.patient {
-            for type in listed.sorted() { found += try reader.list(type, about: subject) }
-        }
+        let person = try reader.combined(patient.row.record)
+        for type in listed.sorted() { found += try reader.list(type, of: person) }
         found += try reader.list(listed, inCompartmentOf: patient.row.fhirID)
         var seen: Set = [patient.row.record]
         found = found.filter { seen.insert($0.row.record).inserted }
@@ -98,7 +98,8 @@ struct Everything {
         return try await page.set.searchset(
             base: call.fhirBase,
             total: cursor.isEmpty && !page.hasMore ? page.set.records.count : nil, own: links.own,
-            next: page.hasMore ? links.next(page.last) : nil, reader)
+            next: page.hasMore ? links.next(page.last) : nil,
+            missing: try await reader.missingMembers(asking: patient.row.record), reader)
     }
 
     private func isDue(_ row: VersionRow, _ part: Part) -> Bool {

@@ -12,16 +12,27 @@ extension Handlers {
         let reader = try reader(call)
         let search = try Self.search(input, base: call.serverBase, reader)
         let count = try input.integer("max", atLeast: 1) ?? 1
+        let people = try reader.people(in: search)
+        var personByID: [String: String] = [:]
+        for person in people {
+            for id in person.ids { personByID["Patient/\(id)"] = "Patient/\(person.ids[0])" }
+        }
+        // A mistake must not take the place of the last true value, unless it is asked for.
+        let hasStatus = search.criteria.contains { $0.code == "status" }
         var groups = LatestByCode()
         try await reader.scan(try await reader.list(matching: search)) { stored in
-            groups.add(try Record(stored))
+            let record = try Record(stored)
+            if !hasStatus, record.resource["status"]?.string == "entered-in-error" { return true }
+            let subject = record.resource["subject"]?["reference"]?.string
+            groups.add(record, subject: subject.map { personByID[$0] ?? $0 })
             return true
         }
         var set = RecordSet()
         try await set.append(groups.latest(count), reader)
         let links = try SearchLinks(base: "\(call.fhirBase)/Observation/$lastn", input)
         return try await set.searchset(
-            base: call.fhirBase, total: set.records.count, own: links.own, reader)
+            base: call.fhirBase, total: set.records.count, own: links.own,
+            missing: try await reader.missingMembers(of: people), reader)
     }
 
     private static func search(_ input: OperationInput, base: ServerBase?, _ reader: RecordReader)

@@ -15,11 +15,11 @@ struct LatestByCode {
     private var parents: [Int] = []
     private var firstByCode: [[String?]: Int] = [:]
 
-    mutating func add(_ record: Record) {
+    /// - Parameter subject: records are grouped only with those of the same one.
+    mutating func add(_ record: Record, subject: String?) {
         let index = items.count
         items.append(Item(row: record.row, timeMs: CareDates.timeMs(of: record.resource)))
         parents.append(index)
-        let subject = record.resource["subject"]?["reference"]?.string
         let concept = record.resource["code"]
         let codings = concept?.items("coding").filter { $0["code"] != nil } ?? []
         let codes: [[String?]] =

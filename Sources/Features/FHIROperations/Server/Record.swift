@@ -1,16 +1,20 @@
 import AccessPolicy
 import FHIR
 import FHIRAPI
+import LedgerCore
 import NodeSupport
 import RecordStore
 
 /// A stored resource as it is served.
 struct Record {
     let row: VersionRow
-    let resource: JSONView
+    var resource: JSONView
+    /// The member that keeps it, if it is a copy.
+    let custodian: Identifier?
 
     init(_ stored: StoredVersion) throws {
         row = stored.row
+        custodian = stored.sidecar.origin?.custodian
         resource = try JSONDocument(parsing: try ResourceResponse.json(stored)).root
     }
 
@@ -98,7 +102,8 @@ struct RecordSet {
 
     /// The records as a searchset Bundle.
     func searchset(
-        base: String, total: Int?, own: String, next: String? = nil, _ reader: RecordReader
+        base: String, total: Int?, own: String, next: String? = nil, missing: [MissingMember],
+        _ reader: RecordReader
     ) async throws -> [UInt8] {
         try await reserve(reader)
         var writer = BundleWriter(
@@ -109,12 +114,10 @@ struct RecordSet {
                     fullUrl: "\(base)/\(record.row.reference)", resource: record.json,
                     searchMode: .match))
         }
-        if let withheld = reader.withheldCopies {
-            let issue = Issue(
-                .transient, severity: .warning,
-                "some shared copies of other members' records are omitted: \(withheld.message)")
+        let issues = reader.omissions(missing)
+        if !issues.isEmpty {
             writer.append(
-                BundleWriter.Entry(resource: OperationOutcome.json([issue]), searchMode: .outcome))
+                BundleWriter.Entry(resource: OperationOutcome.json(issues), searchMode: .outcome))
         }
         return writer.finish()
     }

@@ -1,8 +1,11 @@
 import AccessPolicy
 import FHIR
 import FHIRAPI
+import FeatureKit
 import HTTPKit
 import LedgerCore
+import LedgerRuntime
+import NodeSupport
 import RecordStore
 
 extension Handlers {
@@ -15,46 +18,58 @@ extension Handlers {
         }
         let reader = try reader(call)
         let stored = try await reader.read(type: "Patient", id: try call.resourceID(0))
-        let subject = stored.sidecar.patient
-        let listed = try await Self.sectionEntries(about: subject, reader)
+        let person = try reader.combined(stored.row.record)
+        let (listed, conflicts) = try await Self.sectionEntries(of: person, reader)
         let patient = try Record(stored)
         var set = RecordSet()
         try set.append(patient)
-        var known: Set = [patient.row.reference]
+        var known = Set(person.ids.map { "Patient/\($0)" })
         try await set.append(listed.joined().filter { known.insert($0.reference).inserted }, reader)
         // A document is read away from the server, so it carries what its entries refer to.
         let base = call.serverBase
         let references = Set(set.records.flatMap { $0.references(base) })
         let referenced = try await reader.follow(references, except: known, base: base) { found in
             found.row.type != "Binary"
-                && (found.data.subject.map { $0 == subject }
+                && (found.data.subject.map(person.subjects.contains)
                     ?? Everything.sharedTypes.contains(found.row.type))
         }
         try await set.append(referenced.map(\.row), reader)
         try await set.reserve(reader)
+        let records = try set.records.map { try $0.referring(to: patient, for: person.ids) }
+        let missing = try await reader.missingMembers(asking: patient.row.record)
         var document = SummaryDocument(
-            patient: patient, records: set.records, base: call.fhirBase,
-            timeMs: Int64(clamping: clock()))
-        for (section, rows) in zip(SummarySection.all, listed) { document.add(section, rows) }
+            patient: patient, records: records, base: call.fhirBase,
+            timeMs: Int64(clamping: clock()), missing: missing.map(\.sentence))
+        if !missing.isEmpty || records.contains(where: { $0.custodian != nil }) {
+            for member in try node.peers.members() {
+                document.sources[member.id == node.identity.member ? nil : member.id] = member.name
+            }
+        }
+        for (section, rows) in zip(SummarySection.all, listed) {
+            document.add(section, rows, conflicts: conflicts)
+        }
         return document.json(lacksCopies: reader.withheldCopies != nil)
     }
 
-    /// The records of each of `SummarySection.all`.
+    /// The records of each of `SummarySection.all`, and the allergy statements that disagree.
     private static func sectionEntries(
-        about subject: Identifier?, _ reader: RecordReader
-    ) async throws -> [[VersionRow]] {
+        of person: CombinedPatient, _ reader: RecordReader
+    ) async throws -> (rows: [[VersionRow]], conflicts: [[VersionRow]]) {
         let sections = SummarySection.all
         var rows = sections.map { _ in [VersionRow]() }
         var latest = sections.map { _ in LatestByCode() }
-        guard let subject else { return rows }
+        var allergies = AllergyComparison<VersionRow>()
         for type in Set(sections.flatMap(\.types)).sorted() {
-            try await reader.scan(try reader.list(type, about: subject)) { stored in
+            try await reader.scan(try reader.list(type, of: person)) { stored in
                 let record = try Record(stored)
+                if type == "AllergyIntolerance" {
+                    allergies.add(record.row, record.resource, from: stored.sidecar)
+                }
                 guard !SummarySection.isVoid(record.resource) else { return true }
                 for (index, section) in sections.enumerated()
                 where section.types.contains(type) && section.includes(record.resource) {
                     if section.isLatestOnly {
-                        latest[index].add(record)
+                        latest[index].add(record, subject: nil)
                     } else {
                         rows[index].append(record.row)
                     }
@@ -62,6 +77,31 @@ extension Handlers {
                 return true
             }
         }
-        return sections.indices.map { rows[$0] + latest[$0].latest(1) }
+        // A refuted or resolved allergy is listed where it contradicts a current one.
+        let conflicts = allergies.conflicts
+        for index in sections.indices where sections[index].types == ["AllergyIntolerance"] {
+            rows[index] =
+                conflicts.joined() + rows[index].filter { !conflicts.joined().contains($0) }
+        }
+        return (sections.indices.map { rows[$0] + latest[$0].latest(1) }, conflicts)
+    }
+}
+
+extension Record {
+    /// The same with its references to linked Patients leading to one: a summary has one subject.
+    fileprivate func referring(to patient: Record, for ids: [String]) throws -> Record {
+        guard ids.count > 1, row != patient.row else { return self }
+        let edits = ReferenceFinder.references(in: resource).compactMap { found -> Edit? in
+            guard found.kind == .reference, case .relative("Patient", let id, _) = found.target,
+                ids.contains(id)
+            else { return nil }
+            return Edit(
+                offset: found.range.lowerBound, deleted: found.range.count,
+                inserted: found.replacement(patient.row.reference))
+        }
+        var record = self
+        let json = try Edits.apply(edits.sorted { $0.offset < $1.offset }, to: json)
+        record.resource = try JSONDocument(parsing: json).root
+        return record
     }
 }

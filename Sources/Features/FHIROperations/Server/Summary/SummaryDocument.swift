@@ -1,23 +1,30 @@
 import FHIR
 import FHIRAPI
+import LedgerCore
 import RecordStore
 
 /// Composes the document Bundle of an International Patient Summary (HL7 FHIR IPS 1.1).
 struct SummaryDocument {
     private static let guide = "http://hl7.org/fhir/uv/ips"
     static let compositionProfile = guide + "/StructureDefinition/Composition-uv-ips"
+    private static let emptyReasons = "http://terminology.hl7.org/CodeSystem/list-empty-reason"
 
     private let patient: Record
     private let records: [Record]
     private let byReference: [String: Record]
     private let base: String
     private let time: String
+    /// A sentence for each member whose records are missing.
+    private let missing: [String]
+    /// Members' names by `Record.custodian`; empty if everything is this member's.
+    var sources: [Identifier?: String] = [:]
     private var sections: [JSONObject] = []
     /// Entries that exist in this document alone.
     private var composed: [JSONObject] = []
 
     /// - Parameter records: all stored resources of the document, the patient included.
-    init(patient: Record, records: [Record], base: String, timeMs: Int64) {
+    init(patient: Record, records: [Record], base: String, timeMs: Int64, missing: [String]) {
+        self.missing = missing
         self.patient = patient
         self.records = records
         self.base = base
@@ -25,21 +32,33 @@ struct SummaryDocument {
         time = Instant.format(timeMs)
     }
 
-    mutating func add(_ section: SummarySection, _ rows: [VersionRow]) {
+    mutating func add(_ section: SummarySection, _ rows: [VersionRow], conflicts: [[VersionRow]]) {
         var listed = rows.compactMap { byReference[$0.reference] }
         let used = Set(listed.compactMap { $0.resource["device"]?["reference"]?.string })
         listed.removeAll { used.contains($0.row.reference) }
         var entries = listed.map { $0.row.type == "Device" ? compose(use(of: $0)) : link($0) }
-        var text = SummaryNarrative.table(listed.map(\.resource)) { byReference[$0]?.resource }
+        let disputed = Set(conflicts.joined().map(\.record))
+        let items = listed.map {
+            SummaryNarrative.Item(
+                resource: $0.resource, source: sources[$0.custodian],
+                isDisputed: disputed.contains($0.row.record))
+        }
+        var text = SummaryNarrative.table(items, notes: missing) { byReference[$0]?.resource }
+        var emptyReason: JSONObject?
         if listed.isEmpty {
             guard let absence = section.absence else { return }
-            entries = [compose(statement(of: absence))]
-            text = SummaryNarrative.paragraph(absence.display)
+            if missing.isEmpty {
+                entries = [compose(statement(of: absence))]
+                text = SummaryNarrative.paragraph(absence.display)
+            } else {
+                emptyReason = Self.concept(Self.emptyReasons, "unavailable", "Unavailable")
+                text = SummaryNarrative.paragraph("Unavailable. " + missing.joined(separator: " "))
+            }
         }
         sections.append(
             JSONObject([
                 "title": section.title, "code": Self.concept("http://loinc.org", section.loinc),
-                "text": text, "entry": entries,
+                "text": text, "entry": entries, "emptyReason": emptyReason,
             ]))
     }
 
@@ -50,6 +69,7 @@ struct SummaryDocument {
         let remark =
             "Patient summary generated from stored records at \(time), not reviewed by a clinician."
             + (lacksCopies ? " Some records shared by other members were unavailable." : "")
+            + missing.map { " \($0)" }.joined()
         let composition = JSONObject([
             "resourceType": "Composition", "text": SummaryNarrative.paragraph(remark),
             "status": "final", "type": Self.concept("http://loinc.org", "60591-5"),

@@ -5,23 +5,39 @@ import FHIRAPI
 enum SummaryNarrative {
     static func paragraph(_ text: String) -> JSONObject { narrative("<p>\(escaped(text))</p>") }
 
-    /// One row for each resource.
-    ///
-    /// - Parameter resolve: gives the resource of the document that a reference names.
-    static func table(_ resources: [JSONView], resolve: (String) -> JSONView?) -> JSONObject {
-        var html = "<table><tr><th>Item</th><th>Details</th><th>Status</th><th>Date</th></tr>"
-        for resource in resources {
-            let status = ["clinicalStatus", "verificationStatus", "status"].compactMap {
+    /// One row of a table.
+    struct Item {
+        let resource: JSONView
+        /// The member that keeps it; `nil` if all items are this member's.
+        let source: String?
+        /// Whether another item contradicts it.
+        let isDisputed: Bool
+    }
+
+    /// - Parameters:
+    ///   - notes: sentences below the table.
+    ///   - resolve: gives the resource of the document that a reference names.
+    static func table(_ items: [Item], notes: [String], resolve: (String) -> JSONView?)
+        -> JSONObject
+    {
+        let hasSources = items.contains { $0.source != nil }
+        var html = "<table><tr><th>Item</th><th>Details</th><th>Status</th><th>Date</th>"
+        html += hasSources ? "<th>Source</th></tr>" : "</tr>"
+        for item in items {
+            let resource = item.resource
+            var status = ["clinicalStatus", "verificationStatus", "status"].compactMap {
                 words(resource[$0])
             }
-            let cells = [
+            if item.isDisputed { status.append("conflicts with another statement") }
+            var cells = [
                 name(of: resource, resolve) ?? resource["resourceType"]?.string ?? "",
                 details(of: resource).joined(separator: "; "), status.joined(separator: ", "),
                 CareDates.text(of: resource).map(FHIRTime.words) ?? "",
             ]
+            if hasSources { cells.append(item.source ?? "") }
             html += "<tr>" + cells.map { "<td>\(escaped($0))</td>" }.joined() + "</tr>"
         }
-        return narrative(html + "</table>")
+        return narrative(html + "</table>" + notes.map { "<p>\(escaped($0))</p>" }.joined())
     }
 
     private static func narrative(_ html: String) -> JSONObject {
