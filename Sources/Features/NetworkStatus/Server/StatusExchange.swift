@@ -1,3 +1,4 @@
+import AccessPolicy
 import CLIKit
 import Contracts
 import EtcdOrdering
@@ -17,6 +18,8 @@ final class StatusExchange: Sendable {
     private let directory: PeerDirectory
     private let meter: ResourceMeter
     private let shared = Mutex(StatusTable())
+    /// When this node first asked another.
+    private let firstAsked = Mutex<ContinuousClock.Instant?>(nil)
 
     private static let interval = Duration.seconds(3)
     /// A node that hangs delays the next round by so much at most, well short of the silence.
@@ -73,6 +76,7 @@ final class StatusExchange: Sendable {
         // A node that is out of service would only be refused.
         guard others.remove(engine.node) != nil else { return }
         let (table, now) = (table, ContinuousClock.now)
+        if !known.isEmpty { firstAsked.withLock { $0 = $0 ?? now } }
         let wanted = Set(
             others.subtracting(known).filter { !table.isHeardDirectly($0, at: now) }.sorted()
                 .prefix(StatusMessage.nodesMax))
@@ -96,6 +100,17 @@ final class StatusExchange: Sendable {
                 }
             }
         }
+    }
+}
+
+extension StatusExchange: MemberLivenessSource {
+    func isSilent(member: Identifier) throws -> Bool {
+        let (table, now) = (table, ContinuousClock.now)
+        let nodes = try nodesInService().filter { $0.member == member }
+        // Just after a start, nobody has had time to answer.
+        let hasWaited = firstAsked.withLock { $0.map { now - $0 > StatusTable.silence } ?? false }
+        return (hasWaited || nodes.contains { table.entries[$0.id] != nil })
+            && nodes.allSatisfy { table.isSilent($0.id, at: now) }
     }
 }
 
