@@ -1,0 +1,286 @@
+import AccessPolicy
+import CairnClient
+import Consent
+import Contracts
+import FHIR
+import FHIRAPI
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+@testable import NodeTestSupport
+import RecordStore
+import Testing
+
+/// What searches, operations and the console show of a person with several Patients.
+@Suite("Linked patients")
+struct LinkedPatientTests {
+    private static let penicillin = #","code":{"text":"Penicillin <b>"}"#
+
+    private static func allergy(_ patient: String, _ more: String) -> String {
+        #","patient":{"reference":"Patient/\#(patient)"}\#(penicillin)\#(more)"#
+    }
+
+    @Test func aDoctorSeesEachRecordOfBothMembersOnce() async throws {
+        let nodes = try await TwoNodes()
+        let (holder, home) = try await nodes.parties()
+        let names = try home.node.peers.members().map(\.name)
+        try await home.register("m")
+        try await home.register("other", "Ottilie")
+        try await home.weigh("own", "m", 70, in: 2020)
+        try await home.weigh("imported", "m", 71, in: 2021, identifier: "same")
+        try await home.weigh("outdated", "m", 72, in: 2022, identifier: "amended")
+        try await home.weigh("strangers", "other", 71, in: 2021, identifier: "same")
+        try await home.put("AllergyIntolerance", "a", Self.allergy("m", #","criticality":"high""#))
+        let copy = "\(try await holder.register("far"))"
+        let same = try await holder.weigh("1", "far", 71, in: 2021, identifier: "same")
+        let amended = try await holder.weigh("2", "far", 73, in: 2022, identifier: "amended")
+        let latest = try await holder.weigh("3", "far", 74, in: 2023)
+        let mistake = try await holder.weigh("4", "far", 7, in: 2024, status: "entered-in-error")
+        let metformin = try await holder.prescribe("metformin", "far")
+        let refuted = try await holder.put(
+            "AllergyIntolerance", "a",
+            Self.allergy(
+                "far",
+                #","verificationStatus":{"coding":[{"system":"http://terminology.hl7.org/"#
+                    + #"CodeSystem/allergyintolerance-verification","code":"refuted"}]}"#))
+        let copies = [same, amended, latest, mistake]
+        let others = [copy, metformin, "\(refuted)"]
+        try await holder.send("far", to: home, awaiting: copies + others)
+        let weights = copies + ["own", "outdated"]
+        let (doctor, clerk) = (
+            try await Speaking(.practitioner, at: home),
+            try await Speaking(.registrationClerk, at: home)
+        )
+        try await home.serving { port in
+            let (doctor, clerk) = (try Visitor(doctor, port: port), try Visitor(clerk, port: port))
+            let searches: [(String, [String])] = [
+                ("Observation?patient=m", weights), ("Observation?patient=\(copy)", weights),
+                ("Observation?subject=Patient/m&_count=2&_sort=-date", weights),
+                ("Observation?patient.identifier=urn:local%7Cm&_count=1", weights),
+                ("Patient/m/Observation?_count=4", weights),
+                ("Observation?patient=m&_id=imported", ["imported"]),
+                ("Observation?patient=other", ["strangers"]),
+                ("Patient?name=castellanos&_count=1", ["m", "other"]),
+                ("Patient?_sort=-_lastUpdated&_count=1", ["m", "other"]),
+                ("Patient?identifier=far", [copy]), ("Patient?_id=m,\(copy)", ["m", copy]),
+                ("Patient?_has:MedicationRequest:patient:status=active", [copy]),
+                ("Patient?given=maren&_revinclude=MedicationRequest:patient", ["m", metformin]),
+                ("Patient/m/$everything?_count=3", weights + others + ["m", "a"]),
+                ("Observation/$lastn?patient=m", [latest]),
+            ]
+            for (search, expected) in searches {
+                #expect(try await doctor.ids(search) == expected.sorted(), "\(search)")
+                #expect(try await doctor.warnings(search).isEmpty, "\(search)")
+            }
+            #expect(
+                try await doctor.json("/fhir/Patient?_summary=count")["total"]?.numberText == "2")
+            // The link grants nothing, and a copy that is hidden displaces no record.
+            #expect(
+                try await clerk.ids("Observation?patient=m") == ["imported", "outdated", "own"])
+            #expect(try await clerk.ids("Observation?patient=\(copy)").isEmpty)
+            #expect(try await !clerk.text("/patients/m").contains(names[0] + "<"))
+            try await Self.checkSummary(doctor, copy: copy, names: names)
+            try await Self.checkConsole(doctor, metformin: metformin, names: names)
+        }
+        try await nodes.stop()
+    }
+
+    private static func checkSummary(_ doctor: Visitor, copy: String, names: [String]) async throws
+    {
+        let summary = try await doctor.text("/fhir/Patient/m/$summary")
+        #expect(summary.contains("metformin") && !summary.contains(copy))
+        let allergies = try await doctor.section("Allergies and Intolerances", of: "m")
+        let narrative = try #require(allergies["text"]?["div"]?.string)
+        #expect(allergies.items("entry").count == 2 && narrative.contains("conflicts with"))
+        #expect(names.allSatisfy { narrative.contains("<td>\($0)</td>") })
+    }
+
+    private static func checkConsole(
+        _ doctor: Visitor, metformin: String, names: [String]
+    ) async throws {
+        #expect(try await doctor.text("/patients?q=maren").contains("1 found."))
+        let page = try await doctor.text("/patients/m")
+        for words in [
+            "MedicationRequest/\(metformin)", "statements disagree", "high risk", "refuted",
+            "Penicillin &lt;b&gt;", #"<span class="source">\#(names[0])</span>"#,
+        ] { #expect(page.contains(words), "\(words)") }
+        #expect(!page.contains("No current medication") && !page.contains("Missing records"))
+        let timeline = try await doctor.json("/patients/m/timeline")
+        let sources = timeline.items("sources").compactMap(\.string)
+        let places = timeline.items("items").compactMap { Array($0.elements).last?.numberText }
+        let counts = names.map { name in places.count { Int($0).map { sources[$0] } == name } }
+        #expect(counts == [6, 3])
+        let panel = try await doctor.json("/patients/m/records/MedicationRequest/\(metformin)")
+        #expect(panel["source"]?.string == names[0])
+        #expect(
+            try await doctor.get("/patients/other/records/MedicationRequest/\(metformin)").status
+                == 404)
+    }
+
+    @Test func aMissingMemberIsNamedAndNeverShownAsNone() async throws {
+        let nodes = try await TwoNodes()
+        let (holder, home) = try await nodes.parties()
+        let name = try home.node.peers.members()[0].name
+        try await home.register("m")
+        let copy = "\(try await holder.register("far"))"
+        let weight = try await holder.weigh("1", "far", 70, in: 2020)
+        let metformin = try await holder.prescribe("metformin", "far")
+        try await holder.send(
+            "far", ["Patient/far", "Observation/1"], to: home, awaiting: [copy, weight])
+        let person = try await Speaking(.practitioner, at: home)
+        try await home.serving { port in
+            let doctor = try Visitor(person, port: port)
+            func check(_ sentence: String, offersRequest: Bool) async throws {
+                for search in [
+                    "MedicationRequest?patient=m", "Patient/m/$everything",
+                    "Observation/$lastn?patient=m",
+                ] { #expect(try await doctor.warnings(search).last == sentence, "\(search)") }
+                let section = try await doctor.section("Medication Summary", of: "m")
+                #expect(
+                    section["emptyReason"]?.items("coding").first?["code"]?.string == "unavailable")
+                #expect(section["entry"] == nil)
+                let page = try await doctor.text("/patients/m")
+                #expect(page.contains(sentence) && !page.contains("No current medication"))
+                #expect(
+                    page.contains("/patients/m/access-request?member=\(holder.member)")
+                        == offersRequest)
+            }
+            try await check(
+                "\(name) has shared only part of its records with you.", offersRequest: true)
+            try await holder.send("far", to: home, awaiting: [metformin])
+            #expect(try await doctor.warnings("MedicationRequest?patient=m").isEmpty)
+            // The gateway keeps its own clock, so the token outlasts the silence.
+            nodes.link.isUp = false
+            nodes.clocks.set(firstMs: 7_200_000, secondMs: 7_200_000)
+            try await check(
+                "\(name) cannot be reached. Its records may be missing or out of date.",
+                offersRequest: false)
+        }
+        try await nodes.stop()
+    }
+
+    @Test func aPatientSeesCopiesThatStaffCannotKnowOf() async throws {
+        let nodes = try await TwoNodes()
+        let (holder, home) = try await nodes.parties()
+        let (here, there) = (
+            try await Speaking(.patient, at: home), try await Speaking(.patient, at: holder)
+        )
+        let person = try await Speaking(.practitioner, at: home)
+        let local = try await home.register("m", as: here)
+        try await home.prescribe("aspirin", "m")
+        let copy = "\(try await holder.register("far", as: there))"
+        let metformin = try await holder.prescribe("metformin", "far")
+        try await nodes.agree()
+        let token = PortalConsent.token(
+            subject: try #require(try home.records.index.subject(of: local)), person: here.person)
+        try await there.say(
+            PortalConsent.draft(home: home.member, person: here.person, token: token), of: "far")
+        try await home.expect([copy, metformin])
+        try await home.serving { port in
+            let (patient, doctor) = (try Visitor(here, port: port), try Visitor(person, port: port))
+            #expect(try await doctor.ids("MedicationRequest?patient=m") == ["aspirin"])
+            #expect(try await doctor.warnings("MedicationRequest?patient=m").isEmpty)
+            #expect(try await !doctor.text("/patients/m").contains("linked records"))
+            // Her objection to everybody does not bind her.
+            var objection = ConsentDraft()
+            objection.forbids = true
+            try await here.say(objection, of: "m")
+            #expect(try await doctor.ids("MedicationRequest?patient=m").isEmpty)
+            #expect(try await patient.ids("MedicationRequest") == [metformin, "aspirin"].sorted())
+            #expect(try await patient.ids("Patient") == ["m"])
+            #expect(try await patient.warnings("MedicationRequest").isEmpty)
+            let page = try await patient.text("/patients/m")
+            #expect(page.contains("MedicationRequest/\(metformin)") && page.contains("aspirin"))
+            _ = try await patient.text("/patients/m/records/MedicationRequest/\(metformin)")
+        }
+        try await nodes.stop()
+    }
+
+    @Test func anObjectionSurvivesAMergeAndAConsentDoesNotSpread() async throws {
+        let folder = try TestFolder()
+        let test = try await TestNode(folder.path)
+        let desk = try SharingParty(test.node, test.caller)
+        let maren = try await Speaking(.patient, at: desk)
+        let people = [
+            try await Speaking(.practitioner, at: desk),
+            try await Speaking(.practitioner, at: desk),
+        ]
+        try await desk.register("duplicate", as: maren)
+        try await desk.register("kept")
+        try await desk.weigh("old", "duplicate", 70, in: 2020)
+        try await desk.weigh("new", "kept", 71, in: 2021)
+        try await desk.weigh("private", "kept", 72, in: 2022)
+        var objection = ConsentDraft()
+        objection.forbids = true
+        objection.provision.person = people[0].person.bytes.field
+        try await maren.say(objection, of: "duplicate")
+        objection.provision.person = people[1].person.bytes.field
+        (objection.provision.dataFromMs, objection.provision.dataUntilMs) = (
+            1_630_000_000_000, 1_700_000_000_000
+        )
+        try await maren.say(objection, of: "duplicate")
+        try await desk.serving { port in
+            let (barred, limited) = (
+                try Visitor(people[0], port: port), try Visitor(people[1], port: port)
+            )
+            let all = "Observation?patient=kept"
+            #expect(try await barred.ids(all) == ["new", "private"])
+            try await desk.register(
+                "duplicate", as: maren,
+                #","link":[{"type":"replaced-by","other":{"reference":"Patient/kept"}}]"#)
+            for search in [all, "Observation", "Patient"] {
+                #expect(try await barred.ids(search).isEmpty, "\(search)")
+            }
+            #expect(try await barred.get("/fhir/Observation/new").status == 404)
+            #expect(try await limited.ids(all) == ["new", "old"])
+            #expect(try await limited.ids("Patient") == ["kept"])
+            #expect(try await Visitor(maren, port: port).ids("Observation") == ["old"])
+            try await desk.register("duplicate", as: maren)
+            #expect(try await barred.ids(all) == ["new", "private"])
+        }
+        try await test.stop()
+    }
+
+    @Test(arguments: [
+        (#""code":{"text":"No known allergies"}"#, true, true),
+        (#""code":{"coding":[{"code":"409137002"}]}"#, false, true),
+        (#""code":{"coding":[{"code":"429625007"}]}"#, false, false),
+        (#""code":{"text":"penicillin"},"criticality":"low""#, false, true),
+        (#""code":{"text":"Penicillin"},"criticality":"high""#, false, false),
+        (#""code":{"text":"Latex"},"criticality":"low""#, false, false),
+        (
+            #""code":{"text":"Penicillin"},"reaction":[{"manifestation":[{"text":"Shock"}]}]"#,
+            false, true
+        ),
+        (
+            #""code":{"text":"Penicillin"},"clinicalStatus":{"coding":[{"code":"resolved"}]}"#,
+            false, true
+        ),
+        (
+            #""code":{"text":"Penicillin"},"clinicalStatus":{"coding":[{"code":"resolved"}]}"#,
+            true, false
+        ),
+        (
+            #""code":{"text":"NKA"},"verificationStatus":{"coding":[{"code":"entered-in-error"}]}"#,
+            false, false
+        ),
+    ])
+    func allergyStatementsConflict(_ other: String, isFiledTogether: Bool, _ conflicts: Bool) throws
+    {
+        let allergy =
+            #""code":{"text":"Penicillin"},"criticality":"high","category":["medication"],"#
+            + #""reaction":[{"manifestation":[{"text":"Rash"}]}]"#
+        var random = SystemRandomNumberGenerator()
+        let id = Identifier(using: &random)
+        var sidecar = Sidecar(
+            record: id, version: 1, type: "", fhirID: "", lastUpdatedMs: 0, form: .fhirJSON,
+            author: id)
+        var comparison = AllergyComparison<Int>()
+        for (item, members) in [allergy, other].enumerated() {
+            comparison.add(item, try JSONDocument(parsing: "{\(members)}").root, from: sidecar)
+            if !isFiledTogether { sidecar.patient = id }
+        }
+        #expect(comparison.conflicts == (conflicts ? [[0, 1]] : []))
+    }
+}
