@@ -149,7 +149,8 @@ struct PortalStage {
         try await browser.run("document.querySelector('[data-connection] summary')?.click()")
         for width in [360, 1_600] {
             try await browser.become(width: width, isDark: false)
-            #expect(try await browser.number("document.documentElement.scrollWidth") <= Double(width))
+            #expect(
+                try await browser.number("document.documentElement.scrollWidth") <= Double(width))
             try await browser.picture("portal-\(name)-\(width)", isWhole: true)
         }
     }

@@ -42,9 +42,11 @@ struct PortalTests {
         try await browser.wait("document.querySelector('[data-connection]')")
         let again = try await stage.hospital.run(
             ["portal", "connect", "Clinic", "--wallet", stage.wallet])
-        let id = try await browser.text("document.querySelector('[data-connection]').dataset.connection")
+        let id = try await browser.text(
+            "document.querySelector('[data-connection]').dataset.connection")
         #expect(again.stdout == "connected \(id)\n", "\(again)")
-        try await stage.expect(stage.patient, "/patients/h/download", shows: "Metformin", "Depression")
+        try await stage.expect(
+            stage.patient, "/patients/h/download", shows: "Metformin", "Depression")
         #expect(try await !stage.doctor.get(PortalStage.everything).text.contains("Metformin"))
         #expect(try await stage.doctor.get("/patients/h/sharing").status == 404)
         // The hospital's word is no signature.

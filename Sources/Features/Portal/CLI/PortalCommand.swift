@@ -82,7 +82,8 @@ struct PortalKeyCommand: AsyncParsableCommand {
         }
         let key = "ed25519:" + Base64.encodeURL(derived.defaultKey.publicKey.bytes)
         output.tell(
-            "person \(derived.person)\nkey    \(key)", [("person", "\(derived.person)"), ("key", key)])
+            "person \(derived.person)\nkey    \(key)",
+            [("person", "\(derived.person)"), ("key", key)])
     }
 }
 
@@ -137,7 +138,9 @@ struct PortalConnectCommand: AsyncParsableCommand {
     private func account(_ client: CairnHTTPClient) async throws -> AccountList.Patient {
         let all = try await decode(AccountList.self, client, ClientRequest(.get, "/api/v1/portal"))
             .patients
-        let found = all.first { one in patient.map { $0 == one.id } ?? (!one.isWard || all.count == 1) }
+        let found = all.first { one in
+            patient.map { $0 == one.id } ?? (!one.isWard || all.count == 1)
+        }
         guard let found else {
             throw CommandFailure.usage(
                 all.isEmpty
@@ -171,7 +174,8 @@ struct PortalConnectCommand: AsyncParsableCommand {
                     channel: channel.channel, wallet: derived,
                     nowMs: await client.stampClock(channel.channel)(), nonce: Fresh.identifier()))
             try act.stamp(with: derived)
-            _ = try await client.send(post(act.bytes, "/api/v1/portal/transactions?member=\(member)"))
+            _ = try await client.send(
+                post(act.bytes, "/api/v1/portal/transactions?member=\(member)"))
         }
     }
 

@@ -43,7 +43,8 @@ extension Handlers {
         let others = try own.keys.sorted().flatMap {
             try records.index.records(ofSubject: $0, type: "Patient")
         }.filter { row in !row.deleted && !selves.contains { $0.record == row.record } }
-        return try (selves.map { ($0, false) } + others.map { ($0, true) }).compactMap { row, isWard in
+        return try (selves.map { ($0, false) } + others.map { ($0, true) }).compactMap {
+            row, isWard in
             try records.index.subject(of: row.record).map {
                 Account(row: row, subject: $0, person: caller.person, isWard: isWard)
             }

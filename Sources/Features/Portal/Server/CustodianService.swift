@@ -20,8 +20,8 @@ import Vault
 
 /// Answers the home members of this member's patients.
 ///
-/// A member's word alone gets it nothing. It reads rules and the access log only while the patient's
-/// `PortalConsent` to it is in force, and every change needs the patient's signature.
+/// A member's word alone gets it nothing. It reads rules and the access log only while the
+/// patient's `PortalConsent` to it is in force, and every change needs the patient's signature.
 final class CustodianService: MemberCallHandler, ClosableService {
     private let handlers = Mutex<Handlers?>(nil)
 

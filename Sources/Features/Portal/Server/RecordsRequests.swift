@@ -119,8 +119,9 @@ final class RecordsRequests: Sendable {
         else { return nil }
         if kept.request.requester == caller.person { return .requester }
         if let subject = found.data.subject, reader.request.own.contains(subject) {
-            let isWard = try access.records.index.wards(
-                of: caller.person, atMs: Int64(clamping: access.clock()))[subject] != nil
+            let isWard =
+                try access.records.index.wards(
+                    of: caller.person, atMs: Int64(clamping: access.clock()))[subject] != nil
             let guardian = try access.records.guardian(caller.person, for: subject)
             return !isWard || guardian?.except.isEmpty == true ? .patient : nil
         }
@@ -153,7 +154,8 @@ extension RecordsRequests: MemberCallHandler {
             if told == .declined, known.grantee == call.member {
                 try answer(known.id, .declined, isDelivered: true)
             }
-        } else if let told, state.withLock({ $0.kept[request.id] })?.request.custodian == call.member
+        } else if let told,
+            state.withLock({ $0.kept[request.id] })?.request.custodian == call.member
         {
             try answer(request.id, told, isDelivered: true)
         }

@@ -8,6 +8,7 @@ package import HTTPKit
 import Identity
 package import LedgerCore
 import LedgerRuntime
+import NodeSupport
 import RecordStore
 
 /// What one reader did with a patient's records on one day (UTC), for one purpose.
@@ -80,7 +81,8 @@ extension Handlers {
                     isEmergency: group.isEmergency, lastMs: atMs)
             if entries[group] == nil, let person = group.person {
                 entry.name =
-                    try await name(of: person, isOwn: false) ?? node.access.listings.name(of: person)
+                    try await name(of: person, isOwn: false)
+                    ?? node.access.listings.name(of: person)
             }
             entry.kinds.insert(receipt.kind)
             for record in receipt.records where entry.types.count <= AccessEntry.typesMax {

@@ -84,7 +84,9 @@ extension Handlers {
             let name = account.isWard ? try await patientName(account.row, call) : nil
             let suffix = accounts.count == 1 ? "" : "-\(account.row.fhirID)"
             sections.append { html in
-                html.section("Who saw \(name.map { "\($0)’s" } ?? "your") data", id: "seen\(suffix)") {
+                html.section(
+                    "Who saw \(name.map { "\($0)’s" } ?? "your") data", id: "seen\(suffix)"
+                ) {
                     html in
                     history.write(&html, atMost: Handlers.accessesOnHome)
                 }

@@ -18,12 +18,14 @@ extension PortalFeature: EndpointProvider {
         Endpoint(
             .get, "/patients/{id}/sharing", name: "patientSharing", permission: anyRole,
             traits: [.page, .onRecords],
-            documentation: .page("One's consents and objections at all members.", problems: [404, 410])
+            documentation: .page(
+                "One's consents and objections at all members.", problems: [404, 410])
         ) { try await $0.sharingPage($1) },
         Endpoint(
             .get, "/patients/{id}/access-log", name: "patientAccessLog", permission: anyRole,
             traits: [.page, .onRecords],
-            documentation: .page("Who accessed one's records at all members.", problems: [404, 410])
+            documentation: .page(
+                "Who accessed one's records at all members.", problems: [404, 410])
         ) { try await $0.accessLogPage($1) },
         Endpoint(
             .get, "/patients/{id}/download", name: "patientDownload", permission: anyRole,

@@ -114,7 +114,8 @@ extension Handlers {
             member, name.rawValue, question)
         let task = SigningTask(
             commands: prepared.commands, signer: try Signer(prepared.person, node))
-        return Response.json([UInt8](try JSONEncoder().encode(task)), status: .created, isFHIR: false)
+        return Response.json(
+            [UInt8](try JSONEncoder().encode(task)), status: .created, isFHIR: false)
     }
 
     /// The member that the query names.

@@ -128,7 +128,9 @@ extension Handlers {
         guard !items.isEmpty else { return [] }
         return [
             { [items] in
-                $0.section("Access requests", id: "access-requests") { $0.worklist(items, empty: "") }
+                $0.section("Access requests", id: "access-requests") {
+                    $0.worklist(items, empty: "")
+                }
             }
         ]
     }
@@ -216,7 +218,8 @@ extension Handlers {
         let connection = try connections(of: account).first { $0.member == request.custodian }
         guard connection != nil || request.custodian == node.identity.member else {
             return { html in
-                html.element("p", "To allow this, first connect \(named.custodian) to your account.")
+                html.element(
+                    "p", "To allow this, first connect \(named.custodian) to your account.")
                 html.element("p", [("class", "buttons")]) {
                     $0.linkButton("Connect", account.path + "/sharing#connect", isPrimary: true)
                 }
