@@ -31,6 +31,10 @@ struct PortalStage {
         try await put(
             stage.clinicDoctor, "Practitioner/d",
             #""name":[{"text":"Dr. <i>Lindqvist"}],"identifier":[\#(identifier(me["id"]))]"#)
+        let doctor = try await stage.doctor.get("/api/v1/people/me").object["id"]
+        try await put(
+            stage.doctor, "Practitioner/d",
+            #""name":[{"text":"Dr. Solberg"}],"identifier":[\#(identifier(doctor))]"#)
         try await put(
             stage.clinicDoctor, "MedicationRequest/m",
             #""status":"active","intent":"order","subject":{"reference":"Patient/c"},"#
@@ -90,6 +94,34 @@ struct PortalStage {
             clinic, ["person", "enrol", "--person", person, "--key", key, "--role", "patient"])
     }
 
+    /// Enrols a mother of twins at both members with one wallet; gives it and her client.
+    func enrolGuardian() async throws -> (wallet: String, client: HTTPClient) {
+        let wallet = network.folder.path + "/guardian.wallet"
+        let (home, client) = try await Self.enrol("guardian", wallet, at: hospital)
+        let out = network.folder.path + "/guardian-clinic.wallet"
+        let derived = try await Self.json(
+            hospital, ["portal", "key", "Clinic", "--wallet", wallet, "--out", out])
+        _ = try await Self.json(
+            clinic, ["person", "enrol", "--wallet-public", out, "--role", "guardian"])
+        for name in ["Ida", "Uma"] {
+            let patient = #"{"reference":"Patient/\#(name)"}"#
+            for (staff, person) in [(doctor, home), (clinicDoctor, derived["person"] as? String)] {
+                try await Self.put(
+                    staff, "Patient/\(name)",
+                    #""name":[{"given":["\#(name)"]}],"birthDate":"2020-02-02""#)
+                try await Self.put(
+                    staff, "RelatedPerson/\(name)",
+                    #""patient":\#(patient),"identifier":[\#(Self.identifier(person))],"#
+                        + #""period":{"end":"2099-01-01"},"relationship":[{"coding":[{"system":"#
+                        + #""http://terminology.hl7.org/CodeSystem/v3-RoleCode","code":"MTH"}]}]"#)
+            }
+            try await Self.put(
+                clinicDoctor, "Condition/\(name)",
+                #""subject":\#(patient),"code":{"text":"Croup of \#(name)"}"#)
+        }
+        return (wallet, client)
+    }
+
     func writeCondition(_ name: String, _ more: String = "") async throws {
         try await Self.put(
             clinicDoctor, "Condition/\(name.count)",
@@ -120,19 +152,24 @@ struct PortalStage {
         }
     }
 
-    /// Chooses a wallet file on the log-in page.
-    func logIn(_ browser: Browser, _ wallet: String, at server: RunningServer? = nil) async throws {
-        try await browser.open((server ?? hospital).url)
-        try await browser.wait("document.querySelector('input#wallet')")
+    func logIn(_ browser: Browser) async throws {
+        try await browser.open(hospital.url)
+        try await choose(wallet, in: "input#wallet", browser)
+        try await browser.wait("document.querySelector('nav.pages')")
+    }
+
+    /// Chooses a wallet in a file input, once that is there.
+    func choose(_ wallet: String, in selector: String, _ browser: Browser) async throws {
+        let input = "document.querySelector('\(selector)')"
+        try await browser.wait(input)
         let text = try Data(contentsOf: URL(filePath: wallet)).base64EncodedString()
         try await browser.run(
             """
-            const [input, transfer] = [document.getElementById('wallet'), new DataTransfer()];
+            const [input, transfer] = [\(input), new DataTransfer()];
             transfer.items.add(new File([atob('\(text)')], 'a.wallet'));
             input.files = transfer.files;
-            input.dispatchEvent(new Event('change'));
+            input.dispatchEvent(new Event('change', { bubbles: true }));
             """)
-        try await browser.wait("document.querySelector('nav.pages')")
     }
 
     func open(

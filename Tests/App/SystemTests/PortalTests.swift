@@ -7,14 +7,32 @@ struct PortalTests {
     @Test func aPatientControlsTheClinicsRecordsFromTheHospital() async throws {
         let stage = try await PortalStage.start()
         let browser = try await Browser.start(width: 1_600)
-        try await stage.logIn(browser, stage.wallet)
+        try await stage.logIn(browser)
         try await declineWhileUnconnected(stage, browser)
         try await connect(stage, browser)
         try await allowAndWithdraw(stage, browser)
+        try await objectToAClass(stage, browser)
         try await block(stage, browser)
         try await disconnect(stage, browser)
         try await shareByStaff(stage, browser)
         try await browser.quit()
+        try await connectOneTwin(stage)
+        _ = try await stage.clinic.stop()
+        try await stage.expect(stage.patient, "/home", shows: "Accesses at Clinic are missing")
+        try await stage.expect(stage.patient, PortalStage.everything, shows: "Metformin")
+    }
+
+    private func connectOneTwin(_ stage: PortalStage) async throws {
+        let (wallet, guardian) = try await stage.enrolGuardian()
+        let connect = ["portal", "connect", "Clinic", "--wallet", wallet]
+        #expect(try await stage.hospital.run(connect).stderr.contains("--patient"))
+        let connected = try await stage.hospital.run(connect + ["--patient", "Uma"])
+        #expect(connected.exit == 0, "\(connected)")
+        try await stage.expect(
+            guardian, "/patients/Uma/download", shows: "Croup of Uma", lacks: "Croup of Ida")
+        try await stage.expect(guardian, "/patients/Ida/download", lacks: "Croup")
+        try await stage.expect(guardian, "/patients/Uma/sharing", shows: "Disconnect Clinic")
+        try await stage.expect(guardian, "/home", shows: "Ida’s data", "Uma’s data")
     }
 
     private func declineWhileUnconnected(_ stage: PortalStage, _ browser: Browser) async throws {
@@ -49,7 +67,21 @@ struct PortalTests {
             stage.patient, "/patients/h/download", shows: "Metformin", "Depression")
         #expect(try await !stage.doctor.get(PortalStage.everything).text.contains("Metformin"))
         #expect(try await stage.doctor.get("/patients/h/sharing").status == 404)
-        // The hospital's word is no signature.
+        // Her key at the hospital changes nothing at the clinic, in either of her names.
+        let statuses = try await browser.text(
+            """
+            (async () => {
+              const { field, own, post, signedItem } = await import('/assets/stamp.js');
+              const { concat, unhex } = await import('/assets/wire.js');
+              const end = field(2, concat(field(1, unhex('\(id)')), field(2, 'withdrawn')));
+              return (await Promise.all([own.person, '\(stage.person)'].map(async (person) => {
+                const { item } = await signedItem('basis', 1, end, { person, keys: own.keys });
+                return (await post('/api/v1/portal/transactions?member=\(stage.clinicID)',
+                  'application/x-protobuf', item).catch((error) => error)).status;
+              }))).join();
+            })()
+            """)
+        #expect(statuses == "403,403")
         for path in ["h/connections", "transactions"] {
             let forged = try await stage.patient.send(
                 "POST", "/api/v1/portal/\(path)?member=\(stage.clinicID)", Data([8, 1]))
@@ -68,6 +100,7 @@ struct PortalTests {
         try await stage.expect(stage.patient, "/patients/h/access-log", shows: "from Clinic")
         let log = try await stage.patient.get("/patients/h/access-log").text
         #expect(log.contains("&lt;i&gt;Lindqvist") && !log.contains("Patient at"), "\(log)")
+        try await stage.expect(stage.patient, "/patients/h/sharing", shows: "Dr. Solberg at")
         try await stage.pictures(browser, "/home", "home")
         try await stage.pictures(browser, "/patients/h/access-log", "access-log")
         try await stage.pictures(browser, "/patients/h/sharing", "sharing")
@@ -75,6 +108,23 @@ struct PortalTests {
         try await browser.wait("!document.querySelector('[data-end]')")
         try await stage.expect(stage.doctor, PortalStage.everything, lacks: "Metformin")
         #expect(try await stage.patient.get(PortalStage.everything).text.contains("Metformin"))
+    }
+
+    /// Rules made at the clinic itself are listed and withdrawn at the hospital.
+    private func objectToAClass(_ stage: PortalStage, _ browser: Browser) async throws {
+        let derived = stage.network.folder.path + "/derived.wallet"
+        _ = try await stage.hospital.run(
+            ["portal", "key", "Clinic", "--wallet", stage.wallet, "--out", derived])
+        let rule = ["c", "--for", "Hospital", "--sensitivity", "psy", "--wallet", derived]
+        #expect(try await stage.clinic.run(["consent", "give"] + rule).exit == 0)
+        try await stage.expect(stage.doctor, PortalStage.everything, shows: "Depression")
+        #expect(try await stage.clinic.run(["consent", "refuse"] + rule).exit == 0)
+        try await stage.expect(stage.doctor, PortalStage.everything, lacks: "Depression")
+        #expect(try await stage.patient.get(PortalStage.everything).text.contains("Depression"))
+        for left in [1, 0] {
+            try await stage.open(browser, "/patients/h/sharing", click: "[data-end]")
+            try await browser.wait("document.querySelectorAll('[data-end]').length == \(left)")
+        }
     }
 
     /// An objection to the hospital keeps nothing from the patient there.
@@ -112,8 +162,11 @@ struct PortalTests {
     private func shareByStaff(_ stage: PortalStage, _ browser: Browser) async throws {
         let path = try await stage.request(by: stage.doctor)
         try await stage.expect(stage.clinicDoctor, "/home", shows: path)
-        try await stage.logIn(browser, stage.clinic.wallet, at: stage.clinic)
+        let link = try await stage.clinic.run(["link"]).stdout
+        try await browser.open(String(link.prefix { !$0.isNewline }))
+        try await browser.wait("document.querySelector('nav.pages')")
         try await stage.open(browser, path, at: stage.clinic, click: "[data-share] button")
+        try await stage.choose(stage.clinic.wallet, in: "#wallet:not([hidden]) input", browser)
         try await stage.expect(stage.doctor, path, shows: "Granted")
         try await stage.expect(stage.doctor, PortalStage.everything, shows: "Metformin")
     }

@@ -362,8 +362,8 @@ package final class Consents: Sendable {
             other != id && basis.custodian == share.custodian && !basis.isOver(atMs: now)
                 && !shares.isWithheld(other)
         }
-        return try [own] + others.map { try rule($0.id, $0.share) }
-            + shares.forbidden(under: [id] + others.map(\.id))
+        let permits = try [own] + others.map { try rule($0.id, $0.share) }
+        return permits + shares.objections(beside: permits, atMs: now)
     }
 
     private func rule(_ id: Digest, _ share: WireShareState) throws -> AccessRule {

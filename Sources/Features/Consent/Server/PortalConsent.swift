@@ -81,3 +81,20 @@ extension AccessControl {
         return (own + wards).first(where: terms.connects)
     }
 }
+
+extension ShareTable {
+    /// What a patient forbids this member under the shares behind some rules.
+    ///
+    /// That is told as forbidden to everyone. It spares whoever reads at the patient's request by a
+    /// consent to which the custodian applies no objection, as with a `PortalConsent`.
+    func objections(beside permits: [AccessRule], atMs now: UInt64) -> [AccessRule] {
+        var objections = forbidden(under: permits.map(\.source))
+        guard !objections.isEmpty else { return [] }
+        let spared = permits.filter {
+            $0.kind == .consent && $0.provision.purposes == Choice([.patrqt])
+                && $0.isInForce(atMs: now) && forbidden(under: [$0.source]).isEmpty
+        }
+        for place in objections.indices { objections[place].exceptions += spared.map(\.provision) }
+        return objections
+    }
+}

@@ -204,6 +204,8 @@ package final class MemberCalls: Sendable {
                 guard let answer = try await handler.answer(call) else { continue }
                 return CallMessage.Reply(id: request.id, body: try CallMessage.body(answer))
             }
+        } catch let error as MalformedBytes {
+            failure = NodeError(.badRequest, error.description)
         } catch {
             failure = error as? NodeError ?? NodeError(.damaged, "the other member's node failed")
         }

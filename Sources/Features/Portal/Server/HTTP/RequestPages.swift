@@ -65,7 +65,8 @@ extension Handlers {
         ) { html in
             html.element(
                 "p", [("class", "lead")],
-                "Ask to see the records of \(name) at \(gap.name). The answer arrives in your inbox."
+                "Ask to see the records of \(name) at \(gap.name). "
+                    + "The answer arrives in your inbox."
             )
         }
         return try await answer(call, form: form) { _ in
@@ -171,7 +172,7 @@ extension Handlers {
                     html.element(
                         "p",
                         "The patient or \(named.custodian) can answer within "
-                            + "\(RecordsRequests.lifetimeDays) days. You are notified in your inbox."
+                            + "\(RecordsRequests.lifetimeDays) days. You will be notified."
                     )
                 }
                 html.element("p", [("class", "buttons")]) {
