@@ -23,7 +23,8 @@ package final class MemberCalls: Sendable {
         var replies: [String: CallMessage.Reply?] = [:]
         /// Counts polls. Only the newest gets requests: an older one's connection may be dead.
         var poll = 0
-        var polledAt = ContinuousClock.now
+        /// `nil` once a request has timed out, so that the next ones do not wait as well.
+        var polledAt: ContinuousClock.Instant?
     }
 
     private let state: LedgerState
@@ -137,6 +138,7 @@ package final class MemberCalls: Sendable {
         -> CallMessage.Reply?
     {
         let id = request.id
+        let start = ContinuousClock.now
         let isQueued = mailboxes.change { all in
             guard all[member]?.replies.count ?? .max < MemberCalls.waitingMax else { return false }
             all[member]?.queued.append(request)
@@ -149,7 +151,11 @@ package final class MemberCalls: Sendable {
         }
         return mailboxes.withLock { all in
             all[member]?.queued.removeAll { $0.id == id }
-            return all[member]?.replies.removeValue(forKey: id).flatMap { $0 }
+            let reply = all[member]?.replies.removeValue(forKey: id).flatMap { $0 }
+            if reply == nil, !Task.isCancelled, all[member]?.polledAt ?? start <= start {
+                all[member]?.polledAt = nil
+            }
+            return reply
         }
     }
 
