@@ -122,7 +122,8 @@ extension Handlers {
             let named = try await named(kept, party, call)
             items.append(
                 WorkItem(
-                    party == .requester ? named.patient : named.requester, path: kept.request.path,
+                    party == .patient ? "Records at \(named.custodian)" : named.patient,
+                    path: kept.request.path,
                     detail: named.sentence, badge: party == .requester ? named.status : "To answer",
                     isUrgent: party != .requester))
         }
@@ -142,7 +143,9 @@ extension Handlers {
         guard let found = all.first(where: { "\($0.kept.request.id)" == id }) else {
             throw NodeError(
                 .notFound, "you have no access request with this id",
-                hint: "requests expire after \(RecordsRequests.lifetimeDays) days")
+                hint: node.role?.isPrimary == false
+                    ? "open it in the console of this member's primary node"
+                    : "requests expire after \(RecordsRequests.lifetimeDays) days")
         }
         return found
     }
