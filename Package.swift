@@ -130,6 +130,7 @@ let features = [
     Feature("Directory", [.tests]),
     Feature("Erasure", [.tests]),
     Feature("FHIROperations", uses: ["FHIRPath"]),
+    Feature("MemberCalls"),
     Feature("NetworkStatus", [.tests]),
     Feature("Governance"),
     Feature("Reindexing"),
@@ -141,6 +142,9 @@ let features = [
     Feature("AuditReports", uses: ["Consent", "Directory"], [.tests]),
     Feature("Notifications", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
     Feature("Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
+    Feature(
+        "Portal", uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications"],
+        [.assets]),
     Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests]),
 ]
 

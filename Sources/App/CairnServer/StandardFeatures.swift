@@ -10,9 +10,11 @@ package import FeatureKit
 import Governance
 import KeyEscrow
 package import LedgerRuntime
+import MemberCalls
 import NetworkStatus
 package import NodeSupport
 import Notifications
+import Portal
 import Reindexing
 import Releases
 import Replicas
@@ -26,6 +28,7 @@ package enum StandardFeatures {
         ReindexingFeature.self,
         ErasureFeature.self,
         ReplicasFeature.self,
+        MemberCallsFeature.self,
         DirectoryFeature.self,
         ConsentFeature.self,
         BreakGlassFeature.self,
@@ -36,6 +39,7 @@ package enum StandardFeatures {
         NotificationsFeature.self,
         AuditReportsFeature.self,
         FHIROperationsFeature.self,
+        PortalFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         BulkExportFeature.self,

@@ -84,7 +84,7 @@ struct Question: Sendable {
         "/api/v1/proofs/{record}",
         "/api/v1/erasures/scope?record=\(sugar)", "/api/v1/erasures/scope?subject=parent",
         "/api/v1/storage/places?record=\(sugar)", "/api/v1/storage/places?subject=parent",
-        "/api/v1/consents?subject=parent",
+        "/api/v1/consents?subject=parent", "/patients/parent/access-request",
         "/patients", "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02",
         "/patients/parent", "/patients/parent/timeline", "/patients/parent/consents",
         "/patients/parent/records/\(sugar)", "/patients/parent/records/\(sugar)/proof",
@@ -111,6 +111,8 @@ struct Question: Sendable {
         ("/patients/child/records/\(sugar)/proof", .nurseLater),
         ("/directory/CareTeam", .nurseLater), ("/directory/CareTeam/{team}", .nurseLater),
         (shares, .nurseLater),
+        ("/patients/parent/sharing", .patient), ("/patients/parent/access-log", .patient),
+        ("/patients/parent/download", .patient), ("/api/v1/portal", .patient),
         ("/patients/parent/access", .patient), ("/patients/parent/access/list", .patient),
         ("/releases", .patient), ("/api/v1/releases", .patient), ("/api/v1/inbox", .patient),
         ("/api/v1/inbox/events?seconds=0", .patient), ("/inbox", .patient),
@@ -142,12 +144,18 @@ struct Question: Sendable {
             patch.type = "application/json-patch+json"
             return patch
         }
-        return patches + [
+        let relayed = ["connections", "consents"].map { name in
+            var question = Question("POST", "/api/v1/portal/parent/\(name)")
+            question.tells = .patient
+            return question
+        }
+        return patches + relayed + [
             search, looks, release, directory, second,
             Question(
                 "PUT", "/fhir/Condition?patient=parent", [("if-match", "W/\"9\"")],
                 body: #"{"resourceType":"Condition","subject":{"reference":"Patient/parent"}}"#),
             Question("DELETE", "/fhir/Observation?_id=parent-sugar", [("if-match", "W/\"9\"")]),
+            Question("POST", "/patients/parent/access-request"),
             Question("POST", "/api/v1/shares?subject=parent"),
             Question("POST", "/api/v1/shares?subject=child"),
             Question("POST", "/api/v1/consents", body: consent),
@@ -228,6 +236,8 @@ struct Question: Sendable {
         // They take several requests: BulkExportTests compares their results.
         "systemExport", "systemExportByPost", "patientExport", "patientExportByPost",
         "groupExport", "groupExportByPost", "exportStatus", "cancelExport", "exportFile",
+        // They take another member: PortalTests.
+        "relayConsent", "accessRequest", "declineAccessRequest",
         // What somebody began themselves.
         "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
         "cancelUpload", "subscriptions", "subscription", "endSubscription",

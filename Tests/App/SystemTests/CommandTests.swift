@@ -27,7 +27,7 @@ struct CommandTests {
         ["share"], ["share", "open"], ["share", "list"], ["share", "end"], ["find"],
         ["consent"], ["consent", "give"], ["consent", "refuse"], ["consent", "list"],
         ["consent", "end"], ["directory"], ["duty"], ["duty", "open"], ["duty", "list"],
-        ["duty", "end"],
+        ["duty", "end"], ["portal"], ["portal", "key"], ["portal", "connect"],
         ["emergency"], ["emergency", "open"], ["emergency", "list"], ["emergency", "review"],
         ["access-log"], ["access-log", "list"], ["access-log", "save"], ["access-log", "check"],
         ["escrow"], ["secrets"], ["vault"],

@@ -51,7 +51,7 @@ final class PartnerClients: Sendable {
     private static func transport(
         _ client: PeerClient, peer: @escaping @Sendable () async throws -> PeerDirectory.Node
     ) -> SharingTransport {
-        SharingTransport(
+        var transport = SharingTransport(
             peer: {
                 do { return try await peer() } catch let error as PeerError {
                     throw PeerWiring.words(error)
@@ -60,6 +60,8 @@ final class PartnerClients: Sendable {
             fetch: { try await post("/peer/v1/shares", $0, client) },
             hand: { try await post("/peer/v1/copies", $0, client) },
             list: { try await post("/peer/v1/directory", $0, client) })
+        transport.post = { try await post($0, $1, client) }
+        return transport
     }
 
     /// A connection that was idle may just have been closed; either message may come twice.

@@ -1,6 +1,7 @@
 package import AccessAudit
 package import AccessPolicy
 import BreakGlass
+import Consent
 import Contracts
 package import FeatureKit
 import Identity
@@ -104,6 +105,14 @@ extension AccessControl {
             guard !receipt.hasTold, let reader = Identifier(receipt.person), reader != person,
                 try !isPatient(reader, Identifier(receipt.subject))
             else { return nil }
+        }
+        // Nor is what they read in their account at another member.
+        if receipt.hasTold, receipt.purpose == PurposeOfUse.patrqt.rawValue,
+            let basis = try Digest(receipt.basis).flatMap(state.basis),
+            Identifier(basis.opener) == person,
+            try consents.keystore.shareTerms(basis.opened.terms)?.portalToken != nil
+        {
+            return nil
         }
         // What a law has go to another member is told as a read.
         if receipt.rule != AccessStep.duty.rawValue, let share = try handedOver(receipt) {

@@ -1,4 +1,5 @@
 import AccessPolicy
+import Consent
 import Contracts
 import Erasure
 import FoundationEssentials
@@ -66,6 +67,11 @@ extension ShareSender.Given {
             && !objections.contains {
                 $0.keepsBack(sensitivity, dataMs: dataMs, for: rule.provision.purposes)
             }
+    }
+
+    /// False for what is decided before objections, and for a patient's own reading.
+    var yieldsToObjections: Bool {
+        ![.emergency, .duty, .order].contains(rule.kind) && terms.portalToken == nil
     }
 
     /// Whether it matters when what the data say was so.

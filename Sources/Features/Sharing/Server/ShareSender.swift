@@ -211,7 +211,7 @@ package final class ShareSender: Sendable {
     }
 
     private func objections(_ given: Given) throws -> [AccessRule] {
-        guard ![.emergency, .duty, .order].contains(given.rule.kind), let patient = given.patient,
+        guard given.yieldsToObjections, let patient = given.patient,
             let subject = try records.subject(ofPatient: patient), let member = given.grantee
         else { return [] }
         return try rules.objections(
