@@ -130,6 +130,7 @@ let features = [
     Feature("Directory", [.tests]),
     Feature("Erasure", [.tests]),
     Feature("FHIROperations", uses: ["FHIRPath"]),
+    Feature("MemberCalls"),
     Feature("NetworkStatus", [.tests]),
     Feature("Governance", [.assets]),
     Feature("Reindexing"),
@@ -143,6 +144,9 @@ let features = [
     Feature("MemberCalls"),
     Feature("PatientIdentity", uses: ["Consent", "MemberCalls"], [.assets, .tests]),
     Feature("Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
+    Feature(
+        "Portal", uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications"],
+        [.assets]),
     Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests]),
 ]
 

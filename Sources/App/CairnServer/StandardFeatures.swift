@@ -15,6 +15,7 @@ import NetworkStatus
 package import NodeSupport
 import Notifications
 import PatientIdentity
+import Portal
 import Reindexing
 import Releases
 import Replicas
@@ -28,6 +29,7 @@ package enum StandardFeatures {
         ReindexingFeature.self,
         ErasureFeature.self,
         ReplicasFeature.self,
+        MemberCallsFeature.self,
         DirectoryFeature.self,
         ConsentFeature.self,
         BreakGlassFeature.self,
@@ -40,6 +42,7 @@ package enum StandardFeatures {
         NotificationsFeature.self,
         AuditReportsFeature.self,
         FHIROperationsFeature.self,
+        PortalFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         BulkExportFeature.self,
