@@ -1,0 +1,73 @@
+package import ConsoleKit
+package import HTTPKit
+import HTTPTypes
+package import Identity
+import LedgerCore
+
+/// Clinical work in the console: registration, appointments, visits, chart entries, referrals and
+/// requests for an opinion. All its state is in ordinary FHIR records.
+package enum CareFeature: EndpointProvider {
+    package static let endpoints: [Endpoint] = [
+        EntryForm.all.flatMap(\.endpoints), StatusChange.all.flatMap(\.endpoints),
+        Endpoint.form(
+            "/care/register", name: "registerPatient", permission: .roles(CareRoles.reception),
+            summary: "Registers a patient."
+        ) { try await CareContext($0, $1).register() },
+        Endpoint.form(
+            "/care/requests/{id}", name: "careRequest", permission: .roles(CareRoles.doctors),
+            summary: "A referral or request for an opinion, with its answers."
+        ) { try await CareContext($0, $1).requestPage() }, others,
+    ].flatMap { $0 }
+
+    private static let others = [
+        Endpoint.post(
+            "/care/requests/{id}/close", name: "closeCareRequest",
+            permission: .roles(CareRoles.doctors),
+            summary: "Closes a referral or request for an opinion."
+        ) { try await CareContext($0, $1).closeRequest() },
+        Endpoint(
+            .get, "/care/requests", name: "careRequests", permission: .roles(CareRoles.doctors),
+            traits: [.page, .onRecords],
+            documentation: .page("The caller's referrals and requests for an opinion.")
+        ) { try await CareContext($0, $1).requestsPage() },
+        Endpoint(
+            .get, "/care/schedule", name: "careSchedule",
+            permission: .roles(CareRoles.reception), traits: [.page, .onRecords],
+            documentation: .page("A day's appointments, and the open visits.")
+        ) { try await CareContext($0, $1).schedulePage() },
+    ]
+}
+
+extension CareFeature: PageContributor {
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        [
+            (CareRoles.reception, PageLink("Schedule", "/care/schedule")),
+            (CareRoles.doctors, PageLink("Referrals", "/care/requests")),
+            (CareRoles.reception, PageLink("Register", "/care/register")),
+        ].filter { !$0.0.isDisjoint(with: caller.roles) }.map(\.1)
+    }
+
+    package static func content(
+        _ slot: ContentSlot, _ call: Call, _ handlers: Handlers
+    ) async throws -> PageSection? {
+        guard let caller = call.caller else { return nil }
+        let isStaff = !CareRoles.reception.isDisjoint(with: caller.roles)
+        switch slot {
+        case .home:
+            return isStaff ? try await CareContext(handlers, call).home() : nil
+        case .patientActions(let patient):
+            return isStaff ? try await CareContext(handlers, call).actions(.init(patient)) : nil
+        case .patient(let patient):
+            return try await CareContext(handlers, call).plannedCare(.init(patient))
+        case .record(let stored, _):
+            return try CareContext(handlers, call).panel(.init(stored))
+        }
+    }
+}
+
+/// Who may use which form.
+enum CareRoles {
+    static let doctors: Set<Role> = [.practitioner]
+    static let clinicians = doctors.union([.nurse])
+    static let reception = clinicians.union([.registrationClerk])
+}

@@ -1,0 +1,160 @@
+import AccessPolicy
+import ConsoleKit
+import Directory
+import FHIR
+import FHIRAPI
+import FHIRSearch
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// A record that the caller may read.
+struct CareRecord {
+    let stored: StoredVersion
+    let json: JSONView
+
+    init(_ stored: StoredVersion) throws {
+        self.stored = stored
+        json = try JSONDocument(parsing: try stored.served()).root
+    }
+
+    var id: String { stored.row.fhirID }
+    var type: String { stored.row.type }
+    var reference: String { stored.row.reference }
+    var isCopy: Bool { stored.sidecar.origin != nil }
+    var reading: Reading { Reading(resource: json) }
+    /// Of a Patient.
+    var name: String { json["name"]?.humanName ?? "No name" }
+
+    /// The FHIR id of the Patient whom it is about.
+    var patientID: String? {
+        guard let text = PatientCompartment.subject(of: json),
+            case .relative("Patient", let id, _) = ReferenceTarget(text)
+        else { return nil }
+        return id
+    }
+
+    /// The transaction entry that merges members into this version.
+    func changing(_ members: JSONObject) throws -> JSONObject {
+        let merged = JSONMergePatch.apply(try JSONDocument(parsing: members.bytes).root, to: json)
+        return .updating(
+            reference, with: try JSONDocument(parsing: merged).root, etag: stored.row.etag)
+    }
+}
+
+/// One request to a page of this feature.
+struct CareContext {
+    let handlers: Handlers
+    let call: Call
+    let caller: Caller
+    let reader: RecordReader
+    let nowMs: Int64
+
+    /// Records in one list. More than a ward's day, and few enough to open while somebody waits.
+    static let listMax = 200
+    /// As many as a member's directory listing can name.
+    private static let staffMax = 10_000
+
+    init(_ handlers: Handlers, _ call: Call) throws {
+        (self.handlers, self.call) = (handlers, call)
+        caller = try call.requireCaller()
+        reader = try handlers.reader(call)
+        nowMs = Int64(clamping: handlers.clock())
+    }
+
+    var node: CairnNode { handlers.node }
+
+    func may(_ roles: Set<Role>) -> Bool { !roles.isDisjoint(with: caller.roles) }
+
+    func read(_ type: String, _ id: String) async throws -> CareRecord {
+        try CareRecord(try await reader.read(type: type, id: id))
+    }
+
+    /// What a reference names; `nil` if it is not here, or hidden from the caller.
+    func resolve(_ reference: String?) async throws -> CareRecord? {
+        guard let reference, case .relative(let type, let id, _) = ReferenceTarget(reference)
+        else { return nil }
+        do {
+            return try await read(type, id)
+        } catch let error as NodeError where [.notFound, .gone, .unavailable].contains(error.code) {
+            return nil
+        }
+    }
+
+    func patient(of record: CareRecord) async throws -> CareRecord? {
+        try await resolve(record.patientID.map { "Patient/\($0)" })
+    }
+
+    func search(
+        _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
+    ) async throws -> [CareRecord] {
+        try await page(type, parameters, atMost: limit).versions.map(CareRecord.init)
+    }
+
+    func page(
+        _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
+    ) async throws -> SearchPage {
+        let query = try SearchQuery(
+            type: type, parameters: parameters + [("_count", "\(limit)"), ("_total", "none")])
+        return try await reader.search(query)
+    }
+
+    /// This member's records of exactly this Patient: a search also finds those of linked ones.
+    func ownRecords(
+        _ type: String, of patient: CareRecord, _ parameters: [(name: String, value: String)],
+        atMost limit: Int = listMax
+    ) async throws -> [CareRecord] {
+        try await search(type, [("patient", patient.id)] + parameters, atMost: limit)
+            .filter { !$0.isCopy && $0.patientID == patient.id }
+    }
+
+    /// The search criterion for records whose reference `parameter` names the caller.
+    func namingCaller(_ parameter: String) throws -> (name: String, value: String) {
+        let own = try handlers.records.resources("Practitioner", ofPerson: caller.person)
+        return own.isEmpty
+            ? ("\(parameter):identifier", "\(Records.personSystem)|\(caller.person)")
+            : (parameter, own.map(\.reference).joined(separator: ","))
+    }
+
+    func memberName(_ member: Identifier?) throws -> String? {
+        try node.peers.members().first { $0.id == member }?.name
+    }
+
+    /// The people of the directory who hold one of these roles.
+    func staff(_ roles: Set<Role>) async throws -> [(person: PeopleDirectory.Person, name: String)]
+    {
+        try await node.access.careDirectory.choices(atMost: Self.staffMax).compactMap { choice in
+            let parts = choice.value.split(separator: ":")
+            guard parts.first == "person", let id = Identifier(hex: String(parts[1])),
+                let person = try node.people.person(id), !person.knownRoles.isDisjoint(with: roles)
+            else { return nil }
+            return (person, choice.name)
+        }
+    }
+
+    /// A choice among this member's doctors and nurses, which starts at the caller if they are one.
+    func clinicianField(_ label: String) async throws -> Field {
+        var options: [Field.Option] = try await staff(CareRoles.clinicians)
+            .filter { $0.person.member == caller.member }.map { ("\($0.person.id)", $0.name) }
+        let own = may(CareRoles.clinicians) ? "\(caller.person)" : ""
+        if !own.isEmpty, !options.contains(where: { $0.value == own }) {
+            options.insert((own, "Me"), at: 0)
+        }
+        return Field("clinician", label, .select(options), isRequired: true, initial: own)
+    }
+
+    /// A Reference to the person chosen in `clinicianField`.
+    func clinician(_ values: FormValues) async throws -> JSONObject? {
+        guard let person = values["clinician"].flatMap({ Identifier(hex: $0) }) else { return nil }
+        return JSONObject([
+            "reference": try handlers.records.resources("Practitioner", ofPerson: person).first?
+                .reference,
+            "identifier": JSONObject.identifier(Records.personSystem, "\(person)"),
+            "display": await handlers.name(of: person, isOwn: false),
+        ])
+    }
+}

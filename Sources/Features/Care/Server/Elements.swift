@@ -1,0 +1,111 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+
+/// Code and identifier systems.
+enum Systems {
+    static let loinc = "http://loinc.org"
+    static let snomed = "http://snomed.info/sct"
+    static let icd10 = "http://hl7.org/fhir/sid/icd-10"
+    static let ucum = "http://unitsofmeasure.org"
+    static let member = "urn:cairn:member"
+
+    static func hl7(_ name: String) -> String { "http://terminology.hl7.org/CodeSystem/\(name)" }
+}
+
+extension JSONObject {
+    /// An Annotation, a CodeableConcept in words only, or nothing.
+    static func text(_ text: String?) -> JSONObject { JSONObject(["text": text]) }
+
+    /// The same as a repeating element.
+    static func texts(_ text: String?) -> [JSONObject] { text.map { [.text($0)] } ?? [] }
+
+    /// A CodeableConcept whose words are not the code system's own.
+    static func coded(_ system: String, _ code: String, text: String?) -> JSONObject {
+        JSONObject(["coding": [coding(system, code)], "text": text])
+    }
+
+    /// A CodeableConcept of one of HL7's code systems.
+    static func hl7(_ system: String, _ code: String) -> JSONObject {
+        concept(Systems.hl7(system), code)
+    }
+
+    static func identifier(_ system: String, _ value: String) -> JSONObject {
+        JSONObject(["system": system, "value": value])
+    }
+
+    /// The `fullUrl` by which entries of one transaction refer to each other. It is not random, so
+    /// that a repeated submission is the same request.
+    static func entryURL(_ number: Int) -> String {
+        "urn:uuid:00000000-0000-4000-8000-\(100_000_000_000 + number)"
+    }
+
+    func adding(_ members: KeyValuePairs<String, (any JSONWritable)?>) -> JSONObject {
+        var object = self
+        object.add(contentsOf: JSONObject(members))
+        return object
+    }
+}
+
+extension [Field.Option] {
+    func label(of value: String?) -> String? { first { $0.value == value }?.label }
+}
+
+/// A FHIR dateTime. The node has no time zone, so each keeps that of the browser that sent it.
+struct LocalTime {
+    let ms: Int64
+    private let offsetMinutes: Int
+
+    static let minuteMs: Int64 = 60_000
+    static let dayMs: Int64 = 86_400_000
+    /// How far a workstation's clock may be from the node's.
+    static let toleranceMs = 15 * minuteMs
+
+    init(ms: Int64, offsetMinutes: Int = 0) { (self.ms, self.offsetMinutes) = (ms, offsetMinutes) }
+
+    init?(_ text: String?) {
+        guard let span = text.flatMap({ FHIRTime.span(Array($0.utf8)[...]) }) else { return nil }
+        self.init(ms: span.lowMs, offsetMinutes: Int(span.offsetMinutes))
+    }
+
+    /// Another moment in the same zone.
+    func at(_ ms: Int64) -> LocalTime { LocalTime(ms: ms, offsetMinutes: offsetMinutes) }
+
+    var day: String { String(text.prefix("2000-01-01".count)) }
+
+    var text: String {
+        let clock = Instant.format(ms + Int64(offsetMinutes) * Self.minuteMs).dropLast(
+            ".000Z".count)
+        let parts = [abs(offsetMinutes) / 60, abs(offsetMinutes) % 60]
+        return clock + (offsetMinutes < 0 ? "-" : "+")
+            + parts.map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
+    }
+
+    /// As it was written, for a list.
+    static func words(_ text: String?) -> String? {
+        text.map { FHIRTime.words($0) + ($0.hasSuffix("Z") ? " UTC" : "") }
+    }
+}
+
+extension CareContext {
+    var now: String { LocalTime(ms: nowMs).text }
+
+    /// The value of a date or dateTime field that must not lie in the future.
+    func past(_ name: String, _ values: FormValues) throws -> String? {
+        guard let text = values[name], let time = LocalTime(text) else { return nil }
+        // A day begins up to 14 hours before it does in UTC.
+        let slackMs = text.contains("T") ? LocalTime.toleranceMs : 14 * 60 * LocalTime.minuteMs
+        guard time.ms <= nowMs + slackMs else {
+            throw FormError(name, "This must not be in the future.")
+        }
+        return text
+    }
+}
+
+/// Parts of a line, without those that are missing.
+func line(_ parts: String?...) -> String { parts.compactMap { $0 }.joined(separator: " · ") }
+
+/// Text as a search value, with the separators of FHIR's search syntax escaped.
+func searchLiteral(_ text: String) -> String {
+    text.map { "\\$,|".contains($0) ? "\\\($0)" : String($0) }.joined()
+}

@@ -1,0 +1,152 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// A form that adds records to a patient's chart.
+struct EntryForm: Sendable {
+    /// The last segment of its path.
+    let name: String
+    /// Of its button on the patient's page.
+    let label: String
+    let title: String
+    var button = "Save"
+    var hint: String?
+    let roles: Set<Role>
+    let fields: @Sendable (Chart) async throws -> [Field]
+    /// The entries of the transaction, for values that each field accepts.
+    let entries: @Sendable (Chart, FormValues) async throws -> [JSONObject]
+
+    /// In the order of their buttons.
+    static let all: [EntryForm] = [
+        visit, note, vitals, score, problem, allergy, plan, document, appointment, referral,
+        opinion,
+    ]
+
+    func path(_ patient: String) -> String { "/care/patients/\(patient)/\(name)" }
+
+    var endpoints: [Endpoint] {
+        Endpoint.form(
+            path("{id}"), name: "\(name)Form", permission: .roles(roles), summary: "\(title)."
+        ) { try await answer(CareContext($0, $1)) }
+    }
+
+    private func answer(_ context: CareContext) async throws -> Response {
+        let (handlers, call) = (context.handlers, context.call)
+        try FHIRParameters(try call.parameters()).requireOnly(
+            name == "visit" ? ["appointment"] : [])
+        let chart = try await Chart(context, patient: try call.resourceID(0))
+        let back = "/patients/\(chart.patient.id)"
+        let visit = name == "appointment" ? nil : chart.visit
+        let form = Form(
+            title, action: path(chart.patient.id) + (call.query.map { "?\($0)" } ?? ""),
+            fields: try await fields(chart), button: button, cancel: back
+        ) { html in
+            html.patient(chart.patient, nowMs: context.nowMs)
+            if let visit { html.element("p", [("class", "quiet")], "Open visit: \(visit.summary)") }
+            if let hint { html.element("p", [("class", "quiet")], hint) }
+        }
+        return try await handlers.answer(call, form: form) { values in
+            let saved = try await handlers.save(try await entries(chart, values), call, values)
+            let request = saved.compactMap(\.row).first { $0.type == "ServiceRequest" }
+            return .saved(next: request.map { "/care/requests/\($0.fhirID)" } ?? back)
+        }
+    }
+}
+
+/// What every entry for one of this member's patients refers to.
+struct Chart {
+    let context: CareContext
+    let patient: CareRecord
+    let visit: CareRecord?
+    let author: JSONObject
+
+    init(_ context: CareContext, patient id: String) async throws {
+        self.context = context
+        patient = try await context.read("Patient", id)
+        // A copy is destroyed when its share ends, and would leave the entries without a patient.
+        guard !patient.isCopy else {
+            throw NodeError(
+                .conflict, "this patient record belongs to another member",
+                hint: "open the patient's page and register them here first")
+        }
+        guard !patient.isReplaced else {
+            throw NodeError(
+                .conflict, "this patient record was replaced by another",
+                hint: "open the patient's page and follow the link to the current record")
+        }
+        visit = try await context.openVisit(of: patient)
+        author = try await context.handlers.author(context.call)
+    }
+
+    var subject: JSONObject { .reference(patient.reference, display: patient.name) }
+
+    var encounter: JSONObject? { visit.map { .reference($0.reference, display: $0.reading.title) } }
+
+    /// The entry that creates a resource about the patient in the open visit.
+    func creating(_ type: String, _ members: KeyValuePairs<String, (any JSONWritable)?>)
+        -> JSONObject
+    {
+        .creating(type, JSONObject(members).adding(["subject": subject, "encounter": encounter]))
+    }
+}
+
+extension CareRecord {
+    /// Whether a Patient was merged into another.
+    var isReplaced: Bool { json.items("link").contains { $0["type"]?.string == "replaced-by" } }
+
+    /// Title and time.
+    var summary: String { line(reading.title, LocalTime.words(reading.time.start)) }
+}
+
+extension CareContext {
+    /// The newest, if other systems have left several open.
+    func openVisit(of patient: CareRecord) async throws -> CareRecord? {
+        try await ownRecords(
+            "Encounter", of: patient,
+            [("status", StatusChange.visit.states.joined(separator: ",")), ("_sort", "-date")]
+        ).first
+    }
+}
+
+extension HTML {
+    /// Whom a form is about, so that nobody writes into the wrong chart.
+    mutating func patient(_ patient: CareRecord, nowMs: Int64) {
+        element("p", [("class", "lead")]) { html in
+            html.element("a", [("href", "/patients/\(patient.id)")]) {
+                $0.element("strong", patient.name)
+            }
+            html.text(" " + Person.line(patient.json, today: FHIRTime.date(nowMs)))
+        }
+    }
+}
+
+extension Field {
+    /// When something happened.
+    static func time(_ label: String) -> Field {
+        Field("time", label, .dateTime, isRequired: true, initial: "now")
+    }
+
+    /// The labelling rules read codes and titles, but neither a note's text nor a file.
+    static let sensitivity = Field(
+        "sensitivity", "Sensitive information",
+        .select([
+            ("PSY", "Mental health"), ("SUD", "Substance use"), ("HIV", "HIV"),
+            ("SEX", "Sexual and reproductive health"), ("GDIS", "Genetic findings"),
+            ("SDV", "Abuse and violence"),
+        ]), hint: "Sensitive records are left out of ordinary sharing.")
+}
+
+extension FormValues {
+    /// The `meta` that `Field.sensitivity` asks for.
+    var meta: JSONObject {
+        JSONObject([
+            "security": list("sensitivity").map { JSONObject.coding(Systems.hl7("v3-ActCode"), $0) }
+        ])
+    }
+}

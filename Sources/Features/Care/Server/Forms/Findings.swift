@@ -1,0 +1,152 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import LedgerCore
+
+/// Problems, allergies and care plans.
+extension EntryForm {
+    static let problem = EntryForm(
+        name: "problem", label: "Problem", title: "Add a problem", roles: CareRoles.doctors,
+        fields: { _ in
+            [
+                Field("problem", "Problem", isRequired: true),
+                Field("code", "Code", hint: "ICD-10, such as J45.9, or a SNOMED CT id."),
+                Field(
+                    "certainty", "Certainty",
+                    .radio([("confirmed", "Confirmed"), ("provisional", "Provisional")]),
+                    isRequired: true, initial: "confirmed"),
+                Field("onset", "Since", .date), Field("comment", "Comment", .lines), .sensitivity,
+            ]
+        },
+        entries: { chart, values in
+            [
+                chart.creating(
+                    "Condition",
+                    [
+                        "meta": values.meta,
+                        "clinicalStatus": JSONObject.hl7("condition-clinical", "active"),
+                        "verificationStatus": values["certainty"].map {
+                            JSONObject.hl7("condition-ver-status", $0)
+                        },
+                        "category": [JSONObject.hl7("condition-category", "problem-list-item")],
+                        "code": try diagnosis(values),
+                        "onsetDateTime": try chart.context.past("onset", values),
+                        "recordedDate": chart.context.now, "recorder": chart.author,
+                        "note": JSONObject.texts(values["comment"]),
+                    ])
+            ]
+        })
+
+    private static func diagnosis(_ values: FormValues) throws -> JSONObject {
+        guard let code = values["code"]?.uppercased() else { return .text(values["problem"]) }
+        let isICD = code.wholeMatch(of: /[A-Z][0-9]{2}(\.[0-9]{1,2})?/) != nil
+        guard isICD || code.wholeMatch(of: /[1-9][0-9]{5,17}/) != nil else {
+            throw FormError("code", "Enter an ICD-10 code such as J45.9, or a SNOMED CT id.")
+        }
+        return .coded(isICD ? Systems.icd10 : Systems.snomed, code, text: values["problem"])
+    }
+
+    static let allergy = EntryForm(
+        name: "allergy", label: "Allergy", title: "Record an allergy", roles: CareRoles.clinicians,
+        fields: { _ in
+            [
+                Field("substance", "Substance"),
+                Field(
+                    "category", "Category",
+                    .select([
+                        ("medication", "Medication"), ("food", "Food"),
+                        ("environment", "Environment"), ("biologic", "Biologic"),
+                    ])),
+                Field("reaction", "Reaction", hint: "Such as a rash or anaphylaxis."),
+                Field(
+                    "criticality", "Risk of a serious reaction",
+                    .select([("high", "High"), ("low", "Low"), ("unable-to-assess", "Unknown")])),
+                Field("none", "No known allergy", .checkbox),
+            ]
+        }, entries: { try await $0.allergy($1) })
+
+    static let plan = EntryForm(
+        name: "plan", label: "Care plan", title: "Write a care plan", roles: CareRoles.clinicians,
+        fields: { chart in
+            let problems: [Field.Option] = try await chart.active("Condition").map {
+                ($0.reference, $0.reading.title)
+            }
+            return [Field("title", "Title", isRequired: true)]
+                + (problems.isEmpty ? [] : [Field("problems", "Problems", .checkboxes(problems))])
+                + [
+                    Field("goals", "Goals", .lines),
+                    Field(
+                        "activities", "Activities", .lines, isRequired: true, hint: "One a line."),
+                    .time("Starts"), Field("end", "Ends", .date),
+                ]
+        }, entries: { try await [$0.plan($1)] })
+}
+
+extension Chart {
+    /// SNOMED CT.
+    private static let noKnownAllergy = "716186003"
+
+    /// This member's problems or allergies that still hold.
+    fileprivate func active(_ type: String) async throws -> [CareRecord] {
+        try await context.ownRecords(
+            type, of: patient, [("clinical-status:not", "inactive,resolved")]
+        )
+        .filter { $0.reading.mistake == nil }
+    }
+
+    fileprivate func allergy(_ values: FormValues) async throws -> [JSONObject] {
+        let known = try await active("AllergyIntolerance")
+        let denials = known.filter { $0.json["code"]?.hasCode([Self.noKnownAllergy]) == true }
+        var code = JSONObject.text(values["substance"])
+        if values["none"] != nil {
+            guard
+                ["substance", "category", "reaction", "criticality"].allSatisfy({
+                    values[$0] == nil
+                })
+            else { throw FormError("none", "Clear this box, or the fields above.") }
+            guard known.count == denials.count else {
+                throw FormError("none", "An allergy is recorded. Resolve or correct it first.")
+            }
+            code = .concept(Systems.snomed, Self.noKnownAllergy, "No known allergy")
+        } else if values["substance"] == nil {
+            throw FormError("substance", "Name the substance, or tick “No known allergy”.")
+        }
+        let status = { JSONObject.hl7("allergyintolerance-clinical", $0) }
+        let reaction = values["reaction"].map {
+            [JSONObject(["manifestation": JSONObject.texts($0)])]
+        }
+        let statement = JSONObject([
+            "clinicalStatus": status("active"), "category": values.list("category"),
+            "criticality": values["criticality"], "code": code, "patient": subject,
+            "encounter": encounter, "recordedDate": context.now, "recorder": author,
+            "reaction": reaction,
+        ])
+        // Any new statement supersedes an earlier "no known allergy".
+        return [.creating("AllergyIntolerance", statement)]
+            + (try denials.map {
+                try $0.changing(JSONObject(["clinicalStatus": status("inactive")]))
+            })
+    }
+
+    fileprivate func plan(_ values: FormValues) async throws -> JSONObject {
+        let start = LocalTime(values["time"])?.day
+        if let start, let end = values["end"], end < start {
+            throw FormError("end", "This must not be before the start.")
+        }
+        let activities = (values["activities"] ?? "").split(separator: "\n")
+            .filter { !$0.allSatisfy(\.isWhitespace) }.map {
+                JSONObject([
+                    "detail": JSONObject(["status": "not-started", "description": String($0)])
+                ])
+            }
+        return creating(
+            "CarePlan",
+            [
+                "status": "active", "intent": "plan", "title": values["title"],
+                "description": values["goals"],
+                "period": JSONObject(["start": start, "end": values["end"]]), "author": author,
+                "addresses": values.list("problems").map { JSONObject.reference($0) },
+                "activity": activities,
+            ])
+    }
+}

@@ -1,0 +1,216 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import PatientIdentity
+import RecordStore
+import SearchIndex
+
+/// /care/register
+extension CareContext {
+    /// Recent patients from whom the identifier systems in use are learned.
+    private static let samplesMax = 20
+    private static let genders: [Field.Option] = [
+        ("female", "Female"), ("male", "Male"), ("other", "Other"), ("unknown", "Unknown"),
+    ]
+
+    /// With `from`, starts from another member's copy of the patient, and links the two.
+    func register() async throws -> Response {
+        let parameters = FHIRParameters(try call.parameters())
+        try parameters.requireOnly(["from"])
+        var copy: CareRecord?
+        if let id = parameters.value("from") {
+            let named = try await read("Patient", id)
+            if let local = try await localPatient(for: named) {
+                let path = "/patients/\(local.id)"
+                return call.head.method == .post ? .saved(next: path) : .redirect(path)
+            }
+            copy = named
+        }
+        let systems = try await usualSystems()
+        let form = Form(
+            "Register a patient", action: "/care/register" + (copy.map { "?from=\($0.id)" } ?? ""),
+            fields: Self.fields(copy?.json, nationalSystem: systems["NI"]) + [
+                try await visitField()
+            ],
+            button: "Register", cancel: copy.map { "/patients/\($0.id)" } ?? "/patients"
+        ) { html in
+            guard copy != nil else { return }
+            html.element(
+                "p", [("class", "lead")],
+                "These details come from another member. Check them with the patient. The two "
+                    + "records will be linked.")
+        }
+        return try await handlers.answer(call, form: form) { values in
+            let numberSystem = systems["MR"] ?? "urn:cairn:patient-number:\(caller.member)"
+            let patient = try await patient(values, numberSystem: numberSystem)
+            let matches = try await reader.likelyDuplicates(
+                of: JSONDocument(parsing: patient.bytes).root
+            )
+            .filter { $0.row.fhirID != copy?.id }
+            guard matches.isEmpty || values["distinct"] != nil else {
+                return await warning(form, values, matches)
+            }
+            let id = try await save(patient, values)
+            if let copy { try await handlers.linkPatients(id, copy.id, call) }
+            return .saved(next: "/patients/\(id)")
+        }
+    }
+
+    /// This member's current record of a patient: the one given, or one that is linked to it.
+    func localPatient(for patient: CareRecord) async throws -> CareRecord? {
+        if !patient.isCopy, !patient.isReplaced { return patient }
+        let first = try reader.combined(patient.stored.row.record).patients.first
+        return try await resolve(first?.row.reference).flatMap {
+            $0.isCopy || $0.isReplaced ? nil : $0
+        }
+    }
+
+    private static func fields(_ known: JSONView?, nationalSystem: String?) -> [Field] {
+        let names = known?.items("name") ?? []
+        let name = names.first { $0["use"]?.string == "official" } ?? names.first
+        let address = known?["address"]?.first
+        let national = known?.items("identifier").first { $0["type"]?.hasCode(["NI"]) == true }
+        func text(_ value: JSONView?) -> String {
+            value?.elementsOrSelf.compactMap(\.string).joined(separator: " ") ?? ""
+        }
+        func contact(_ system: String) -> String {
+            text(known?.items("telecom").first { $0["system"]?.string == system }?["value"])
+        }
+        let isTwin = known?["multipleBirthBoolean"]?.bool ?? (known?["multipleBirthInteger"] != nil)
+        return [
+            Field("given", "Given names", initial: text(name?["given"])),
+            Field("family", "Family name", isRequired: true, initial: text(name?["family"])),
+            Field("born", "Date of birth", .date, initial: text(known?["birthDate"])),
+            Field("gender", "Gender", .select(genders), initial: text(known?["gender"])),
+            Field("twin", "Twin or other multiple birth", .checkbox, initial: isTwin ? "yes" : ""),
+            Field("national", "National identifier", initial: text(national?["value"])),
+            Field(
+                "system", "Issuer of the national identifier",
+                hint: "A URI, the same at every member.",
+                initial: national?["system"]?.string ?? nationalSystem ?? ""),
+            Field("number", "Medical record number"),
+            Field("street", "Street", initial: text(address?["line"])),
+            Field("postcode", "Postcode", initial: text(address?["postalCode"])),
+            Field("city", "City", initial: text(address?["city"])),
+            Field("phone", "Phone", initial: contact("phone")),
+            Field("email", "Email", initial: contact("email")),
+        ]
+    }
+
+    /// Where staff see only whom they treat, a patient without a visit would be invisible.
+    private func visitField() async throws -> Field {
+        var field = try await clinicianField("Open a visit now with")
+        field.isRequired = try handlers.records.state.accessPolicy(of: caller.member)
+            .needsRelationship
+        if !field.isRequired { field.initial = "" }
+        return field
+    }
+
+    /// The commonest system of national identifiers (`NI`) and of record numbers (`MR`).
+    private func usualSystems() async throws -> [String: String] {
+        let query = IndexQuery(
+            type: "Patient", clauses: [CopyMark.absent], sort: .lastUpdatedDescending,
+            limit: Self.samplesMax)
+        var identifiers: [JSONView] = []
+        for found in try handlers.records.index.rows(query, in: reader.scope) {
+            // Nothing about these patients is shown, so the reads are not audited.
+            guard let stored = try? await reader.opened(found.row) else { continue }
+            identifiers += try CareRecord(stored).json.items("identifier")
+        }
+        return ["NI", "MR"].reduce(into: [:]) { usual, type in
+            let systems = identifiers.filter { $0["type"]?.hasCode([type]) == true }
+                .compactMap { $0["system"]?.string }
+            usual[type] =
+                Dictionary(grouping: systems) { $0 }
+                .max { ($0.value.count, $0.key) < ($1.value.count, $1.key) }?.key
+        }
+    }
+
+    private func patient(_ values: FormValues, numberSystem: String) async throws -> JSONObject {
+        var identifiers: [JSONObject] = []
+        func add(_ type: String, _ label: String, _ system: String, _ value: String) {
+            let type = JSONObject.coded(Systems.hl7("v2-0203"), type, text: label)
+            identifiers.append(JSONObject(["type": type, "system": system, "value": value]))
+        }
+        if let number = values["number"] {
+            let token = "\(searchLiteral(numberSystem))|\(searchLiteral(number))"
+            guard try await search("Patient", [("identifier", token)], atMost: 1).isEmpty else {
+                throw FormError("number", "Another patient has this number.")
+            }
+            add("MR", "Medical record number", numberSystem, number)
+        }
+        if let national = values["national"] {
+            // Cairn's own systems grant access, and are not for this form to set.
+            guard let system = values["system"], !system.hasPrefix("urn:cairn:"),
+                system.wholeMatch(of: /(https?:\/\/|urn:)[!-~]+/) != nil
+            else { throw FormError("system", "Enter the issuer's URI, such as urn:oid:1.2.3.") }
+            add("NI", "National identifier", system, national)
+        }
+        if let email = values["email"], email.wholeMatch(of: /[^@\s]+@[^@\s]+/) == nil {
+            throw FormError("email", "Enter an address such as name@example.org.")
+        }
+        let given = values["given"]?.split(whereSeparator: \.isWhitespace).map(String.init)
+        let address = JSONObject([
+            "line": values.list("street"), "city": values["city"], "postalCode": values["postcode"],
+        ])
+        let contacts = ["phone", "email"].compactMap { system in
+            values[system].map { JSONObject(["system": system, "value": $0]) }
+        }
+        return JSONObject([
+            "resourceType": "Patient", "identifier": identifiers, "active": true,
+            "name": [JSONObject(["use": "official", "family": values["family"], "given": given])],
+            "telecom": contacts, "gender": values["gender"], "birthDate": try past("born", values),
+            "address": address.isEmptyJSON ? nil : [address],
+            "multipleBirthBoolean": values["twin"].map { _ in true },
+        ])
+    }
+
+    /// The form again, below the patients whom it resembles.
+    private func warning(_ form: Form, _ values: FormValues, _ matches: [PatientMatch]) async
+        -> Response
+    {
+        var form = form
+        form.fields.insert(
+            Field("distinct", "This is none of the patients above", .checkbox), at: 0)
+        form.introduction = { html in
+            html.section("Possibly registered already", id: "duplicates") { html in
+                let items = matches.map { match in
+                    WorkItem(
+                        match.summary, path: "/patients/\(match.row.fhirID)",
+                        badge: match.isCopy ? "At another member" : nil)
+                }
+                html.worklist(items, empty: "")
+            }
+        }
+        let error = FormError(
+            nil, "Open the matching patient, or confirm that this is somebody else.")
+        return await handlers.page(call, form: form, draft: values, errors: [error])
+    }
+
+    /// - Returns: the new Patient's FHIR id.
+    private func save(_ patient: JSONObject, _ values: FormValues) async throws -> String {
+        let url = JSONObject.entryURL(0)
+        var entries = [
+            JSONObject([
+                "fullUrl": url, "resource": patient,
+                "request": JSONObject(["method": "POST", "url": "Patient"]),
+            ])
+        ]
+        if values["clinician"] != nil {
+            let visit = try await Visit.members(self, values, subject: .reference(url), start: now)
+            entries.append(.creating("Encounter", visit))
+        }
+        guard let row = try await handlers.save(entries, call, values).first?.row else {
+            throw NodeError(.gone, "this patient was registered and has since been erased")
+        }
+        return row.fhirID
+    }
+}

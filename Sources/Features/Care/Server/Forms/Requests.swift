@@ -1,0 +1,197 @@
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import FHIR
+import FHIRAPI
+import FeatureKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// What a doctor asks of another member. Both kinds are orders, so the sharing feature delivers
+/// them with their attachments and brings the answers back.
+enum RequestKind: String, CaseIterable {
+    /// The raw value is the SNOMED CT code in `ServiceRequest.category`.
+    case referral = "3457005"
+    case opinion = "11429006"
+
+    init?(_ request: CareRecord) {
+        let kind = Self.allCases.first { request.json["category"]?.hasCode([$0.rawValue]) == true }
+        guard let kind, request.type == "ServiceRequest" else { return nil }
+        self = kind
+    }
+
+    var label: String { self == .referral ? "Referral" : "Opinion request" }
+
+    /// The search criteria for open requests.
+    static func open(_ kinds: [RequestKind] = allCases) -> [(name: String, value: String)] {
+        let codes = kinds.map { "\(Systems.snomed)|\($0.rawValue)" }.joined(separator: ",")
+        return [("category", codes), ("status", "active"), ("_sort", "-authored")]
+    }
+}
+
+/// A member, and perhaps one of its doctors.
+private struct Recipient {
+    let member: Identifier
+    let memberName: String
+    var doctor: (id: Identifier, name: String)?
+    var specialties: [String] = []
+
+    var option: Field.Option {
+        let specialty = specialties.isEmpty ? nil : specialties.joined(separator: ", ")
+        return ("\(doctor?.id ?? member)", line(doctor?.name, specialty, memberName))
+    }
+}
+
+extension EntryForm {
+    /// Enough for a tumour board, and few enough to read side by side.
+    private static let specialistsMax = 12
+
+    static let referral = request(.referral)
+    static let opinion = request(.opinion)
+
+    private static func request(_ kind: RequestKind) -> EntryForm {
+        let isReferral = kind == .referral
+        return EntryForm(
+            name: isReferral ? "referral" : "opinion",
+            label: isReferral ? "Refer" : "Ask for opinions",
+            title: isReferral ? "Refer to another member" : "Ask specialists for an opinion",
+            button: "Send",
+            hint: "Clinical staff at the receiving member can read the request, the patient's "
+                + "details and the attachments. Answers come back only to you.",
+            roles: CareRoles.doctors,
+            fields: { chart in
+                let options = try await chart.recipients(kind).map { $0.option }
+                let attachable = try await chart.attachable()
+                let attachments = Field(
+                    "attachments", "Attachments", .checkboxes(attachable),
+                    hint: "The latest records kept here. Name any medication in the text above.")
+                return [
+                    Field(
+                        "to", isReferral ? "Refer to" : "Specialists",
+                        isReferral ? .select(options) : .checkboxes(options), isRequired: true,
+                        hint: options.isEmpty ? "The directory lists nobody at another member." : ""
+                    ),
+                    Field("topic", "Subject", isRequired: true, hint: "Such as the specialty."),
+                    Field("question", isReferral ? "Reason" : "Question", .lines, isRequired: true),
+                    Field("urgent", "Urgent", .checkbox),
+                ] + (attachable.isEmpty ? [] : [attachments])
+            },
+            entries: { chart, values in
+                guard values.list("to").count <= specialistsMax else {
+                    throw FormError("to", "Choose at most \(specialistsMax).")
+                }
+                return try await chart.requests(kind, values)
+            })
+    }
+}
+
+extension Chart {
+    /// The types that can be attached, and how many of the latest are offered.
+    private static let attachableTypes = [
+        ("Condition", 10), ("AllergyIntolerance", 10), ("DocumentReference", 8),
+        ("DiagnosticReport", 6), ("ImagingStudy", 4), ("Observation", 8),
+    ]
+
+    fileprivate func recipients(_ kind: RequestKind) async throws -> [Recipient] {
+        let members = try context.node.peers.members()
+            .filter { $0.id != context.caller.member && $0.until == nil }
+        guard kind == .opinion else {
+            return members.map { Recipient(member: $0.id, memberName: $0.name) }
+        }
+        return try await context.staff(CareRoles.doctors).compactMap { person, name in
+            members.first { $0.id == person.member }.map {
+                Recipient(
+                    member: $0.id, memberName: $0.name, doctor: (person.id, name),
+                    specialties: person.attributes)
+            }
+        }
+    }
+
+    /// An order carries neither copies nor other orders, such as prescriptions.
+    fileprivate func attachable() async throws -> [Field.Option] {
+        var options: [Field.Option] = []
+        for (type, limit) in Self.attachableTypes {
+            let found = try await context.ownRecords(
+                type, of: patient, [("_sort", "-_lastUpdated")], atMost: limit)
+            options += found.filter { $0.reading.mistake == nil }.map {
+                (
+                    $0.reference,
+                    line($0.summary, $0.stored.sidecar.sensitivity.isEmpty ? nil : "sensitive")
+                )
+            }
+        }
+        return options
+    }
+
+    /// One ServiceRequest for each recipient, so that none learns of another's answer.
+    fileprivate func requests(_ kind: RequestKind, _ values: FormValues) async throws
+        -> [JSONObject]
+    {
+        var random = SystemRandomNumberGenerator()
+        let requisition = JSONObject.identifier(
+            "urn:cairn:requisition", "\(Identifier(using: &random))")
+        var entries: [JSONObject] = []
+        var organizations: [Identifier: JSONObject] = [:]
+        for to in try await recipients(kind) where values.list("to").contains(to.option.value) {
+            if organizations[to.member] == nil {
+                organizations[to.member] = try await organization(to, &entries)
+            }
+            let doctor = to.doctor.map { id, name in
+                JSONObject([
+                    "type": "Practitioner",
+                    "identifier": JSONObject.identifier(Records.personSystem, "\(id)"),
+                    "display": name,
+                ])
+            }
+            entries.append(
+                creating(
+                    "ServiceRequest",
+                    [
+                        "requisition": requisition, "status": "active", "intent": "order",
+                        "category": [
+                            JSONObject.coded(Systems.snomed, kind.rawValue, text: kind.label)
+                        ],
+                        "priority": values["urgent"] == nil ? "routine" : "urgent",
+                        "code": JSONObject.text(values["topic"]), "authoredOn": context.now,
+                        "requester": author,
+                        "performer": [doctor, organizations[to.member]].compactMap { $0 },
+                        "reasonCode": JSONObject.texts(values["question"]),
+                        "supportingInfo": values.list("attachments").map {
+                            JSONObject.reference($0)
+                        },
+                    ]))
+        }
+        return entries
+    }
+
+    /// A Reference to the Organization that stands for a member, which is created if there is none.
+    /// The recipient cannot read that record, and recognises itself by the identifier.
+    private func organization(_ to: Recipient, _ entries: inout [JSONObject]) async throws
+        -> JSONObject
+    {
+        let identifier = JSONObject.identifier(Systems.member, "\(to.member)")
+        let token = "\(Systems.member)|\(to.member)"
+        let known = try await context.search("Organization", [("identifier", token)]).first {
+            !$0.isCopy
+        }
+        let target = known?.reference ?? JSONObject.entryURL(entries.count)
+        if known == nil {
+            entries.append(
+                JSONObject([
+                    "fullUrl": target,
+                    "resource": JSONObject([
+                        "resourceType": "Organization", "identifier": [identifier],
+                        "name": to.memberName,
+                    ]),
+                    "request": JSONObject([
+                        "method": "POST", "url": "Organization",
+                        "ifNoneExist": "identifier=\(token)",
+                    ]),
+                ]))
+        }
+        return JSONObject(["reference": target, "identifier": identifier, "display": to.memberName])
+    }
+}

@@ -1,0 +1,122 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+
+/// A form that ends a visit, appointment, problem, allergy or care plan with a new version.
+struct StatusChange: Sendable {
+    /// The segment of its path before the record's id.
+    let name: String
+    let type: String
+    let label: String
+    let roles: Set<Role>
+    /// The states that it ends.
+    let states: [String]
+    var fields: [Field] = []
+    /// The members that change.
+    let members: @Sendable (CareContext, CareRecord, FormValues) throws -> JSONObject
+
+    static let visit = StatusChange(
+        name: "visits", type: "Encounter", label: "Close visit", roles: CareRoles.reception,
+        states: ["arrived", "triaged", "in-progress", "onleave"], fields: [.time("Ended")]
+    ) { context, visit, values in
+        let end = try context.end(of: visit, values)
+        return JSONObject(["status": "finished", "period": JSONObject(["end": end])])
+    }
+
+    static let appointment = StatusChange(
+        name: "appointments", type: "Appointment", label: "Cancel appointment",
+        roles: CareRoles.reception, states: ["booked", "arrived", "checked-in"],
+        fields: [Field("reason", "Reason for cancelling", isRequired: true)]
+    ) { _, _, values in
+        JSONObject(["status": "cancelled", "cancelationReason": JSONObject.text(values["reason"])])
+    }
+
+    static let all = [
+        visit, appointment,
+        StatusChange(
+            name: "problems", type: "Condition", label: "Resolve problem", roles: CareRoles.doctors,
+            states: ["active", "recurrence", "relapse"], fields: [.time("Resolved")]
+        ) { context, _, values in
+            JSONObject([
+                "clinicalStatus": resolved("condition-clinical"),
+                "abatementDateTime": try context.past("time", values),
+            ])
+        },
+        StatusChange(
+            name: "allergies", type: "AllergyIntolerance", label: "Resolve allergy",
+            roles: CareRoles.doctors, states: ["active"]
+        ) { _, _, _ in JSONObject(["clinicalStatus": resolved("allergyintolerance-clinical")]) },
+        StatusChange(
+            name: "plans", type: "CarePlan", label: "Complete care plan",
+            roles: CareRoles.clinicians,
+            states: ["active", "on-hold"]
+        ) { _, _, _ in JSONObject(["status": "completed"]) },
+    ]
+
+    /// With its text, which replaces any that the earlier status had.
+    private static func resolved(_ system: String) -> JSONObject {
+        .concept(Systems.hl7(system), "resolved", "Resolved")
+    }
+
+    func path(_ id: String) -> String { "/care/\(name)/\(id)" }
+
+    func applies(to record: CareRecord) -> Bool {
+        record.type == type && !record.isCopy && record.reading.mistake == nil
+            && states.contains(record.reading.state ?? "")
+    }
+
+    var endpoints: [Endpoint] {
+        Endpoint.form(
+            path("{id}"), name: "end\(type)", permission: .roles(roles), summary: "\(label)."
+        ) { try await answer(CareContext($0, $1)) }
+    }
+
+    private func answer(_ context: CareContext) async throws -> Response {
+        let (handlers, call) = (context.handlers, context.call)
+        try handlers.requireNoQuery(call)
+        let record = try await context.read(type, try call.resourceID(0))
+        guard applies(to: record) else {
+            throw NodeError(
+                .conflict, "this \(type) is no longer open, or belongs to another member",
+                hint: "open it on the patient's page to see its status")
+        }
+        let patient = try await context.patient(of: record)
+        let back = patient.map { "/patients/\($0.id)" } ?? "/home"
+        // Worklists lead here for an appointment, so its page also offers to keep it.
+        let isAppointment = type == "Appointment"
+        let form = Form(
+            isAppointment ? "Appointment" : label, action: path(record.id), fields: fields,
+            button: label, cancel: isAppointment ? nil : back
+        ) { html in
+            if let patient { html.patient(patient, nowMs: context.nowMs) }
+            html.element("p", isAppointment ? record.appointmentLine : record.summary)
+            guard isAppointment else { return }
+            if let words = record.json["patientInstruction"]?.filled { html.element("p", words) }
+            html.element("p", [("class", "buttons")]) { context.keep(record, &$0) }
+        }
+        return try await handlers.answer(call, form: form) { values in
+            try await handlers.save(
+                [try record.changing(try members(context, record, values))], call, values)
+            return .saved(next: back)
+        }
+    }
+}
+
+extension CareContext {
+    /// The form has no seconds, so a visit that ends in its first minute ends when it began.
+    fileprivate func end(of visit: CareRecord, _ values: FormValues) throws -> String? {
+        let text = try past("time", values)
+        guard let start = LocalTime(visit.reading.time.start), let end = LocalTime(text),
+            end.ms < start.ms
+        else { return text }
+        guard start.ms - end.ms < LocalTime.minuteMs else {
+            throw FormError("time", "This must not be before the visit began.")
+        }
+        return visit.reading.time.start
+    }
+}

@@ -1,0 +1,161 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import HTTPKit
+import Identity
+import LedgerCore
+
+/// Appointments and visits.
+extension EntryForm {
+    static let appointment = EntryForm(
+        name: "appointment", label: "Appointment", title: "Book an appointment", button: "Book",
+        roles: CareRoles.reception,
+        fields: { chart in
+            [
+                Field("reason", "Reason", isRequired: true),
+                try await chart.context.clinicianField("With"),
+                Field("time", "Starts", .dateTime, isRequired: true),
+                Field(
+                    "minutes", "Duration", .integer(5...480, unit: "minutes"), isRequired: true,
+                    initial: "20"),
+                Field(
+                    "mode", "Type", .radio([("in-person", "In person"), ("remote", "Remote")]),
+                    isRequired: true, initial: "in-person"),
+                Field("link", "Meeting link", .url, hint: "For a remote appointment."),
+                Field("instructions", "Instructions for the patient", hint: "Such as the room."),
+            ]
+        }, entries: { try await [$0.appointment($1)] })
+
+    static let visit = EntryForm(
+        name: "visit", label: "Open visit", title: "Open a visit", button: "Open visit",
+        roles: CareRoles.reception,
+        fields: { chart in
+            let booked = try await chart.bookedAppointment()
+            var clinician = try await chart.context.clinicianField("Responsible clinician")
+            if let named = booked?.clinician?["identifier"]?["value"]?.string {
+                clinician.initial = named
+            }
+            return [
+                Field(
+                    "class", "Type", .select(Visit.classes), isRequired: true,
+                    initial: booked?.meetingLink == nil ? "AMB" : "VR"),
+                Field("reason", "Reason", initial: booked?.json["description"]?.string ?? ""),
+                clinician, .time("Started"),
+            ]
+        },
+        entries: { chart, values in
+            guard chart.visit == nil else {
+                throw FormError(nil, "This patient already has an open visit. Close it first.")
+            }
+            let booked = try await chart.bookedAppointment()
+            let visit = try await Visit.members(
+                chart.context, values, subject: chart.subject,
+                start: try chart.context.past("time", values)
+            ).adding(["appointment": booked.map { [JSONObject.reference($0.reference)] }])
+            let kept = try booked.map { [try $0.changing(JSONObject(["status": "fulfilled"]))] }
+            return [.creating("Encounter", visit)] + (kept ?? [])
+        })
+}
+
+enum Visit {
+    /// Of HL7's ActCode.
+    static let classes: [Field.Option] = [
+        ("AMB", "Outpatient visit"), ("VR", "Remote visit"), ("EMER", "Emergency visit"),
+        ("IMP", "Inpatient stay"), ("HH", "Home visit"),
+    ]
+
+    /// R4 has no element for a meeting link; this is HL7's extension for that of R5.
+    static let virtualService =
+        "http://hl7.org/fhir/5.0/StructureDefinition/extension-Appointment.virtualService"
+
+    /// The members of an Encounter in progress.
+    static func members(
+        _ context: CareContext, _ values: FormValues, subject: JSONObject, start: String?
+    ) async throws -> JSONObject {
+        let kind = values["class"] ?? "AMB"
+        var people = [("ATND", try await context.clinician(values))]
+        if values["clinician"] != "\(context.caller.person)" {
+            people.append(("ADM", try await context.handlers.author(context.call)))
+        }
+        let participants = people.map { role, person in
+            JSONObject([
+                "type": [JSONObject.hl7("v3-ParticipationType", role)], "individual": person,
+            ])
+        }
+        return JSONObject([
+            "status": "in-progress", "class": JSONObject.coding(Systems.hl7("v3-ActCode"), kind),
+            "type": JSONObject.texts(classes.label(of: kind)), "subject": subject,
+            "participant": participants, "period": JSONObject(["start": start]),
+            "reasonCode": JSONObject.texts(values["reason"]),
+        ])
+    }
+}
+
+extension Chart {
+    fileprivate func appointment(_ values: FormValues) async throws -> JSONObject {
+        guard let start = LocalTime(values["time"]),
+            let minutes = values["minutes"].flatMap({ Int($0) }),
+            start.ms >= context.nowMs - LocalTime.toleranceMs
+        else { throw FormError("time", "This must not be in the past.") }
+        let link = values["link"]
+        guard (link != nil) == (values["mode"] == "remote") else {
+            throw FormError(
+                "link",
+                link == nil ? "A remote appointment needs a link." : "Choose Remote, or clear this."
+            )
+        }
+        func participant(_ actor: JSONObject?, _ role: String?) -> JSONObject {
+            JSONObject([
+                "type": role.map { [JSONObject.hl7("v3-ParticipationType", $0)] }, "actor": actor,
+                "required": role == "ENT" ? "information-only" : "required", "status": "accepted",
+            ])
+        }
+        var people = [
+            participant(subject, nil), participant(try await context.clinician(values), "ATND"),
+        ]
+        if values["clinician"] != "\(context.caller.person)" {
+            people.append(participant(author, "ENT"))
+        }
+        let service = link.map { link in
+            JSONObject([
+                "url": Visit.virtualService,
+                "extension": [JSONObject(["url": "address", "valueUrl": link])],
+            ])
+        }
+        return .creating(
+            "Appointment",
+            JSONObject([
+                "extension": service.map { [$0] }, "status": "booked",
+                "serviceType": JSONObject.texts(link == nil ? "Appointment" : "Remote appointment"),
+                "description": values["reason"], "start": start.text,
+                "end": start.at(start.ms + Int64(minutes) * LocalTime.minuteMs).text,
+                "minutesDuration": minutes, "patientInstruction": values["instructions"],
+                "participant": people,
+            ]))
+    }
+
+    /// The appointment from which a visit is opened, if the query names one.
+    fileprivate func bookedAppointment() async throws -> CareRecord? {
+        guard let id = FHIRParameters(try context.call.parameters()).value("appointment"),
+            let found = try await context.resolve("Appointment/\(id)"),
+            found.patientID == patient.id, StatusChange.appointment.applies(to: found)
+        else { return nil }
+        return found
+    }
+}
+
+extension CareRecord {
+    /// Of an Appointment. Any FHIR client can write one, so only https is passed on.
+    var meetingLink: String? {
+        json.items("extension").filter { $0["url"]?.string == Visit.virtualService }
+            .flatMap { $0.items("extension") }.compactMap { $0["valueUrl"]?.string }
+            .first { $0.hasPrefix("https://") }
+    }
+
+    /// The Reference to who attends an Appointment or Encounter.
+    var clinician: JSONView? {
+        json.items("participant").filter { $0["type"]?.hasCode(["ENT", "ADM"]) != true }
+            .compactMap { $0["actor"] ?? $0["individual"] }
+            .first { $0["reference"]?.string?.hasPrefix("Practitioner") ?? true }
+    }
+}

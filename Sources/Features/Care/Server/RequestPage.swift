@@ -1,0 +1,218 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// One recipient's request, with the answers that the caller may read.
+struct Consultation {
+    let request: CareRecord
+    let answers: [CareRecord]
+
+    var isOpen: Bool { request.reading.state == "active" }
+
+    var recipient: String {
+        request.json.items("performer").compactMap { $0["display"]?.filled }.joined(separator: ", ")
+    }
+}
+
+/// /care/requests/{id}
+extension CareContext {
+    private static let outcomes: [Field.Option] = [
+        ("accepted", "Accepted"), ("declined", "Declined"), ("report", "Final report"),
+    ]
+
+    func consultations(_ requests: [CareRecord]) async throws -> [Consultation] {
+        var all: [Consultation] = []
+        for request in requests {
+            let answers = try await search("DiagnosticReport", [("based-on", request.reference)])
+            all.append(
+                Consultation(
+                    request: request, answers: answers.filter { $0.reading.mistake == nil }))
+        }
+        return all
+    }
+
+    func requestPage() async throws -> Response {
+        let (request, kind) = try await namedRequest()
+        let patient = try await patient(of: request)
+        let all = try await consultations(try await group(of: request))
+        var attachments: [WorkItem] = []
+        for link in request.json.items("supportingInfo") + request.json.items("reasonReference") {
+            guard let record = try await resolve(link["reference"]?.string), let patient else {
+                attachments.append(
+                    WorkItem("Attachment", path: nil, detail: "Not available to you"))
+                continue
+            }
+            attachments.append(
+                WorkItem(
+                    record.reading.title, path: "/patients/\(patient.id)#\(record.reference)",
+                    detail: line(record.reading.finding, LocalTime.words(record.reading.time.start))
+                ))
+        }
+        let sender = line(
+            request.json["requester"]?["display"]?.filled,
+            try memberName(request.stored.sidecar.origin?.custodian))
+        let isOwn = try isRequester(request)
+        let content: PageSection = { html in
+            if let patient { html.patient(patient, nowMs: nowMs) }
+            Self.question(request, from: sender, &html)
+            html.section("Attachments", id: "attachments") {
+                $0.worklist(attachments, empty: "Nothing is attached.")
+            }
+            Self.answers(all, isVisible: isOwn || request.isCopy, &html)
+            guard isOwn, all.contains(where: \.isOpen) else { return }
+            html.element("div", [("class", "buttons")]) { html in
+                let label = all.allSatisfy(\.answers.isEmpty) ? "Withdraw request" : "Close request"
+                html.postButton(label, action: "/care/requests/\(request.id)/close")
+            }
+        }
+        let title = "\(kind.label): \(request.reading.title)"
+        if isRecipient(request), let patient {
+            return try await answerForm(request, kind, patient, title: title, content)
+        }
+        guard call.head.method != .post else {
+            throw NodeError(.conflict, "this request is closed, or is not addressed to you")
+        }
+        return await handlers.page(call, title: title, content)
+    }
+
+    /// Completes what was answered and revokes the rest, which ends those recipients' access.
+    func closeRequest() async throws -> Response {
+        let (request, _) = try await namedRequest()
+        guard try isRequester(request) else {
+            throw NodeError(.forbidden, "only the doctor who sent a request can close it")
+        }
+        let values = try await FormValues(call)
+        let entries = try await consultations(try await group(of: request)).filter(\.isOpen).map {
+            try $0.request.changing(
+                JSONObject(["status": $0.answers.isEmpty ? "revoked" : "completed"]))
+        }
+        if !entries.isEmpty { try await handlers.save(entries, call, values) }
+        return .saved(next: "/care/requests")
+    }
+
+    private func namedRequest() async throws -> (CareRecord, RequestKind) {
+        try handlers.requireNoQuery(call)
+        let request = try await read("ServiceRequest", try call.resourceID(0))
+        guard let kind = RequestKind(request) else {
+            throw NodeError(.notFound, "this order is neither a referral nor an opinion request")
+        }
+        return (request, kind)
+    }
+
+    /// For the sender, all requests of one requisition; for a recipient, their own.
+    private func group(of request: CareRecord) async throws -> [CareRecord] {
+        guard !request.isCopy, let key = request.requisition, let patient = request.patientID else {
+            return [request]
+        }
+        let criteria = [("requisition", searchLiteral(key)), ("patient", patient)]
+        return try await search("ServiceRequest", criteria).filter {
+            try isRequester($0) == isRequester(request) && !$0.isCopy && RequestKind($0) != nil
+        }
+    }
+
+    private func isRequester(_ request: CareRecord) throws -> Bool {
+        guard !request.isCopy, let requester = request.json["requester"] else { return false }
+        return try requester["identifier"]?["value"]?.string == "\(caller.person)"
+            || handlers.records.index.people(behind: requester["reference"]?.string ?? "")
+                .contains(caller.person)
+    }
+
+    /// Whether an open request names the caller, or their member and no person.
+    func isRecipient(_ request: CareRecord) -> Bool {
+        func named(_ system: String) -> [String] {
+            request.json.items("performer").compactMap { $0["identifier"] }
+                .filter { $0["system"]?.string == system }.compactMap { $0["value"]?.string }
+        }
+        let people = named(Records.personSystem)
+        return request.isCopy && request.reading.state == "active"
+            && named(Systems.member).contains("\(caller.member)")
+            && (people.isEmpty || people.contains("\(caller.person)"))
+    }
+
+    private func answerForm(
+        _ request: CareRecord, _ kind: RequestKind, _ patient: CareRecord, title: String,
+        _ introduction: @escaping PageSection
+    ) async throws -> Response {
+        let outcome = Field("outcome", "Your decision", .radio(Self.outcomes), isRequired: true)
+        let form = Form(
+            title, action: "/care/requests/\(request.id)",
+            fields: (kind == .referral ? [outcome] : [])
+                + [Field("answer", "Your answer", .lines, isRequired: true)],
+            button: "Send answer", introduction: introduction)
+        return try await handlers.answer(call, form: form) { values in
+            let report = JSONObject([
+                "basedOn": [JSONObject.reference(request.reference)], "status": "final",
+                "code": JSONObject.coded(
+                    Systems.loinc, "11488-4",
+                    text: kind == .referral ? "Answer to a referral" : "Specialist's opinion"),
+                "subject": JSONObject.reference(patient.reference, display: patient.name),
+                "effectiveDateTime": now, "issued": now,
+                "performer": [try await handlers.author(call)], "conclusion": values["answer"],
+                "conclusionCode": JSONObject.texts(Self.outcomes.label(of: values["outcome"])),
+            ])
+            try await handlers.save([.creating("DiagnosticReport", report)], call, values)
+            return .saved(next: form.action)
+        }
+    }
+
+    private static func question(_ request: CareRecord, from sender: String, _ html: inout HTML) {
+        html.section("Question", id: "question") { html in
+            html.element("p", [("class", "quiet")]) { html in
+                if !sender.isEmpty { html.text(sender + " · ") }
+                html.time(of: request)
+                guard request.isUrgent else { return }
+                html.text(" ")
+                html.element("span", [("class", "badge urgent")], "Urgent")
+            }
+            html.element("p", [("class", "typed")], request.json["reasonCode"]?.concept ?? "")
+        }
+    }
+
+    private static func answers(_ all: [Consultation], isVisible: Bool, _ html: inout HTML) {
+        html.section("Answers", id: "answers") { html in
+            html.element("div", [("class", "sides")]) { html in
+                for one in all {
+                    html.element("article") { html in
+                        html.element("h3", one.recipient)
+                        for answer in one.answers { Self.answer(answer, &html) }
+                        guard one.answers.isEmpty else { return }
+                        let state = one.isOpen ? "No answer yet." : "Closed without an answer."
+                        html.element(
+                            "p", [("class", "quiet")],
+                            isVisible ? state : "Answers go only to the doctor who asked.")
+                    }
+                }
+            }
+        }
+    }
+
+    private static func answer(_ answer: CareRecord, _ html: inout HTML) {
+        html.element("p", [("class", "quiet")]) { html in
+            let who = line(
+                answer.json["conclusionCode"]?.concept,
+                answer.json["performer"]?.first?["display"]?.filled)
+            if !who.isEmpty { html.text(who + " · ") }
+            html.time(of: answer)
+        }
+        html.element("p", [("class", "typed")], answer.json["conclusion"]?.filled ?? "")
+    }
+}
+
+extension CareRecord {
+    /// What the requests to several specialists have in common.
+    var requisition: String? { json["requisition"]?["value"]?.filled }
+
+    var isUrgent: Bool { (json["priority"]?.string ?? "routine") != "routine" }
+}
+
+extension HTML {
+    fileprivate mutating func time(of record: CareRecord) {
+        time(ms: LocalTime(record.reading.time.start)?.ms ?? record.stored.row.lastUpdatedMs)
+    }
+}
