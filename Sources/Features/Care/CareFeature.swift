@@ -1,3 +1,4 @@
+package import ConsoleAssets
 package import ConsoleKit
 package import HTTPKit
 import HTTPTypes
@@ -39,11 +40,28 @@ package enum CareFeature: EndpointProvider {
 }
 
 extension CareFeature: PageContributor {
+    package static let assets = [
+        "care.css": Asset.File(PackageResources.care_css, "text/css; charset=utf-8")
+    ]
+
+    package static func section(
+        _ slot: PageSlot, for caller: Caller?, _ handlers: Handlers
+    ) -> PageSection? {
+        guard case .patientSearch = slot, let caller,
+            !CareRoles.reception.isDisjoint(with: caller.roles)
+        else { return nil }
+        return { html in
+            html.element("p", [("class", "buttons")]) {
+                $0.linkButton("Register a new patient", "/care/register")
+            }
+        }
+    }
+
     package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
         [
             (CareRoles.reception, PageLink("Schedule", "/care/schedule")),
             (CareRoles.doctors, PageLink("Referrals", "/care/requests")),
-            (CareRoles.reception, PageLink("Register", "/care/register")),
+            (Set([Role.registrationClerk]), PageLink("Register", "/care/register")),
         ].filter { !$0.0.isDisjoint(with: caller.roles) }.map(\.1)
     }
 

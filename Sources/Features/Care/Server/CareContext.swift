@@ -140,6 +140,12 @@ struct CareContext {
     func clinicianField(_ label: String) async throws -> Field {
         var options: [Field.Option] = try await staff(CareRoles.clinicians)
             .filter { $0.person.member == caller.member }.map { ("\($0.person.id)", $0.name) }
+        // Nobody has a Practitioner yet, and a clerk must still be able to choose.
+        if options.isEmpty, !may(CareRoles.clinicians) {
+            options = try node.people.staff(and: []).filter {
+                $0.member == caller.member && !$0.knownRoles.isDisjoint(with: CareRoles.clinicians)
+            }.map { ("\($0.id)", "Person " + "\($0.id)".prefix(8)) }
+        }
         let own = may(CareRoles.clinicians) ? "\(caller.person)" : ""
         if !own.isEmpty, !options.contains(where: { $0.value == own }) {
             options.insert((own, "Me"), at: 0)

@@ -7,6 +7,8 @@ import LedgerCore
 extension CareContext {
     /// Appointments, and requests, that the page lists.
     private static let plannedMax = 12
+    /// What fits one row on a phone.
+    private static let phoneButtonsMax = 3
 
     /// On a copy, the buttons lead to this member's record of the patient, or to registration.
     func actions(_ shown: CareRecord) async throws -> PageSection? {
@@ -17,12 +19,26 @@ extension CareContext {
             }
         }
         let visit = try await openVisit(of: patient)
+        let buttons = EntryForm.all.filter { may($0.roles) }.map { form in
+            guard form.name == EntryForm.visit.name, let visit else {
+                return (label: form.label, path: form.path(patient.id))
+            }
+            return (label: StatusChange.visit.label, path: StatusChange.visit.path(visit.id))
+        }
+        let rarer = buttons.dropFirst(Self.phoneButtonsMax)
         return { html in
-            for form in EntryForm.all where may(form.roles) {
-                if form.name == EntryForm.visit.name, let visit {
-                    html.linkButton(StatusChange.visit.label, StatusChange.visit.path(visit.id))
-                } else {
-                    html.linkButton(form.label, form.path(patient.id))
+            for button in buttons.prefix(Self.phoneButtonsMax) {
+                html.linkButton(button.label, button.path)
+            }
+            guard !rarer.isEmpty else { return }
+            html.styleSheet("care.css")
+            for button in rarer {
+                html.element("a", [("class", "button wide"), ("href", button.path)], button.label)
+            }
+            html.element("details", [("class", "more-actions")]) { html in
+                html.element("summary", "More")
+                html.element("div", [("class", "buttons")]) { html in
+                    for button in rarer { html.linkButton(button.label, button.path) }
                 }
             }
         }
@@ -58,6 +74,7 @@ extension CareContext {
         }
         guard !items.isEmpty else { return nil }
         return { [items] html in
+            html.styleSheet("care.css")
             html.section("Planned care", id: "planned") { $0.worklist(items, empty: "") }
         }
     }
@@ -76,7 +93,8 @@ extension CareContext {
         let hasButtons = change != nil || isRequest || record.meetingLink != nil
         guard hasButtons || !notes.isEmpty else { return nil }
         return { html in
-            for note in notes { html.element("p", [("class", "typed")], note) }
+            if !notes.isEmpty { html.styleSheet("care.css") }
+            for note in notes { html.element("p", [("class", "typed note")], note) }
             guard hasButtons else { return }
             html.element("p", [("class", "buttons")]) { html in
                 keep(record, &html)

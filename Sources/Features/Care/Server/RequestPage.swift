@@ -58,16 +58,20 @@ extension CareContext {
             request.json["requester"]?["display"]?.filled,
             try memberName(request.stored.sidecar.origin?.custodian))
         let isOwn = try isRequester(request)
+        let hasAnswers = all.contains { !$0.answers.isEmpty }
         let content: PageSection = { html in
+            html.styleSheet("care.css")
             if let patient { html.patient(patient, nowMs: nowMs) }
             Self.question(request, from: sender, &html)
             html.section("Attachments", id: "attachments") {
                 $0.worklist(attachments, empty: "Nothing is attached.")
             }
-            Self.answers(all, isVisible: isOwn || request.isCopy, &html)
+            if hasAnswers || !isRecipient(request) {
+                Self.answers(all, isVisible: isOwn || request.isCopy, &html)
+            }
             guard isOwn, all.contains(where: \.isOpen) else { return }
             html.element("div", [("class", "buttons")]) { html in
-                let label = all.allSatisfy(\.answers.isEmpty) ? "Withdraw request" : "Close request"
+                let label = hasAnswers ? "Close request" : "Withdraw request"
                 html.postButton(label, action: "/care/requests/\(request.id)/close")
             }
         }

@@ -184,7 +184,9 @@ extension CareContext {
             html.section("Possibly registered already", id: "duplicates") { html in
                 let items = matches.map { match in
                     WorkItem(
-                        match.summary, path: "/patients/\(match.row.fhirID)",
+                        (try? CareRecord(match.stored).name) ?? "",
+                        path: "/patients/\(match.row.fhirID)",
+                        detail: match.summary,
                         badge: match.isCopy ? "At another member" : nil)
                 }
                 html.worklist(items, empty: "")

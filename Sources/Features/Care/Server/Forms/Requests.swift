@@ -119,7 +119,9 @@ extension Chart {
             options += found.filter { $0.reading.mistake == nil }.map {
                 (
                     $0.reference,
-                    line($0.summary, $0.stored.sidecar.sensitivity.isEmpty ? nil : "sensitive")
+                    line(
+                        $0.summary, $0.type == "Observation" ? $0.reading.finding : nil,
+                        $0.stored.sidecar.sensitivity.isEmpty ? nil : "sensitive")
                 )
             }
         }

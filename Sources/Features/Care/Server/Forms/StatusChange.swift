@@ -96,6 +96,7 @@ struct StatusChange: Sendable {
             if let patient { html.patient(patient, nowMs: context.nowMs) }
             html.element("p", isAppointment ? record.appointmentLine : record.summary)
             guard isAppointment else { return }
+            html.styleSheet("care.css")
             if let words = record.json["patientInstruction"]?.filled { html.element("p", words) }
             html.element("p", [("class", "buttons")]) { context.keep(record, &$0) }
         }
