@@ -141,6 +141,12 @@ import Testing
             // Each search below finds one record, although this arrives twice.
             #expect([204, 409, 422].contains(try await doctor.send(path, sent).status))
         }
+        try await checkResources(page, doctor, visit: visit, scan: scan)
+    }
+
+    private func checkResources(
+        _ page: String, _ doctor: User, visit: String, scan: [UInt8]
+    ) async throws {
         let expected: [(query: String, author: String, path: String, value: String)] = [
             ("DocumentReference?type=11506-3", "author", "meta.security.code", "PSY"),
             (
