@@ -148,6 +148,7 @@ let features = [
         "Portal", uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications"],
         [.assets]),
     Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests]),
+    Feature("Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests]),
 ]
 
 let system: [Target] = [

@@ -2,6 +2,7 @@ import AuditReports
 import Backup
 import BreakGlass
 import BulkExport
+import Care
 import Consent
 import Directory
 import Erasure
@@ -47,6 +48,7 @@ package enum StandardFeatures {
         TerminologyFeature.self,
         BulkExportFeature.self,
         GovernanceFeature.self,
+        CareFeature.self,
     ]
 }
 

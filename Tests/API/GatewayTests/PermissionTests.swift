@@ -11,7 +11,9 @@ import Testing
     /// registration clerk, p the other five who treat, u auditor, o privacy officer, r patient,
     /// guardian, researcher and insurer, who read what the decision lets them. Patients in the
     /// console, who may see their own record, are looked at apart.
-    static let expected: [(route: String, who: String)] = [
+    static let expected = listedRoutes + careRoutes
+
+    private static let listedRoutes: [(route: String, who: String)] = [
         ("GET /livez", "*"),
         ("GET /readyz", "*"),
         ("GET /metrics", "au"),
@@ -251,13 +253,19 @@ import Testing
         .privacyOfficer: "o", .patient: "r", .guardian: "r", .researcher: "r", .insurerOfficer: "r",
     ]
 
+    /// For routes that tell apart roles with the same initial.
+    static let capitals: [Role: Character] = [
+        .practitioner: "D", .nurse: "N", .laboratoryTechnician: "L", .radiographer: "L",
+        .researcher: "E", .insurerOfficer: "E",
+    ]
+
     static func isPermitted(_ who: String, _ role: Role, tier: Tier) -> Bool {
         switch who {
         case "*", "+", "h": true
         case "k": tier == .ownKey
         default:
             (!who.hasSuffix("k") || tier == .ownKey)
-                && (initials[role].map { who.contains($0) } ?? false)
+                && who.contains { $0 == initials[role] || $0 == capitals[role] }
         }
     }
 

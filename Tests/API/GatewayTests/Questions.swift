@@ -39,6 +39,7 @@ struct Question: Sendable {
     /// All ways to records but searches of one type (`Probes`), in the order in which they are
     /// asked: what would destroy something if it were not hidden comes last.
     static let all: [Question] = reads + operations + identity + wideSearches + silent + writes
+    static let all: [Question] = reads + careForms + operations + wideSearches + silent + writes
 
     /// A record of somebody of whom the nurse may know nothing.
     private static let sugar = "Observation/parent-sugar"
@@ -86,6 +87,11 @@ struct Question: Sendable {
         ]
         return [match, decision] + forms + pages.map { Question("GET", $0) }
     }
+    /// The forms that a nurse may open, and their empty submissions.
+    private static let careForms: [Question] =
+        (["appointment", "visit", "document", "note", "vitals", "score", "allergy", "plan"]
+        .map { "/care/patients/parent/\($0)" } + ["/care/register?from=parent"])
+        .flatMap { [Question("GET", $0), Question("POST", $0)] }
 
     /// Searches of compartments and of the system, each by GET and by POST.
     private static let wideSearches: [Question] = [
@@ -275,6 +281,12 @@ struct Question: Sendable {
         "patientLinkQueue", "identityQueuePage",
         // They take another member: PortalTests.
         "relayConsent", "accessRequest", "declineAccessRequest",
+        // For doctors, or about visits and plans, of which the family has none: see CareTests.
+        "problemForm", "problemFormSubmit", "referralForm", "referralFormSubmit", "opinionForm",
+        "opinionFormSubmit", "careRequests", "careRequest", "careRequestSubmit", "closeCareRequest",
+        "careSchedule", "endEncounter", "endEncounterSubmit", "endAppointment",
+        "endAppointmentSubmit", "endCondition", "endConditionSubmit", "endAllergyIntolerance",
+        "endAllergyIntoleranceSubmit", "endCarePlan", "endCarePlanSubmit",
         // What somebody began themselves.
         "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
         "cancelUpload", "subscriptions", "subscription", "endSubscription",
