@@ -59,6 +59,10 @@ struct CareContext {
     /// As many as a member's directory listing can name.
     private static let staffMax = 10_000
 
+    static let unreadable = NodeError(
+        .unavailable, "some records cannot be read at the moment",
+        hint: "try again; if it persists, ask the node's operator to check the storage")
+
     init(_ handlers: Handlers, _ call: Call) throws {
         (self.handlers, self.call) = (handlers, call)
         caller = try call.requireCaller()
@@ -92,7 +96,10 @@ struct CareContext {
     func search(
         _ type: String, _ parameters: [(name: String, value: String)], atMost limit: Int = listMax
     ) async throws -> [CareRecord] {
-        try await page(type, parameters, atMost: limit).versions.map(CareRecord.init)
+        let page = try await page(type, parameters, atMost: limit)
+        // A list with a gap would pass for the whole.
+        guard page.unread.isEmpty else { throw Self.unreadable }
+        return try page.versions.map(CareRecord.init)
     }
 
     func page(

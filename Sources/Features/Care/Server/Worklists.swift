@@ -140,7 +140,7 @@ extension CareContext {
 
     private func received() async throws -> [(item: WorkItem, isWaiting: Bool)] {
         var requests: [CareRecord] = []
-        var silence: NodeError?
+        var gap: String?
         for (kind, performer) in [
             (RequestKind.opinion, "\(Records.personSystem)|\(caller.person)"),
             (.referral, "\(Systems.member)|\(caller.member)"),
@@ -148,7 +148,9 @@ extension CareContext {
             let page = try await page(
                 "ServiceRequest", RequestKind.open([kind]) + [("performer:identifier", performer)])
             requests += try page.versions.map(CareRecord.init)
-            silence = page.withheld
+            gap = gap ?? page.withheld?.message
+            if !page.unread.isEmpty { gap = Self.unreadable.message }
+            if page.nextCursor != nil { gap = "only the newest \(Self.listMax) are listed" }
         }
         requests = requests.filter(isRecipient)
         var items: [(item: WorkItem, isWaiting: Bool)] = []
@@ -166,9 +168,9 @@ extension CareContext {
                 ))
         }
         // An empty list must not pass for no requests.
-        guard let silence else { return items }
+        guard let gap else { return items }
         let note = WorkItem(
-            "Requests may be missing", path: nil, detail: ConsolePage.sentence(silence.message))
+            "Requests may be missing", path: nil, detail: ConsolePage.sentence(gap))
         return items + [(note, true)]
     }
 
