@@ -1,0 +1,64 @@
+import ConsoleKit
+import FHIR
+
+extension HTML {
+    /// Results: a table of the values, then narrative findings and conclusions.
+    mutating func parts(_ parts: [ResultPart]) {
+        let isNarrative = { (part: ResultPart) in
+            part.isReport || part.resource["code"]?.hasCode([ResultEntry.findingsCode]) == true
+        }
+        let values = parts.filter { !isNarrative($0) }
+        if !values.isEmpty {
+            element("table", [("class", "values")]) { html in
+                html.raw("<thead><tr><th>Test</th><th>Value</th><th>Reference</th></tr></thead>")
+                html.element("tbody") { html in
+                    for value in values { html.row(value) }
+                }
+            }
+        }
+        let texts = parts.filter(isNarrative)
+        for part in texts.filter({ !$0.isReport }) + texts.filter(\.isReport) {
+            let text = part.isReport ? part.resource["conclusion"]?.filled : part.finding
+            guard text != nil || part.isWithdrawn else { continue }
+            element("h3") { html in
+                html.text(part.isReport ? "Conclusion " : "Findings ")
+                html.revision(part)
+            }
+            if let text { element("p", [("class", "typed")], text) }
+        }
+    }
+
+    private mutating func row(_ value: ResultPart) {
+        let flag = value.isWithdrawn || value.flag == .normal ? nil : value.flag
+        let style =
+            value.isWithdrawn
+            ? "withdrawn" : value.isCritical ? "flagged critical" : flag == nil ? "" : "flagged"
+        element("tr", [("class", style)]) { html in
+            html.element("th", [("scope", "row")], value.title)
+            html.element("td") { html in
+                html.element("span", [("class", "value")], value.finding ?? "No value")
+                html.text(" ")
+                if let flag {
+                    let badge = flag.isCritical ? "badge urgent" : "badge"
+                    html.element("span", [("class", badge)], flag.display)
+                }
+                html.revision(value)
+            }
+            html.element("td", [("class", "quiet figures")], value.range ?? "")
+        }
+    }
+
+    /// Marks what was changed or withdrawn after it was reported.
+    private mutating func revision(_ part: ResultPart) {
+        guard part.isWithdrawn || ResultPart.revisedStatuses.contains(part.status) else { return }
+        element("span", [("class", "badge urgent")], Order.words(status: part.status))
+    }
+}
+
+extension Order {
+    /// "entered-in-error" as "Entered in error".
+    static func words(status: String) -> String {
+        let words = status == "revoked" ? "cancelled" : status.replacing("-", with: " ")
+        return words.prefix(1).uppercased() + words.dropFirst()
+    }
+}

@@ -1,0 +1,143 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import HTTPKit
+import Hummingbird
+import NodeSupport
+import RecordStore
+
+/// What is done to an order: its result is entered and acknowledged, or it is cancelled.
+extension OrderContext {
+    /// GET and POST /orders/{id}/result.
+    func resultForm(_ call: Call) async throws -> Response {
+        try handlers.requireNoQuery(call)
+        let result = try await result(ofOrder: call.argument(0))
+        let order = result.order
+        guard let department = try department(for: order) else {
+            throw NodeError(
+                .forbidden, "this order is not on your worklist",
+                hint: "the department to which it is addressed enters its result")
+        }
+        guard result.takesEntry else {
+            throw NodeError(
+                .conflict,
+                result.isFinal ? "this order has a final result" : "this order is not active",
+                hint: "to correct a result, amend it in the patient's record")
+        }
+        let patient = try await patient(of: order)
+        let years = patient?["birthDate"]?.string.flatMap {
+            FHIRTime.years(from: $0, to: FHIRTime.date(nowMs))
+        }
+        let entry = ResultEntry(
+            result: result, department: department, gender: patient?["gender"]?.string, years: years
+        )
+        let heading = try await heading(of: order)
+        let form = Form(
+            order.title, action: order.path + "/result", fields: entry.fields,
+            button: "Save and send", cancel: "/worklist",
+            introduction: { $0.element("div", [("class", "result-entry")], heading) })
+        return try await handlers.answer(call, form: form) { values in
+            let errors = entry.errors(in: values, nowMs: nowMs)
+            guard errors.isEmpty else {
+                return await handlers.page(call, form: form, draft: values, errors: errors)
+            }
+            let author = try await handlers.author(call)
+            try await change(order, seen: values["seen"], call, values) { _ in
+                entry.entries(values, by: author, nowMs: nowMs)
+            }
+            return .saved(next: order.path)
+        }
+    }
+
+    /// POST /orders/{id}/acknowledge. It updates the order, which the performer has a copy of.
+    func acknowledge(_ call: Call) async throws -> Response {
+        try handlers.requireNoQuery(call)
+        let values = try await FormValues(call)
+        let result = try await result(ofOrder: call.argument(0))
+        let order = result.order
+        guard try await mayAcknowledge(order) else {
+            throw NodeError(
+                .forbidden, "you may not acknowledge this result",
+                hint: "its requester, or a doctor at the requester's member, acknowledges it")
+        }
+        guard !result.parts.isEmpty else {
+            throw NodeError(.conflict, "this order has no result that you can read")
+        }
+        guard !result.unacknowledged.isEmpty else { return .saved(next: order.path) }
+        let author = try await handlers.author(call)
+        try await change(order, seen: values["seen"], call, values) { result in
+            let parts =
+                result.unacknowledged.map { JSONObject(["url": "result", "valueString": $0.key]) }
+                + [
+                    JSONObject(["url": "by", "valueReference": author]),
+                    JSONObject(["url": "time", "valueInstant": Instant.format(nowMs)]),
+                ]
+            let added = JSONObject(["url": Order.acknowledgementURL, "extension": parts])
+            let isDone = order.isOpen && result.isFinal && result.missingValues == 0
+            return [order.update(status: isDone ? "completed" : order.status, "extension", added)]
+        }
+        return .saved(next: order.path)
+    }
+
+    /// GET and POST /orders/{id}/cancel.
+    func cancelForm(_ call: Call) async throws -> Response {
+        try handlers.requireNoQuery(call)
+        let result = try await result(ofOrder: call.argument(0))
+        let order = result.order
+        guard result.isCancellable else {
+            throw NodeError(
+                .conflict, "this order cannot be cancelled",
+                hint: "only an open order of this member that has no result can be")
+        }
+        let form = Form(
+            "Cancel order: \(order.title)", action: order.path + "/cancel",
+            fields: [Field("reason", "Reason", isRequired: true)], button: "Cancel the order",
+            introduction: try await heading(of: order))
+        return try await handlers.answer(call, form: form) { values in
+            let note = JSONObject([
+                "authorReference": try await handlers.author(call), "time": Instant.format(nowMs),
+                "text": "Cancelled: \(values["reason"] ?? "")",
+            ])
+            try await change(order, seen: result.fingerprint, call, values) { _ in
+                [order.update(status: "revoked", "note", note)]
+            }
+            return .saved(next: order.path)
+        }
+    }
+
+    /// Writes entries, unless the order or a result differs from what the caller saw.
+    private func change(
+        _ order: Order, seen: String?, _ call: Call, _ values: FormValues,
+        entries: (OrderResult) -> [JSONObject]
+    ) async throws {
+        try await notices.tracker.changing(order: order.id) {
+            let current = try await reader.result(ofOrder: order.id)
+            guard current.fingerprint == seen else {
+                throw NodeError(
+                    .conflict, "the order or its result changed after this page was loaded",
+                    hint: "reload the page and review it")
+            }
+            try await handlers.save(entries(current), call, values)
+        }
+    }
+}
+
+extension Order {
+    /// A transaction entry that sets the status and appends an item to a repeating element.
+    fileprivate func update(status: String, _ element: String, _ item: JSONObject) -> JSONObject {
+        var next = JSONObject(resource, without: ["status", element])
+        next.add("status", status)
+        next.add(element, resource.items(element).map { JSONObject($0, without: []) } + [item])
+        return .updating(stored.row.reference, with: next, etag: stored.row.etag)
+    }
+}
+
+extension JSONObject {
+    fileprivate init(_ object: JSONView, without omitted: Set<String>) {
+        self.init([:])
+        for (key, value) in object.members {
+            if let name = key.string, !omitted.contains(name) { add(name, value) }
+        }
+    }
+}

@@ -1,0 +1,135 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import Directory
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// What one request's pages are made from: the caller's reader, and the names around an order.
+final class OrderContext {
+    let handlers: Handlers
+    let reader: RecordReader
+    /// Those that take part, this one first.
+    let members: [(id: Identifier, name: String)]
+    private var patients: [String: JSONView?] = [:]
+
+    init(_ handlers: Handlers, _ call: Call) throws {
+        self.handlers = handlers
+        reader = try handlers.reader(call)
+        let own = handlers.node.identity.member
+        let all = try handlers.node.reader.directory.members().filter { $0.until == nil }
+            .sorted { $0.name < $1.name }
+        members = (all.filter { $0.id == own } + all.filter { $0.id != own }).map {
+            ($0.id, $0.name)
+        }
+    }
+
+    var caller: Caller { reader.request.caller }
+    var notices: ResultNotices { handlers.node.resultNotices }
+    var nowMs: Int64 { Int64(clamping: reader.access.clock()) }
+    var departments: [Department] { Department.allCases.filter { caller.holds($0.role) } }
+
+    /// - Parameter member: `nil` for this one.
+    func name(ofMember member: Identifier?) -> String {
+        members.first { $0.id == member ?? reader.access.member }?.name ?? "a former member"
+    }
+
+    /// What somebody is called at their own member.
+    func name(ofPerson person: Identifier) async -> String? {
+        await handlers.name(of: person, isOwn: false)
+            ?? (try? reader.access.listings.name(of: person))
+    }
+
+    /// An order's Patient; `nil` where the caller may not read it, or it has not arrived.
+    func patient(of order: Order) async throws -> JSONView? {
+        guard let id = order.patientID else { return nil }
+        if let known = patients[id] { return known }
+        let found = try reader.referenced(type: "Patient", id: id)
+        let patient = try await reader.opened(all: found.map { [$0] } ?? []).first.map {
+            try JSONDocument(parsing: try $0.served()).root
+        }
+        patients[id] = .some(patient)
+        return patient
+    }
+
+    func patientLabel(of order: Order) async throws -> String {
+        try await patient(of: order).map(OrderContext.label) ?? "Patient not available"
+    }
+
+    /// "Maren Castellanos, born 3 March 1961".
+    static func label(_ patient: JSONView) -> String {
+        let born = patient["birthDate"]?.filled.map { ", born \(FHIRTime.words($0))" }
+        return (patient["name"]?.humanName ?? "Unnamed patient") + (born ?? "")
+    }
+
+    /// "Dr. Lindqvist, Clinic".
+    func requesterLabel(of order: Order) async -> String {
+        var name = order.resource["requester"]?["display"]?.filled
+        if name == nil {
+            let local = try? await reader.records.requester(of: order)
+            if let person = local ?? order.stored.sidecar.origin?.requester {
+                name = await self.name(ofPerson: person)
+            }
+        }
+        return [name, self.name(ofMember: order.custodian)].compactMap { $0 }
+            .joined(separator: ", ")
+    }
+
+    func performerLabel(of order: Order) throws -> String {
+        if try reader.isPerformedHere(order) { return name(ofMember: nil) }
+        let performers = order.resource.items("performer")
+        if order.custodian == nil, let member = try performers.compactMap(reader.member).first {
+            return name(ofMember: member)
+        }
+        return performers.compactMap { $0["display"]?.filled }.first ?? "Not stated"
+    }
+
+    /// Why other members' results about a Patient may be missing, in sentences.
+    func gaps(about patient: Identifier) async throws -> [String] {
+        let missing = try await reader.missingMembers(asking: patient).map(\.sentence)
+        guard missing.isEmpty, let problem = reader.withheldCopies else { return missing }
+        return [ConsolePage.sentence(problem.message)]
+    }
+
+    /// "25 minutes ago".
+    func age(_ ms: Int64) -> String {
+        let minutes = max(0, nowMs - ms) / 60_000
+        switch minutes {
+        case ..<2: return "just now"
+        case ..<120: return "\(minutes) minutes ago"
+        case ..<2_880: return "\(minutes / 60) hours ago"
+        default: return "\(minutes / 1_440) days ago"
+        }
+    }
+
+    /// A test or an image that was ordered, with its results.
+    func result(ofOrder id: String) async throws -> OrderResult {
+        let result = try await reader.result(ofOrder: id)
+        guard !result.order.departments.isEmpty else {
+            throw NodeError(
+                .notFound, "this ServiceRequest orders no test or image",
+                hint: "open it from the patient's page")
+        }
+        return result
+    }
+
+    /// The department for which the caller may enter an order's result.
+    func department(for order: Order) throws -> Department? {
+        try reader.isPerformedHere(order)
+            ? order.departments.first(where: departments.contains) : nil
+    }
+
+    func mayAcknowledge(_ order: Order) async throws -> Bool {
+        guard order.custodian == nil else { return false }
+        if caller.holds(.practitioner) { return true }
+        guard caller.holds(.nurse) else { return false }
+        return try await reader.records.requester(of: order) == caller.person
+    }
+}

@@ -1,0 +1,205 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import HTTPKit
+import Hummingbird
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+/// GET and POST /new-order/{id}, for the Patient with this id.
+extension OrderContext {
+    /// As long as a line of a form may be.
+    private static let reasonCharactersMax = 500
+
+    func orderForm(_ call: Call) async throws -> Response {
+        try handlers.requireNoQuery(call)
+        let patient = try await reader.read(type: "Patient", id: call.argument(0))
+        let label = OrderContext.label(try JSONDocument(parsing: try patient.served()).root)
+        let page = "/patients/\(patient.row.fhirID)"
+        let gaps = try await gaps(about: patient.row.record)
+        let form = Form(
+            "Order a test or image", action: "/new-order/\(patient.row.fhirID)", fields: fields,
+            button: "Order",
+            cancel: page,
+            introduction: { html in
+                html.element("p", [("class", "lead")], label)
+                if !gaps.isEmpty {
+                    html.element(
+                        "p", [("class", "alert"), ("id", "gaps")],
+                        "Earlier results may be missing. " + gaps.joined(separator: " "))
+                }
+            })
+        return try await handlers.answer(call, form: form) { values in
+            let choice = try Choice(values)
+            let performer = members.first { "\($0.id)" == values["performer"] } ?? members[0]
+            guard patient.sidecar.origin == nil || performer.id == reader.access.member else {
+                throw FormError(
+                    "performer",
+                    "Another member registered this patient. Register them here before you "
+                        + "send an order elsewhere.")
+            }
+            let repeats = try await RepeatCheck(choice.test, patient: patient.row.fhirID, reader)
+            let problem = OrderContext.problem(withReason: values["reason"])
+            if !repeats.isEmpty, let problem {
+                let isAsked = values["asked"] != nil
+                return await handlers.page(
+                    call, form: try await reasonForm(form, values, choice.test, repeats),
+                    draft: isAsked ? values : nil,
+                    errors: isAsked ? [FormError("reason", problem)] : [])
+            }
+            let reason = repeats.isEmpty ? nil : values["reason"]
+            let order = try await request(choice, values, patient.row, performer, reason, call)
+            let written = try await handlers.save(
+                [.creating("ServiceRequest", order)], call, values)
+            return .saved(next: written.first?.row.map { "/orders/\($0.fhirID)" } ?? "/orders")
+        }
+    }
+
+    private var fields: [Field] {
+        let tests = Department.allCases.flatMap { department -> [Field.Option] in
+            Catalogue.entries.filter { $0.department == department }.map { ($0.code, $0.name) }
+                + [(department.rawValue, "Other \(department.observationCategory) order")]
+        }
+        let performers = members.map { member -> Field.Option in
+            ("\(member.id)", member.name + (member.id == reader.access.member ? " (here)" : ""))
+        }
+        let priorities = [Priority.routine, .urgent, .stat].map { ($0.rawValue, $0.title) }
+        return [
+            Field("test", "Test or image", .select(tests), isRequired: true),
+            Field("other", "Name", hint: "Only for an order that is not in the list."),
+            Field("indication", "Indication", hint: "The performer sees this."),
+            Field("priority", "Priority", .radio(priorities), isRequired: true, initial: "routine"),
+            Field(
+                "performer", "Performed at", .select(performers), isRequired: true,
+                hint: "Another member receives the order and the patient's demographics.",
+                initial: "\(reader.access.member)"),
+        ]
+    }
+
+    /// The test that was chosen.
+    private struct Choice {
+        let test: RequestedTest
+        let department: Department
+        let code: JSONObject
+
+        init(_ values: FormValues) throws {
+            let listed = values["test"].flatMap(Catalogue.entry)
+            let typed = Catalogue.entries.first {
+                $0.name.lowercased() == values["other"]?.lowercased()
+            }
+            if listed != nil, values["other"] != nil {
+                throw FormError("other", "Clear this field, or choose “Other” in the list above.")
+            }
+            if let entry = listed ?? typed {
+                (test, department) = (RequestedTest(entry), entry.department)
+                code = Catalogue.concept(entry.code, entry.name)
+                return
+            }
+            guard let name = values["other"], let chosen = values["test"].flatMap(Department.init)
+            else { throw FormError("other", "Enter the name of the test or image.") }
+            (test, department) = (RequestedTest(text: name, chosen), chosen)
+            code = JSONObject(["text": name])
+        }
+    }
+
+    private static func problem(withReason reason: String?) -> String? {
+        guard let reason else { return "Say why it must be repeated." }
+        let isLine = reason.unicodeScalars.allSatisfy { $0.value >= 0x20 }
+        return isLine && reason.unicodeScalars.count <= reasonCharactersMax
+            ? nil : "Use one line of at most \(reasonCharactersMax) characters."
+    }
+
+    /// The second step: what there is already, and the order as it was typed, in hidden fields.
+    private func reasonForm(
+        _ first: Form, _ values: FormValues, _ test: RequestedTest, _ repeats: RepeatCheck
+    ) async throws -> Form {
+        let sources = repeats.results.map {
+            name(ofMember: $0.part.stored.sidecar.origin?.custodian)
+        }
+        let ages = repeats.results.map { age($0.atMs) }
+        var orders = [WorkItem]()
+        for order in repeats.orders {
+            orders.append(
+                WorkItem(
+                    order.title, path: order.path,
+                    detail: "\(await requesterLabel(of: order)) · \(age(order.orderedMs))",
+                    badge: order.isOpen ? "On order" : "Completed"))
+        }
+        var form = first
+        form.title =
+            repeats.results.isEmpty
+            ? "\(test.name) was already ordered" : "\(test.name) was done recently"
+        form.button = "Order anyway"
+        form.fields =
+            first.fields.map { Field($0.name, "", .hidden, initial: values[$0.name] ?? "") } + [
+                Field("asked", "", .hidden, initial: "yes"),
+                Field(
+                    "reason", "Reason for the repeat", isRequired: true,
+                    hint: "It is saved with the order."),
+            ]
+        form.introduction = { html in
+            first.introduction?(&html)
+            html.styleSheet("orders.css")
+            for (place, earlier) in repeats.results.enumerated() {
+                html.element("section", [("class", "part result earlier")]) { html in
+                    html.element("h2", "\(FHIRTime.day(earlier.atMs)), \(sources[place])")
+                    html.element(
+                        "p", [("class", "quiet")],
+                        "\(ConsolePage.sentence(ages[place])) Status: \(earlier.part.status).")
+                    html.parts([earlier.part] + earlier.values)
+                }
+            }
+            if !orders.isEmpty {
+                html.section("Earlier orders", id: "earlier-orders") {
+                    $0.worklist(orders, empty: "")
+                }
+            }
+        }
+        return form
+    }
+
+    private func request(
+        _ choice: Choice, _ values: FormValues, _ patient: VersionRow,
+        _ performer: (id: Identifier, name: String), _ reason: String?, _ call: Call
+    ) async throws -> JSONObject {
+        let category = choice.department.category
+        let organization = try await organization(performer)
+        return JSONObject([
+            "status": "active", "intent": "order",
+            "category": [JSONObject.concept(Catalogue.snomed, category.code, category.display)],
+            "priority": values["priority"], "code": choice.code,
+            "subject": JSONObject.reference(patient.reference),
+            "authoredOn": Instant.format(nowMs), "requester": try await handlers.author(call),
+            "performer": [JSONObject.reference(organization, display: performer.name)],
+            "reasonCode": values["indication"].map { [JSONObject(["text": $0])] },
+            "note": reason.map { [JSONObject(["text": "Reason for the repeat: \($0)"])] },
+        ])
+    }
+
+    /// The Organization that stands for a member, by which sharing knows where an order goes. The
+    /// first order makes it.
+    private func organization(_ member: (id: Identifier, name: String)) async throws -> String {
+        let named = IndexClause.token(
+            parameter: "identifier",
+            anyOf: [.exact(system: Order.memberSystem, code: "\(member.id)")])
+        if let known = try reader.find("Organization", [named, CopyMark.absent], limit: 1).first {
+            return known.row.reference
+        }
+        let resource = JSONObject([
+            "resourceType": "Organization", "name": member.name,
+            "identifier": [JSONObject(["system": Order.memberSystem, "value": "\(member.id)"])],
+        ])
+        let made = try await reader.records.create(
+            type: "Organization", body: resource.bytes,
+            ifNoneExist: "identifier=\(Order.memberSystem)|\(member.id)",
+            WriteRequest(caller: caller, reader: reader))
+        guard let row = made.row else {
+            throw NodeError(
+                .conflict, "the performer's Organization was deleted", hint: "try again")
+        }
+        return row.reference
+    }
+}

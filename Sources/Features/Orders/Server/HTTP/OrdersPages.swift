@@ -1,0 +1,89 @@
+import AccessPolicy
+package import ConsoleAssets
+package import ConsoleKit
+import FHIR
+import FeatureKit
+package import HTTPKit
+package import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+extension OrdersFeature: PageContributor {
+    package static let assets = [
+        "orders.css": Asset.File(PackageResources.orders_css, "text/css; charset=utf-8")
+    ]
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        (caller.roles.contains(where: performing.contains)
+            ? [PageLink("Worklist", "/worklist")] : [])
+            + (caller.holds(.practitioner) ? [PageLink("Orders", "/orders")] : [])
+    }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        guard let caller = call.caller, caller.member == handlers.node.identity.member,
+            caller.roles.contains(where: staff.contains)
+        else { return nil }
+        let isTreating = caller.roles.contains(where: Permissions.treating.contains)
+        switch slot {
+        case .home: return try await OrderContext(handlers, call).home()
+        case .patientActions(let patient) where caller.holds(.practitioner):
+            return { $0.linkButton("Order a test", "/new-order/\(patient.row.fhirID)") }
+        case .patient(let patient) where isTreating:
+            let items = try await OrderContext(handlers, call)
+                .openOrders(ofPatient: patient.row.fhirID)
+            guard !items.isEmpty else { return nil }
+            return { html in
+                html.styleSheet("orders.css")
+                html.section("Open orders", id: "open-orders") { $0.worklist(items, empty: "") }
+            }
+        case .record(let stored, _) where isTreating:
+            guard let path = try await OrderContext(handlers, call).orderPath(of: stored) else {
+                return nil
+            }
+            return { html in
+                html.element("p", [("class", "buttons")]) { $0.linkButton("Open the order", path) }
+            }
+        default: return nil
+        }
+    }
+}
+
+extension OrderContext {
+    fileprivate func home() async throws -> PageSection? {
+        var sections = [PageSection]()
+        let escalated = try await escalations()
+        if !escalated.isEmpty {
+            sections.append { html in
+                html.section("Escalated critical results", id: "escalations") {
+                    OrderContext.escalationList(escalated, &$0)
+                }
+            }
+        }
+        let results = try await awaiting()
+        if caller.holds(.practitioner) || !results.isEmpty {
+            sections.append(awaitingSection(results))
+        }
+        if !departments.isEmpty { sections.append(try await worklists(withReported: false)) }
+        guard !sections.isEmpty else { return nil }
+        return { [sections] html in
+            for section in sections { section(&html) }
+        }
+    }
+
+    /// The page of the order that a record is, or is a result of.
+    fileprivate func orderPath(of stored: StoredVersion) async throws -> String? {
+        var order: Order?
+        if stored.row.type == "ServiceRequest" {
+            order = try Order(stored)
+        } else if ResultPart.types.contains(stored.row.type),
+            let id = try ResultPart(stored).orderIDs.first,
+            let found = try reader.referenced(type: "ServiceRequest", id: id)
+        {
+            order = try await reader.opened(all: [found]).first.map(Order.init)
+        }
+        return order?.departments.isEmpty == false ? order?.path : nil
+    }
+}

@@ -1,0 +1,105 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import LedgerCore
+import RecordStore
+
+/// A ServiceRequest, whichever software wrote it.
+struct Order {
+    let stored: StoredVersion
+    let resource: JSONView
+
+    /// On an order, once for each time that its results were acknowledged.
+    static let acknowledgementURL = "urn:cairn:acknowledgement"
+    /// The identifier system by which an Organization is a member.
+    static let memberSystem = "urn:cairn:member"
+    /// The statuses of an order that is yet to be carried out or closed.
+    static let openStatuses = ["active", "on-hold"]
+    /// Referrals and consultations in SNOMED CT: a doctor answers these.
+    static let referralCodes: Set<String> = ["3457005", "11429006"]
+
+    init(_ stored: StoredVersion) throws {
+        self.stored = stored
+        resource = try JSONDocument(parsing: try stored.served()).root
+    }
+
+    var id: String { stored.row.fhirID }
+    var path: String { "/orders/\(id)" }
+    var title: String { resource["code"]?.concept ?? "Unnamed order" }
+    var status: String { resource["status"]?.string ?? "unknown" }
+    var isOpen: Bool { Order.openStatuses.contains(status) }
+    var priority: Priority { resource["priority"]?.string.flatMap(Priority.init) ?? .routine }
+    /// The member that placed it; `nil` for this one.
+    var custodian: Identifier? { stored.sidecar.origin?.custodian }
+    var patientID: String? { resource["subject"]?.id(ofType: "Patient") }
+    var entry: CatalogueEntry? { Catalogue.entry(for: resource["code"]) }
+
+    var orderedMs: Int64 {
+        resource["authoredOn"]?.string.flatMap { FHIRTime.range($0)?.lowMs }
+            ?? stored.row.lastUpdatedMs
+    }
+
+    /// Whether it asks for something to be done, unlike a proposal, a plan or a prohibition.
+    var isActionable: Bool {
+        resource["intent"]?.string?.hasSuffix("order") == true
+            && resource["doNotPerform"]?.bool != true
+    }
+
+    /// Whose worklists it belongs on. Without a category or a known code that is both, so that it
+    /// is not overlooked; with another category, neither.
+    var departments: [Department] { Order.departments(of: resource) }
+
+    static func departments(of resource: JSONView) -> [Department] {
+        let category = resource["category"]
+        let named = Department.allCases.filter {
+            category?.hasCode([$0.category.code, $0.section, $0.observationCategory]) == true
+        }
+        if !named.isEmpty { return named }
+        if let entry = Catalogue.entry(for: resource["code"]) { return [entry.department] }
+        let isOther = category != nil || resource["code"]?.hasCode(Order.referralCodes) == true
+        return isOther ? [] : Department.allCases
+    }
+
+    var acknowledgements: [JSONView] {
+        resource.items("extension").filter { $0["url"]?.string == Order.acknowledgementURL }
+    }
+
+    /// The `ResultPart.key` of each result version that was acknowledged.
+    var acknowledged: Set<String> {
+        Set(
+            acknowledgements.flatMap { $0.items("extension") }
+                .filter { $0["url"]?.string == "result" }.compactMap { $0["valueString"]?.string })
+    }
+}
+
+/// FHIR's request priorities, the most pressing first.
+enum Priority: String, Sendable, CaseIterable {
+    case stat, asap, urgent, routine
+
+    var title: String {
+        switch self {
+        case .stat: "Stat"
+        case .asap: "ASAP"
+        case .urgent: "Urgent"
+        case .routine: "Routine"
+        }
+    }
+}
+
+extension Catalogue {
+    /// The entry that a CodeableConcept names.
+    static func entry(for concept: JSONView?) -> CatalogueEntry? {
+        concept?.items("coding").filter { $0["system"]?.string == loinc }
+            .compactMap { $0["code"]?.string.flatMap { entry($0) } }.first
+    }
+}
+
+extension JSONView {
+    /// The id in a Reference to a resource of this server.
+    func id(ofType wanted: String) -> String? {
+        guard let text = self["reference"]?.string,
+            case .relative(let type, let id, _) = ReferenceTarget(text), type == wanted
+        else { return nil }
+        return id
+    }
+}

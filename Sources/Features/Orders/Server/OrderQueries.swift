@@ -1,0 +1,39 @@
+import SearchIndex
+
+/// The conditions by which orders and results are found in the index.
+extension IndexClause {
+    static func codes(_ parameter: String, _ codes: some Sequence<String>) -> IndexClause {
+        .token(parameter: parameter, anyOf: codes.map { .anySystem(code: $0) })
+    }
+
+    static func status(_ statuses: [String]) -> IndexClause { codes("status", statuses) }
+
+    /// Results of any of these ServiceRequests.
+    static func basedOn(_ ids: some Sequence<String>) -> IndexClause {
+        .reference(
+            parameter: "based-on", anyOf: ids.map { ReferenceMatch(type: "ServiceRequest", id: $0) }
+        )
+    }
+
+    /// Orders that have a result for which a condition holds.
+    static func hasResult(
+        _ condition: IndexClause, types: [String] = ResultPart.types
+    ) -> IndexClause {
+        .anyOf(types.map { .reverseChain(IndexLink(parameter: "based-on", type: $0), condition) })
+    }
+
+    /// Results that are more than announced.
+    static var isReported: IndexClause {
+        .token(parameter: "status", anyOf: [.anySystem(code: "registered")], negated: true)
+    }
+}
+
+extension DateMatch {
+    static let dayMs: Int64 = 86_400_000
+
+    /// From so many days before a moment on.
+    static func within(days: Int, of nowMs: UInt64) -> DateMatch {
+        let fromMs = Int64(clamping: nowMs) - Int64(days) * dayMs
+        return DateMatch(.greaterOrEqual, lowMs: fromMs, highMs: fromMs)
+    }
+}

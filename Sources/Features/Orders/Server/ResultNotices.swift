@@ -1,0 +1,129 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+import FeatureKit
+import Identity
+import LedgerCore
+import Notifications
+import RecordStore
+import Synchronization
+
+extension Notice.Kind {
+    /// A result of one's order awaits acknowledgement: the ServiceRequest's id.
+    static let resultAwaits = Notice.Kind(
+        "result-awaits", isAwaited: true, headline: "A result awaits your acknowledgement"
+    ) { "a result awaits your acknowledgement in the console: /orders/\($0)" }
+    static let criticalResult = Notice.Kind(
+        "critical-result", isAwaited: true,
+        headline: "A critical result awaits your acknowledgement"
+    ) { "a critical result awaits your acknowledgement in the console: /orders/\($0)" }
+    /// Somebody for whom one is responsible has left a critical result: the order's record id.
+    static let resultEscalated = Notice.Kind(
+        "result-escalated", isAwaited: true,
+        headline: "A colleague has not acknowledged a critical result"
+    ) { _ in "a colleague has not acknowledged a critical result; see /escalations in the console" }
+}
+
+/// Tells requesters of their results, and their superiors of critical ones that they leave.
+final class ResultNotices: RecordNoticeSource {
+    /// A critical result that has reached somebody above its requester.
+    struct Escalation: Sendable {
+        let result: PendingResult
+        let person: Identifier
+        let atMs: UInt64
+    }
+
+    private struct Mail: Hashable {
+        let person: Identifier
+        let order: Identifier
+        let criticalMs: UInt64?
+    }
+
+    /// Until a critical result goes to the supervisors, and again until it goes to the heads.
+    static let escalationMs: UInt64 = 30 * 60_000
+    /// Between two looks for people to mail.
+    private static let mailPauseMs: UInt64 = 10_000
+    /// In one inbox: an import may name one requester thousands of times.
+    private static let noticesMax = 200
+
+    let tracker: ResultTracker
+    /// Kept in memory alone: a restart repeats the mails about what is still unacknowledged.
+    private let mailed = Mutex((atMs: UInt64(0), mails: Set<Mail>()))
+
+    init(_ tracker: ResultTracker) { self.tracker = tracker }
+
+    /// What awaits the reader's caller, as far as they may read it.
+    func awaiting(_ reader: RecordReader) async throws -> [PendingResult] {
+        let caller = reader.request.caller
+        guard caller.roles.contains(where: OrdersFeature.acknowledging.contains) else { return [] }
+        return try await tracker.pending().filter { pending in
+            try pending.requester == caller.person && reader.mayRead(pending.order)
+                && pending.results.contains(where: reader.mayRead)
+        }
+    }
+
+    /// All that is escalated at a moment.
+    func escalations(atMs nowMs: UInt64) async throws -> [Escalation] {
+        let step = ResultNotices.escalationMs
+        let due = try await tracker.pending().filter { pending in
+            pending.criticalMs.map { $0 + step <= nowMs } ?? false
+        }
+        let paths = try tracker.access.escalationPaths(of: Set(due.compactMap(\.requester)))
+        return due.flatMap { result -> [Escalation] in
+            guard let path = result.requester.flatMap({ paths[$0] }),
+                let sinceMs = result.criticalMs
+            else { return [] }
+            let first = path.supervisors.isEmpty ? path.heads : path.supervisors
+            let all =
+                first.map { Escalation(result: result, person: $0, atMs: sinceMs + step) }
+                + path.heads.subtracting(first).map {
+                    Escalation(result: result, person: $0, atMs: sinceMs + 2 * step)
+                }
+            return all.filter { $0.atMs <= nowMs }
+        }
+    }
+
+    /// The same for one caller.
+    func escalations(to caller: Caller, atMs nowMs: UInt64) async throws -> [Escalation] {
+        guard caller.roles.contains(where: OrdersFeature.staff.contains) else { return [] }
+        return try await escalations(atMs: nowMs).filter { $0.person == caller.person }
+    }
+
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
+        let own = try await awaiting(reader).prefix(ResultNotices.noticesMax).map { result in
+            Notice(
+                kind: result.criticalMs == nil ? .resultAwaits : .criticalResult,
+                atMs: result.criticalMs ?? result.reportedMs, about: result.order.row.fhirID)
+        }
+        let others = try await escalations(to: reader.request.caller, atMs: nowMs)
+        return own
+            + others.prefix(ResultNotices.noticesMax).map {
+                Notice(
+                    kind: .resultEscalated, atMs: $0.atMs, about: "\($0.result.order.row.record)")
+            }
+    }
+
+    func address(of notice: Notice) -> String? {
+        switch notice.kind {
+        case .resultAwaits, .criticalResult: "/orders/\(notice.about)"
+        case .resultEscalated: "/escalations"
+        default: nil
+        }
+    }
+
+    func takeUrgentRecipients(atMs nowMs: UInt64) async throws -> Set<Identifier> {
+        let lastMs = mailed.withLock { $0.atMs }
+        guard nowMs >= lastMs + ResultNotices.mailPauseMs || nowMs < lastMs else { return [] }
+        let requesters = try await tracker.pending().filter { $0.criticalMs != nil }
+            .compactMap { result in result.requester.map { ($0, result) } }
+        let superiors = try await escalations(atMs: nowMs).map { ($0.person, $0.result) }
+        let mails = Set(
+            (requesters + superiors).map { person, result in
+                Mail(person: person, order: result.order.row.record, criticalMs: result.criticalMs)
+            })
+        return mailed.withLock { mailed in
+            defer { mailed = (nowMs, mails) }
+            return Set(mails.subtracting(mailed.mails).map(\.person))
+        }
+    }
+}

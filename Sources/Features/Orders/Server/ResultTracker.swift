@@ -1,0 +1,219 @@
+import AccessPolicy
+import FHIR
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Synchronization
+
+/// An order with results that nobody has acknowledged.
+struct PendingResult: Sendable {
+    let order: FoundRecord
+    /// Who must acknowledge them; `nil` for another member's order.
+    let requester: Identifier?
+    let results: [FoundRecord]
+    /// When the oldest critical one among them was written, in ms since 1970.
+    let criticalMs: UInt64?
+
+    /// When the newest one was written.
+    var reportedMs: UInt64 { UInt64(clamping: results.map(\.row.lastUpdatedMs).max() ?? 0) }
+}
+
+/// Finds the results that await acknowledgement.
+///
+/// It reads as the node, because a result must also escalate when its only reader is away, and
+/// because a home page would otherwise leave an audit event for every order that needs nothing.
+/// Whatever is shown to a person is read again through their own reader. Nothing is stored: all of
+/// it follows from the records.
+final class ResultTracker: Sendable {
+    private struct OrderFacts: Sendable {
+        let requester: Identifier?
+        let acknowledged: Set<String>
+        let isTest: Bool
+        /// Completed without an acknowledgement, so by other software, which follows it up itself.
+        let isClosedElsewhere: Bool
+    }
+
+    private struct ResultFacts: Sendable {
+        let orderIDs: [String]
+        let valueIDs: [String]
+        let isCritical: Bool
+        let isPlaceholder: Bool
+    }
+
+    /// What the last look found. Facts are kept by `ResultPart.key`, so a version is opened once.
+    private struct Snapshot: Sendable {
+        var orders: [String: OrderFacts] = [:]
+        var results: [String: ResultFacts] = [:]
+        var pending: [PendingResult] = []
+        var freshUntil = ContinuousClock.now
+    }
+
+    /// Of each kind of candidate, the newest: more than a large hospital has waiting.
+    private static let ordersMax = 5_000
+    /// Orders whose results one query finds.
+    private static let batchOrders = 500
+    /// So long after it was closed, any further result of an order is noticed.
+    private static let closedDays = 3
+    /// So long a revised result is noticed. Closed orders that are older are imported history.
+    private static let recentDays = 30
+    /// A look is reused for so many times its duration, which bounds its share of a core.
+    private static let reuseFactor = 10
+
+    let access: AccessControl
+    private let last = Mutex(Snapshot())
+    private let turns = KeyedMutex()
+
+    init(_ access: AccessControl) { self.access = access }
+
+    private var records: Records { access.records }
+
+    /// Runs the console's changes to one order in turn, so that each sees the one before, and has
+    /// the next question look again: who has just written something expects to see it.
+    func changing<Result>(order id: String, _ change: () async throws -> Result) async rethrows
+        -> Result
+    {
+        let turn = await turns.take(["ServiceRequest/\(id)"])
+        defer {
+            last.withLock { $0.freshUntil = .now }
+            turn.end()
+        }
+        return try await change()
+    }
+
+    /// Critical ones first, then the oldest.
+    func pending() async throws -> [PendingResult] {
+        let turn = await turns.take(["look"])
+        defer { turn.end() }
+        let (before, start) = (last.withLock { $0 }, ContinuousClock.now)
+        guard start >= before.freshUntil else { return before.pending }
+        var next = Snapshot()
+        let orders = try candidates(beside: before.pending)
+        for first in stride(from: 0, to: orders.count, by: ResultTracker.batchOrders) {
+            let batch = orders[first...].prefix(ResultTracker.batchOrders)
+            try await look(at: Array(batch), before, &next)
+        }
+        next.pending.sort {
+            ($0.criticalMs ?? .max, $0.reportedMs) < ($1.criticalMs ?? .max, $1.reportedMs)
+        }
+        next.freshUntil = .now + (ContinuousClock.now - start) * ResultTracker.reuseFactor
+        last.withLock { [next] in $0 = next }
+        return next.pending
+    }
+
+    /// Open orders, lately closed ones, those with a revised result, and what was pending before.
+    private func candidates(beside known: [PendingResult]) throws -> [FoundRecord] {
+        let now = access.clock()
+        let recent = DateMatch.within(days: ResultTracker.recentDays, of: now)
+        let closed = IndexClause.status(["completed", "revoked"])
+        let revised = IndexClause.status(ResultPart.revisedStatuses + ResultPart.withdrawnStatuses)
+        let kinds: [[IndexClause]] = [
+            [.status(Order.openStatuses), .hasResult(.isReported)],
+            [
+                closed, .date(parameter: "authored", anyOf: [recent]),
+                .lastUpdated(anyOf: [.within(days: ResultTracker.closedDays, of: now)]),
+            ],
+            [closed, .hasResult(.all([revised, .lastUpdated(anyOf: [recent])]))],
+        ]
+        var found = try known.compactMap { try records.index.found(record: $0.order.row.record) }
+        for clauses in kinds {
+            let query = IndexQuery(
+                type: "ServiceRequest", clauses: clauses, sort: .lastUpdatedDescending,
+                limit: ResultTracker.ordersMax)
+            found += try records.index.rows(query, in: .whole)
+        }
+        var seen = Set<Identifier>()
+        return found.filter { !$0.row.deleted && seen.insert($0.row.record).inserted }
+    }
+
+    private func look(
+        at orders: [FoundRecord], _ before: Snapshot, _ next: inout Snapshot
+    ) async throws {
+        var results: [String: [Identifier: FoundRecord]] = [:]
+        for type in ResultPart.types {
+            let query = IndexQuery(
+                type: type, clauses: [.basedOn(orders.map(\.row.fhirID))], limit: .max)
+            for found in try records.index.rows(query, in: .whole) {
+                guard let facts = await facts(ofResult: found.row, before, &next) else { continue }
+                var parts = [found]
+                for id in facts.valueIDs {
+                    guard let value = try records.index.found(type: "Observation", fhirID: id),
+                        !value.row.deleted
+                    else { continue }
+                    parts.append(value)
+                }
+                for part in parts
+                where await self.facts(ofResult: part.row, before, &next)?.isPlaceholder == false {
+                    for id in facts.orderIDs { results[id, default: [:]][part.row.record] = part }
+                }
+            }
+        }
+        for order in orders {
+            guard let parts = results[order.row.fhirID]?.values,
+                let facts = await facts(ofOrder: order, before, &next), facts.isTest
+            else { continue }
+            let open = parts.filter { !facts.acknowledged.contains(ResultPart.key($0.row)) }
+            var criticalMs: UInt64?
+            for part in open {
+                // Making a critical value final must not postpone its escalation.
+                var version = Optional(part.row)
+                while let row = version, !facts.acknowledged.contains(ResultPart.key(row)),
+                    await self.facts(ofResult: row, before, &next)?.isCritical == true
+                {
+                    criticalMs = min(criticalMs ?? .max, UInt64(clamping: row.lastUpdatedMs))
+                    version = try records.index.version(record: row.record, row.version - 1)
+                }
+            }
+            guard !open.isEmpty, criticalMs != nil || !facts.isClosedElsewhere else { continue }
+            next.pending.append(
+                PendingResult(
+                    order: order, requester: facts.requester, results: open, criticalMs: criticalMs)
+            )
+        }
+    }
+
+    /// `nil` for a version that does not open now: it hides no other, and is tried again.
+    private func facts(
+        ofResult row: VersionRow, _ before: Snapshot, _ next: inout Snapshot
+    ) async -> ResultFacts? {
+        let key = ResultPart.key(row)
+        if let known = next.results[key] ?? before.results[key] {
+            next.results[key] = known
+        } else if let part = try? ResultPart(await records.open(row, isDecided: true)) {
+            next.results[key] = ResultFacts(
+                orderIDs: part.orderIDs, valueIDs: part.valueIDs, isCritical: part.isCritical,
+                isPlaceholder: part.isPlaceholder)
+        }
+        return next.results[key]
+    }
+
+    private func facts(
+        ofOrder found: FoundRecord, _ before: Snapshot, _ next: inout Snapshot
+    ) async -> OrderFacts? {
+        let key = ResultPart.key(found.row)
+        if let known = before.orders[key] {
+            next.orders[key] = known
+        } else if let order = try? Order(await records.open(found.row, isDecided: true)) {
+            next.orders[key] = try? OrderFacts(
+                requester: await records.requester(of: order), acknowledged: order.acknowledged,
+                isTest: !order.departments.isEmpty && order.status != "entered-in-error",
+                isClosedElsewhere: order.status == "completed" && order.acknowledgements.isEmpty)
+        }
+        return next.orders[key]
+    }
+}
+
+extension Records {
+    /// Who gets the results of an order of this member: its requester or, where that is nobody on
+    /// the ledger, its first author. Sharing returns results to the same person.
+    func requester(of order: Order) async throws -> Identifier? {
+        guard order.custodian == nil else { return nil }
+        if let reference = order.resource["requester"]?["reference"]?.string,
+            let person = try index.people(behind: reference).first
+        {
+            return person
+        }
+        let first = try index.version(record: order.stored.row.record, 1) ?? order.stored.row
+        return try await open(first).sidecar.author
+    }
+}
