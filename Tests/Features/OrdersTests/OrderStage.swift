@@ -27,7 +27,9 @@ struct OrderStage {
         func staff(_ role: Role, _ name: String) async throws -> Staff {
             let one = try await Speaking(role, at: party)
             try await party.put(
-                "Practitioner", "\(one.person)", one.identifier + #","name":[{"text":"\#(name)"}]"#)
+                "Practitioner", "\(one.person)",
+                one.identifier + #","name":[{"text":"\#(name)"}],"#
+                    + #""telecom":[{"system":"email","value":"\#(one.person)@home.example"}]"#)
             return Staff(site: self, person: one.person)
         }
     }

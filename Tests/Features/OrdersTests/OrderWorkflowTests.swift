@@ -7,7 +7,7 @@ import LedgerCore
 import NIOHTTP1
 import NodeSupport
 @testable import NodeTestSupport
-import Notifications
+@testable import Notifications
 @testable import Orders
 import RecordStore
 import SearchIndex
@@ -132,7 +132,10 @@ import Testing
             let told = try await head.get("/escalations")
             #expect(told.shows("Ordered by Dr. Solberg") && !told.shows("Ada") && !told.shows("CT"))
             #expect(try await head.get("/inbox").shows("/escalations"))
-            #expect(try await mailed() == [head.person])
+            var progress = Subscriptions.PeopleProgress()
+            try await node.subscriptions.writeAboutPeople(&progress)
+            let queued = node.subscriptions.ids.map { node.subscriptions.entry($0)?.kept.endpoint }
+            #expect(queued == ["mailto:\(head.person)@home.example"])
 
             let page = try await supervisor.get(order)
             #expect(page.shows("Subdural hematoma", "Findings"))

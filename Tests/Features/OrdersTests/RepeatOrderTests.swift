@@ -47,6 +47,7 @@ import Testing
             try await form(stage, doctor)
             try await service(doctor)
             try await otherMember(stage, doctor)
+            try await linkedPatient(stage, doctor)
         }
     }
 
@@ -82,7 +83,8 @@ import Testing
         #expect(card["indicator"] as? String == "warning")
         #expect((card["detail"] as? String)?.contains(#"7.9 \<img src=x\>"#) == true)
         #expect(card["selectionBehavior"] as? String == "at-most-one")
-        #expect(try await cards(Self.loinc("24331-1"), as: doctor).isEmpty)
+        let fresh = try await cards(Self.loinc("24331-1"), as: doctor)
+        #expect(!fresh.contains { $0["indicator"] as? String == "warning" })
 
         let good = Self.call([Self.loinc("4548-4")])
         let many = Self.call(Array(repeating: Self.loinc("4548-4"), count: 101))
@@ -101,6 +103,30 @@ import Testing
         }
         #expect(try await doctor.send(.POST, "/cds-services/other", good).status == 404)
         #expect(try await doctor.send(.POST, Self.service, good, type: "text/plain").status == 415)
+    }
+
+    /// So does one that is filed with the other member's own Patient.
+    private func linkedPatient(_ stage: OrderStage, _ doctor: Staff) async throws {
+        let person =
+            #","name":[{"family":"Castellanos","given":["Maren"]}],"birthDate":"1970-01-02","#
+            + #""gender":"female","identifier":[{"system":"https://registry.example","value":"#
+            + #""7001021234","type":{"coding":[{"code":"NI","#
+            + #""system":"http://terminology.hl7.org/CodeSystem/v2-0203"}]}}]"#
+        let clinic = stage.clinic.party
+        try await stage.hospital.party.put("Patient", "41", person)
+        try await clinic.put("Patient", "7", person)
+        let report = try await clinic.put(
+            "DiagnosticReport", "lipids",
+            #","status":"final","code":\#(Self.loinc("24331-1")),"conclusion":"LDL raised","#
+                + #""subject":{"reference":"Patient/7"},"effectiveDateTime":"\#(stage.daysAgo(9))""#
+        )
+        let shared = ["Patient/7", "DiagnosticReport/lipids"]
+        _ = try await clinic.share("7", shared, with: stage.hospital.party.member)
+        try await doctor.wait("/fhir/DiagnosticReport?patient=41", for: "\(report)")
+        let asked = try await doctor.order("24331-1", at: stage.hospital)
+        #expect(asked.shows("LDL raised", ", Clinic", "9 days ago", "shared only part"))
+        let cards = try await cards(Self.loinc("24331-1"), as: doctor)
+        #expect(cards.map { $0["indicator"] as? String } == ["warning", "info"])
     }
 
     /// A result from another member counts for whoever may read it.

@@ -1,3 +1,4 @@
+import RecordStore
 import SearchIndex
 
 /// The conditions by which orders and results are found in the index.
@@ -25,6 +26,21 @@ extension IndexClause {
     /// Results that are more than announced.
     static var isReported: IndexClause {
         .token(parameter: "status", anyOf: [.anySystem(code: "registered")], negated: true)
+    }
+}
+
+extension RecordIndex {
+    /// The ids of the ServiceRequests that results are based on, without opening them. Asking for
+    /// orders by `hasResult` would look at every order that there ever was.
+    func orderIDs(of results: [FoundRecord]) throws -> [String] {
+        try results.flatMap { result in
+            try ask { try $0.entries(result.row.record) }.compactMap { entry -> String? in
+                guard entry.parameter == "based-on",
+                    case .reference("ServiceRequest"?, let id) = entry.value
+                else { return nil }
+                return id
+            }
+        }
     }
 }
 

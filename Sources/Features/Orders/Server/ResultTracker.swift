@@ -113,7 +113,6 @@ final class ResultTracker: Sendable {
                 closed, .date(parameter: "authored", anyOf: [recent]),
                 .lastUpdated(anyOf: [.within(days: ResultTracker.closedDays, of: now)]),
             ],
-            [closed, .hasResult(.all([revised, .lastUpdated(anyOf: [recent])]))],
         ]
         var found = try known.compactMap { try records.index.found(record: $0.order.row.record) }
         for clauses in kinds {
@@ -121,6 +120,15 @@ final class ResultTracker: Sendable {
                 type: "ServiceRequest", clauses: clauses, sort: .lastUpdatedDescending,
                 limit: ResultTracker.ordersMax)
             found += try records.index.rows(query, in: .whole)
+        }
+        for type in ResultPart.types {
+            let query = IndexQuery(
+                type: type, clauses: [revised, .lastUpdated(anyOf: [recent])],
+                sort: .lastUpdatedDescending, limit: ResultTracker.ordersMax)
+            let ids = try records.index.orderIDs(of: records.index.rows(query, in: .whole))
+            found += try ids.compactMap {
+                try records.index.found(type: "ServiceRequest", fhirID: $0)
+            }
         }
         var seen = Set<Identifier>()
         return found.filter { !$0.row.deleted && seen.insert($0.row.record).inserted }

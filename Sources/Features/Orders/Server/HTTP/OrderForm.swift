@@ -25,6 +25,7 @@ extension OrderContext {
             button: "Order",
             cancel: page,
             introduction: { html in
+                html.styleSheet("orders.css")
                 html.element("p", [("class", "lead")], label)
                 if !gaps.isEmpty {
                     html.element(
@@ -69,7 +70,7 @@ extension OrderContext {
         let priorities = [Priority.routine, .urgent, .stat].map { ($0.rawValue, $0.title) }
         return [
             Field("test", "Test or image", .select(tests), isRequired: true),
-            Field("other", "Name", hint: "Only for an order that is not in the list."),
+            Field("other", "Name of the test or image"),
             Field("indication", "Indication", hint: "The performer sees this."),
             Field("priority", "Priority", .radio(priorities), isRequired: true, initial: "routine"),
             Field(
@@ -89,9 +90,6 @@ extension OrderContext {
             let listed = values["test"].flatMap(Catalogue.entry)
             let typed = Catalogue.entries.first {
                 $0.name.lowercased() == values["other"]?.lowercased()
-            }
-            if listed != nil, values["other"] != nil {
-                throw FormError("other", "Clear this field, or choose “Other” in the list above.")
             }
             if let entry = listed ?? typed {
                 (test, department) = (RequestedTest(entry), entry.department)
@@ -142,7 +140,6 @@ extension OrderContext {
             ]
         form.introduction = { html in
             first.introduction?(&html)
-            html.styleSheet("orders.css")
             for (place, earlier) in repeats.results.enumerated() {
                 html.element("section", [("class", "part result earlier")]) { html in
                     html.element("h2", "\(FHIRTime.day(earlier.atMs)), \(sources[place])")

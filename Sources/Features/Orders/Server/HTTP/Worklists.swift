@@ -145,12 +145,14 @@ extension OrderContext {
 
     private func reported() async throws -> [WorkItem] {
         let recent = DateMatch.within(days: OrderContext.reportedDays, of: reader.access.clock())
-        let final = IndexClause.all([
-            .status(ResultPart.finalStatuses), .date(parameter: "issued", anyOf: [recent]),
-        ])
-        let found = try candidates(
-            departments, [.hasResult(final, types: ["DiagnosticReport"])],
-            sort: .lastUpdatedDescending)
+        let reports = try reader.find(
+            "DiagnosticReport",
+            [
+                .status(ResultPart.finalStatuses), .date(parameter: "issued", anyOf: [recent]),
+                CopyMark.absent,
+            ], sort: .lastUpdatedDescending, limit: OrderContext.linesMax)
+        let ids = try reader.records.index.orderIDs(of: reports)
+        let found = try candidates(departments, [.fhirId(anyOf: ids)], sort: .lastUpdatedDescending)
         return try await lines(found, limit: OrderContext.reportedMax) { order in
             guard try department(for: order) != nil else { return nil }
             let isPending = try await !reader.result(of: order).unacknowledged.isEmpty
