@@ -50,7 +50,10 @@ extension RecordReader {
         var parts = try await opened(all: found).map(ResultPart.init)
         let named = parts.flatMap(\.valueIDs)
         var known = Set(parts.filter { !$0.isReport }.map(\.stored.row.fhirID))
-        parts += try await values(named.filter { known.insert($0).inserted })
+        for report in parts.filter(\.isReport) {
+            parts += try await values(
+                report.valueIDs.filter { known.insert($0).inserted }, of: report)
+        }
         // Copies arrive in any order; a report has its own.
         func place(_ part: ResultPart) -> Int {
             named.firstIndex(of: part.stored.row.fhirID) ?? .max
@@ -60,12 +63,14 @@ extension RecordReader {
         )
     }
 
-    /// The visible ones of some Observations.
-    func values(_ ids: [String]) async throws -> [ResultPart] {
+    /// The visible ones of a report's Observations, unless they were moved to another patient.
+    func values(_ ids: [String], of report: ResultPart) async throws -> [ResultPart] {
         let found = try ids.prefix(RecordReader.partsMax).compactMap {
             try referenced(type: "Observation", id: $0)
         }
-        return try await opened(all: found).map(ResultPart.init)
+        return try await opened(all: found).filter {
+            $0.sidecar.patient == report.stored.sidecar.patient
+        }.map(ResultPart.init)
     }
 
     /// Whether an order that another member placed is addressed to this one. It may also be here

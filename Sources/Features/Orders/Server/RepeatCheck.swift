@@ -121,7 +121,9 @@ struct RepeatCheck {
             for (stored, atMs) in try await find(type, statuses, sinceMs: sinceMs)
             where !named.contains(stored.row.fhirID) {
                 let part = try ResultPart(stored)
-                let values = try await reader.values(part.valueIDs).filter { !$0.isWithdrawn }
+                let values = try await reader.values(part.valueIDs, of: part).filter {
+                    !$0.isWithdrawn
+                }
                 results.append(Earlier(part: part, values: values, atMs: atMs))
             }
         }

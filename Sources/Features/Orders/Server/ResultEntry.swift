@@ -78,6 +78,12 @@ struct ResultEntry {
         {
             errors.append(FormError("value-\(first.code)", "Enter at least one value."))
         }
+        if values["status"] == "final", values["conclusion"] == nil, errors.isEmpty,
+            analytes.contains(where: { values["value-\($0.code)"] == nil })
+        {
+            errors.append(
+                FormError("conclusion", "Say why values are missing, or save as preliminary."))
+        }
         if values["findings"] == nil, department == .radiology,
             earlier(result.values, code: ResultEntry.findingsCode) != nil
         {

@@ -30,7 +30,7 @@ final class ResultTracker: Sendable {
         let requester: Identifier?
         let acknowledged: Set<String>
         let isTest: Bool
-        /// Completed without an acknowledgement, so by other software, which follows it up itself.
+        /// Entered in error, or completed by other software: only a critical result still counts.
         let isClosedElsewhere: Bool
     }
 
@@ -105,7 +105,7 @@ final class ResultTracker: Sendable {
     private func candidates(beside known: [PendingResult]) throws -> [FoundRecord] {
         let now = access.clock()
         let recent = DateMatch.within(days: ResultTracker.recentDays, of: now)
-        let closed = IndexClause.status(["completed", "revoked"])
+        let closed = IndexClause.status(["completed", "revoked", "entered-in-error"])
         let revised = IndexClause.status(ResultPart.revisedStatuses + ResultPart.withdrawnStatuses)
         let kinds: [[IndexClause]] = [
             [.status(Order.openStatuses), .hasResult(.isReported)],
@@ -204,8 +204,9 @@ final class ResultTracker: Sendable {
         } else if let order = try? Order(await records.open(found.row, isDecided: true)) {
             next.orders[key] = try? OrderFacts(
                 requester: await records.requester(of: order), acknowledged: order.acknowledged,
-                isTest: !order.departments.isEmpty && order.status != "entered-in-error",
-                isClosedElsewhere: order.status == "completed" && order.acknowledgements.isEmpty)
+                isTest: !order.departments.isEmpty,
+                isClosedElsewhere: order.status == "entered-in-error"
+                    || order.status == "completed" && order.acknowledgements.isEmpty)
         }
         return next.orders[key]
     }

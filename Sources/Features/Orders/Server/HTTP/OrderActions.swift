@@ -75,7 +75,8 @@ extension OrderContext {
                 ]
             let added = JSONObject(["url": Order.acknowledgementURL, "extension": parts])
             let isDone = order.isOpen && result.isFinal && result.missingValues == 0
-            return [order.update(status: isDone ? "completed" : order.status, "extension", added)]
+            let status = isDone ? "completed" : result.hasLostResult ? "active" : order.status
+            return [order.update(status: status, "extension", added)]
         }
         return .saved(next: order.path)
     }

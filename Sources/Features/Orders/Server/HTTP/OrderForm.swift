@@ -17,6 +17,12 @@ extension OrderContext {
     func orderForm(_ call: Call) async throws -> Response {
         try handlers.requireNoQuery(call)
         let patient = try await reader.read(type: "Patient", id: call.argument(0))
+        // A copy is destroyed when its share ends, and the order would then name nobody.
+        guard patient.sidecar.origin == nil else {
+            throw NodeError(
+                .conflict, "another member registered this patient",
+                hint: "register them here first")
+        }
         let label = OrderContext.label(try JSONDocument(parsing: try patient.served()).root)
         let page = "/patients/\(patient.row.fhirID)"
         let gaps = try await gaps(about: patient.row.record)
@@ -36,12 +42,6 @@ extension OrderContext {
         return try await handlers.answer(call, form: form) { values in
             let choice = try Choice(values)
             let performer = members.first { "\($0.id)" == values["performer"] } ?? members[0]
-            guard patient.sidecar.origin == nil || performer.id == reader.access.member else {
-                throw FormError(
-                    "performer",
-                    "Another member registered this patient. Register them here before you "
-                        + "send an order elsewhere.")
-            }
             let repeats = try await RepeatCheck(choice.test, patient: patient.row.fhirID, reader)
             let problem = OrderContext.problem(withReason: values["reason"])
             if !repeats.isEmpty, let problem {

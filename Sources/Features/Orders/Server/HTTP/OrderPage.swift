@@ -155,7 +155,12 @@ extension HTML {
 
 extension OrderResult {
     /// Whether a result may still be entered or updated.
-    var takesEntry: Bool { order.status == "active" && !isFinal }
+    var takesEntry: Bool { order.status == "active" && !isFinal || hasLostResult }
+    /// Whether the result that completed the order was withdrawn, or moved to another patient.
+    var hasLostResult: Bool {
+        order.status == "completed" && !order.acknowledgements.isEmpty
+            && parts.allSatisfy(\.isWithdrawn)
+    }
     var isCancellable: Bool {
         order.custodian == nil && order.isOpen && parts.allSatisfy(\.isWithdrawn)
     }

@@ -29,7 +29,8 @@ extension OrdersFeature: PageContributor {
         let isTreating = caller.roles.contains(where: Permissions.treating.contains)
         switch slot {
         case .home: return try await OrderContext(handlers, call).home()
-        case .patientActions(let patient) where caller.holds(.practitioner):
+        case .patientActions(let patient)
+        where caller.holds(.practitioner) && patient.sidecar.origin == nil:
             return { $0.linkButton("Order a test", "/new-order/\(patient.row.fhirID)") }
         case .patient(let patient) where isTreating:
             let items = try await OrderContext(handlers, call)

@@ -70,10 +70,18 @@ extension OrderContext {
     ) async throws -> [WorkItem] {
         var items = [WorkItem]()
         for one in found where items.count < limit {
-            guard let stored = try await reader.opened(all: [one]).first,
-                let item = try await line(try Order(stored))
-            else { continue }
-            items.append(item)
+            do {
+                guard let stored = try await reader.opened(all: [one]).first,
+                    let item = try await line(try Order(stored))
+                else { continue }
+                items.append(item)
+            } catch let error as NodeError {
+                // One damaged record must not hide the others.
+                items.append(
+                    WorkItem(
+                        "An order cannot be read", path: "/orders/\(one.row.fhirID)",
+                        detail: ConsolePage.sentence(error.message)))
+            }
         }
         return items
     }
