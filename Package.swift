@@ -143,6 +143,7 @@ let features = [
     Feature("Notifications", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
     Feature("MemberCalls"),
     Feature("PatientIdentity", uses: ["Consent", "MemberCalls"], [.assets, .tests]),
+    Feature("Orders", uses: ["Directory", "Notifications"], [.assets, .tests]),
     Feature("Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature(
         "Portal", uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications"],

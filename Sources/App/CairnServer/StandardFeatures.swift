@@ -17,6 +17,7 @@ package import NodeSupport
 import Notifications
 import PatientIdentity
 import Portal
+import Orders
 import Reindexing
 import Releases
 import Replicas
@@ -41,6 +42,7 @@ package enum StandardFeatures {
         KeyEscrowFeature.self,
         ReleasesFeature.self,
         NotificationsFeature.self,
+        OrdersFeature.self,
         AuditReportsFeature.self,
         FHIROperationsFeature.self,
         PortalFeature.self,

@@ -103,6 +103,9 @@ struct Family {
         {"resourceType":"Task","id":"parent-task","status":"requested","intent":"order",
         "for":{"reference":"Patient/parent"}}
 
+        {"resourceType":"ServiceRequest","id":"parent-order","status":"draft","intent":"order",
+        "subject":{"reference":"Patient/parent"}}
+
         {"resourceType":"List","id":"parent-list","status":"current","mode":"working",
         "subject":{"reference":"Patient/parent"},"entry":[{"item":{"reference":"Patient/child"}}]}
 

@@ -40,6 +40,7 @@ struct Question: Sendable {
     /// asked: what would destroy something if it were not hidden comes last.
     static let all: [Question] = reads + operations + identity + wideSearches + silent + writes
     static let all: [Question] = reads + careForms + operations + wideSearches + silent + writes
+    static let all: [Question] = reads + orders + operations + wideSearches + silent + writes
 
     /// A record of somebody of whom the nurse may know nothing.
     private static let sugar = "Observation/parent-sugar"
@@ -54,6 +55,18 @@ struct Question: Sendable {
             // The page has a form for emergencies.
             Question("GET", "/patients/parent", [("accept", "text/html")]),
         ]
+
+    private static var orders: [Question] {
+        var repeats = Question(
+            "POST", "/cds-services/repeat-orders",
+            body: #"{"hook":"order-sign","hookInstance":"1","context":{"userId":"Practitioner/1","#
+                + #""patientId":"parent","draftOrders":{"resourceType":"Bundle"}}}"#)
+        repeats.type = "application/json"
+        return [
+            Question("GET", "/orders/parent-order"),
+            Question("POST", "/orders/parent-order/acknowledge"), repeats,
+        ]
+    }
 
     private static let operations: [Question] = [
         "Patient/parent/$everything", "Patient/child/$everything",
@@ -266,6 +279,9 @@ struct Question: Sendable {
         "accessReport", "labels", "relabel", "duties", "prepareDuty", "breakGlass",
         "leaveToConfirm",
         "openRelease",
+        // Refused to a nurse; escalations reach superiors on purpose, without the patient.
+        "orderTest", "orderTestSubmit", "orders", "worklist", "enterResult", "enterResultSubmit",
+        "cancelOrder", "cancelOrderSubmit", "escalations", "cdsServices",
         // Terminology, and what the caller sent: about no patient.
         "validate", "expand", "expandByPost", "expandInstance", "expandInstanceByPost",
         "validateValueSetCode", "validateValueSetCodeByPost", "validateValueSetCodeInstance",
