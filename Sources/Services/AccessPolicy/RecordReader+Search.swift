@@ -46,6 +46,18 @@ extension RecordReader {
         }
         let (versions, unread) = try await open(
             (shown + included.filter(doing(.reading).noteShown)).map(\.row))
+        // Other members may hold what has no link here. Asking them takes a round trip, so it is
+        // done only where an empty list would be read as "no allergies" or "no medication".
+        let essential = [
+            "AllergyIntolerance", "Condition", "MedicationRequest", "MedicationStatement",
+        ]
+        if shown.isEmpty, plan.people.isEmpty, isWhole, essential.contains(query.type) {
+            for case .reference(let parameter, let targets) in plans[0].clauses
+            where targets.count == 1 && Self.personParameters.contains(parameter) {
+                let patient = try records.index.current(type: "Patient", fhirID: targets[0].id)
+                plan.people = try patient.map { [try combined($0.record)] } ?? []
+            }
+        }
         let withheld = try await withheld(from: plan)
         let matches = Set(shown.map(\.row.record))
         var result = SearchPage(

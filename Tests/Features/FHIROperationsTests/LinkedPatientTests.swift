@@ -160,6 +160,28 @@ struct LinkedPatientTests {
         try await nodes.stop()
     }
 
+    @Test func anEmptyListNamesAMemberThatCouldNotBeAsked() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, _) = try await nodes.parties()
+        nodes.link.isUp = false
+        try await hospital.register("m")
+        let people = [
+            try await Speaking(.practitioner, at: hospital),
+            try await Speaking(.registrationClerk, at: hospital),
+        ]
+        try await hospital.serving { port in
+            let (doctor, clerk) = (
+                try Visitor(people[0], port: port), try Visitor(people[1], port: port)
+            )
+            let warnings = try await doctor.warnings("AllergyIntolerance?patient=m")
+            #expect(warnings.map { $0.hasPrefix("Clinic cannot be reached") } == [true])
+            #expect(try await doctor.warnings("Observation?patient=m").isEmpty)
+            #expect(try await doctor.warnings("AllergyIntolerance?patient=nobody").isEmpty)
+            #expect(try await clerk.warnings("AllergyIntolerance?patient=m").isEmpty)
+        }
+        try await nodes.stop()
+    }
+
     @Test func aPatientSeesCopiesThatStaffCannotKnowOf() async throws {
         let nodes = try await TwoNodes()
         let (holder, home) = try await nodes.parties()
