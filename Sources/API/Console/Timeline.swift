@@ -10,8 +10,9 @@ import RecordStore
 /// A patient's records as points in time: compact, for a script that draws them.
 ///
 /// One array for each record: series, type, id, version, start, end, value, second value, text,
-/// flag, source. Series say what several records measure; times are milliseconds since 1970. The
-/// text of a value is what stands before it: "<" where less was there than can be measured.
+/// flag and, for a copy, its place in `sources`. Series say what several records measure; times are
+/// milliseconds since 1970. The text of a value is what stands before it: "<" where less was there
+/// than can be measured.
 struct Timeline {
     /// Lanes from top to bottom; types of one lane are drawn together.
     static let lanes: [(name: String, types: [String])] = [
@@ -74,14 +75,14 @@ struct Timeline {
         fileprivate let values: [String?]
         fileprivate let text: String
         fileprivate let flag: Int
-        /// The member that keeps the record.
+        /// The member that keeps the record, if it is a copy.
         fileprivate let custodian: Identifier?
 
         /// Of a text that is drawn; the record has all of it.
         private static let textBytesMax = 256
 
         /// One without a time stands where it was stored.
-        init(_ row: VersionRow, _ resource: JSONView, custodian: Identifier) {
+        init(_ row: VersionRow, _ resource: JSONView, custodian: Identifier?) {
             self.custodian = custodian
             let reading = Reading(resource: resource)
             let (start, end) = reading.time
@@ -109,7 +110,7 @@ struct Timeline {
         }
 
         /// One that cannot be read at the moment: it stands where it was stored.
-        init(unread row: VersionRow) {
+        init(unread row: VersionRow, custodian: Identifier?) {
             self.row = row
             let lane = Timeline.lanes.firstIndex { $0.types.contains(row.type) }
             series = Series(
@@ -121,7 +122,7 @@ struct Timeline {
             values = [nil, nil]
             text = "cannot be read at the moment"
             flag = 0
-            custodian = nil
+            self.custodian = custodian
         }
 
         private static func digits(_ quantity: JSONView?) -> String? {
@@ -141,19 +142,14 @@ struct Timeline {
     private var typeOrder: [String] = []
     private var items = JSONWriter(capacityBytes: 1 << 20)
     private(set) var count = 0
-    private var hasCopies = false
 
-    /// The members' names; an item's source is a place in these, or null.
-    private let sources: [String]
-    private let sourcePlaces: [Identifier: Int]
-    /// The place of this member among them.
-    private let own: Int?
+    private let members: MemberNames
+    /// The members that keep the records, this one first.
+    private var sources: [Identifier]
 
     init(_ members: MemberNames) {
-        let all = members.names.sorted { $0.key < $1.key }
-        sources = all.map(\.value)
-        sourcePlaces = Dictionary(uniqueKeysWithValues: zip(all.map(\.key), 0...))
-        own = sourcePlaces[members.own]
+        self.members = members
+        sources = [members.own]
         items.beginArray()
     }
 
@@ -176,9 +172,10 @@ struct Timeline {
         for value in point.values { items.raw((value ?? "null").utf8) }
         items.string(point.text)
         items.integer(point.flag)
-        let source = point.custodian.flatMap { sourcePlaces[$0] }
-        if let source { items.integer(source) } else { items.raw("null".utf8) }
-        hasCopies = hasCopies || source != nil && source != own
+        if let custodian = point.custodian {
+            if !sources.contains(custodian) { sources.append(custodian) }
+            if let place = sources.firstIndex(of: custodian) { items.integer(place) }
+        }
         items.endArray()
         count += 1
     }
@@ -205,7 +202,7 @@ struct Timeline {
         writer.key("sources")
         writer.beginArray()
         // Where all records are this member's, that goes without saying.
-        for name in sources where hasCopies { writer.string(name) }
+        for member in sources where sources.count > 1 { writer.string(members.list([member])) }
         writer.endArray()
         writer.key("series")
         writer.beginArray()
@@ -328,10 +325,12 @@ extension Handlers {
                             let stored = try await reader.opened(row)
                             let resource = try JSONDocument(parsing: stored.served()).root
                             if Timeline.isPaperwork(row, resource) { continue }
-                            let custodian = stored.sidecar.origin?.custodian ?? reader.access.member
+                            let custodian = stored.sidecar.origin?.custodian
                             part.append(Timeline.Point(row, resource, custodian: custodian))
                         } catch let error as NodeError where error.isOfOne(since: start) {
-                            part.append(Timeline.Point(unread: row))
+                            let found = try reader.records.index.found(record: row.record)
+                            let custodian = found.flatMap(reader.custodian)
+                            part.append(Timeline.Point(unread: row, custodian: custodian))
                         }
                     }
                     return (first, part)

@@ -107,10 +107,11 @@ struct LinkedPatientTests {
         ] { #expect(page.contains(words), "\(words)") }
         #expect(!page.contains("No current medication") && !page.contains("Missing records"))
         let timeline = try await doctor.json("/patients/m/timeline")
-        let sources = timeline.items("sources").compactMap(\.string)
-        let places = timeline.items("items").compactMap { Array($0.elements).last?.numberText }
-        let counts = names.map { name in places.count { Int($0).map { sources[$0] } == name } }
-        #expect(counts == [6, 3])
+        #expect(timeline.items("sources").compactMap(\.string) == names.reversed())
+        let places = timeline.items("items").map {
+            Array($0.elements).dropFirst(10).first?.numberText
+        }
+        #expect(places.count == 9 && places.compactMap(\.self) == Array(repeating: "1", count: 6))
         let panel = try await doctor.json("/patients/m/records/MedicationRequest/\(metformin)")
         #expect(panel["source"]?.string == names[0])
         #expect(

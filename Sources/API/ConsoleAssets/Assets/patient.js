@@ -25,7 +25,7 @@ const title = (item) => {
   const { label } = data.series[item[0]];
   return label.charAt(0).toUpperCase() + label.slice(1);
 };
-const source = (item) => data.sources[item[10]] ?? "";
+const source = (item) => data.sources[item[10] ?? 0] ?? "";
 const reference = (item) => `${data.types[item[1]]}/${item[2]}`;
 
 /** What was found, and what its laboratory calls it: a colour says that to some alone. */
