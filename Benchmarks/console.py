@@ -6,13 +6,20 @@ browser in, and opens the page again and again with an empty cache. Prints milli
 navigation began: first contentful paint; interactive, when the timeline is drawn and takes keys;
 and beside them the same browser's first contentful paint of the log-in page, which needs no data.
 
-usage: Benchmarks/console.py CAIRN [RECORDS [RUNS]]        (needs chromium and chromium-driver)
+With --combined, a clinic holds the records and shares them with a hospital that has the same patient,
+and the page is the hospital's: its own records and the copies together.
+
+usage: Benchmarks/console.py [--combined] CAIRN [RECORDS [RUNS]]   (needs chromium and chromium-driver)
 """
+import contextlib
+import json
 import os
+import socket
 import statistics
 import subprocess
 import sys
 import tempfile
+import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "Scripts"))
 from browser import Browser, driver  # noqa: E402
@@ -21,16 +28,64 @@ PAINT = "performance.getEntriesByName('first-contentful-paint')[0]?.startTime"
 INTERACTIVE = "performance.getEntriesByName('interactive')[0]?.startTime"
 SCRIPTS = """performance.getEntriesByType('resource').filter(r => r.name.endsWith('.js'))
              .reduce((sum, r) => sum + r.decodedBodySize, 0)"""
+SHARING_SECONDS_MAX = 600
 
 
-def start(cairn, folder):
-    node = subprocess.Popen(
-        [cairn, "serve", "--sample", "--data", f"{folder}/data", "--listen", "localhost:0"],
-        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
-    for line in node.stdout:
-        if line.startswith("ready "):
-            return node, line.split()[1]
-    sys.exit("the node did not start")
+class Node:
+    """A running node, and commands by its administrator."""
+
+    def __init__(self, stack: contextlib.ExitStack, cairn: str, folder: str, *options: str) -> None:
+        self.cairn = cairn
+        self.wallet = f"{folder}/wallets/administrator.wallet"
+        self.process = stack.enter_context(subprocess.Popen(
+            [cairn, "serve", "--data", folder, "--listen", "localhost:0", *options],
+            stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True))
+        stack.callback(self.process.terminate)
+        ready = next((line for line in self.process.stdout if line.startswith("ready ")), None)
+        self.server = ready.split()[1] if ready else sys.exit("the node did not start")
+
+    def command(self, *arguments: str) -> list[str]:
+        return [self.cairn, *arguments, "--server", self.server, "--wallet", self.wallet]
+
+    def run(self, *arguments: str) -> str:
+        return subprocess.run(
+            self.command(*arguments), check=True, capture_output=True, text=True).stdout.strip()
+
+    def count(self, search: str) -> int:
+        return json.loads(self.run("search", "--json", f"{search}&_summary=count"))["total"]
+
+
+def single(stack: contextlib.ExitStack, cairn: str, folder: str) -> Node:
+    node = Node(stack, cairn, f"{folder}/clinic", "--sample")
+    node.run("load", f"{folder}/sample/clinic")
+    return node
+
+
+def combined(stack: contextlib.ExitStack, cairn: str, folder: str) -> Node:
+    """The hospital's node, once it has all the clinic's copies."""
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        peers = f"127.0.0.1:{free.getsockname()[1]}"
+    hospital = Node(
+        stack, cairn, f"{folder}/hospital", "--sample", "--member", "Hospital", "--peer-listen", peers)
+    invitation = stack.enter_context(subprocess.Popen(
+        hospital.command("network", "invite", "--wait", "--yes"), text=True,
+        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL))
+    stack.callback(invitation.terminate)
+    link = next(line for line in invitation.stdout if line.startswith("https://")).strip()
+    clinic = Node(stack, cairn, f"{folder}/clinic", "--member", "Clinic", "--join", link)
+    hospital.run("load", f"{folder}/sample/hospital")
+    clinic.run("load", f"{folder}/sample/clinic")
+    with open(f"{folder}/sample/sample.json") as file:
+        ids = {one["member"]: one["id"] for one in json.load(file)["persons"][0]["patients"]}
+    here, there = (f"Observation?patient={ids[member]}" for member in ("hospital", "clinic"))
+    expected = hospital.count(here) + clinic.count(there)
+    clinic.run("share", ids["clinic"], "--with", "Hospital")
+    end = time.monotonic() + SHARING_SECONDS_MAX
+    while hospital.count(here) < expected:
+        if time.monotonic() > end:
+            sys.exit("the clinic's records did not arrive")
+        time.sleep(1)
+    return hospital
 
 
 def told(name, values):
@@ -39,24 +94,25 @@ def told(name, values):
 
 
 def main():
-    cairn = os.path.realpath(sys.argv[1])
-    records = int(sys.argv[2]) if len(sys.argv) > 2 else 5000
-    runs = int(sys.argv[3]) if len(sys.argv) > 3 else 15
+    arguments = [argument for argument in sys.argv[1:] if argument != "--combined"]
+    prepare = combined if "--combined" in sys.argv else single
+    cairn = os.path.realpath(arguments[0])
+    records = int(arguments[1]) if len(arguments) > 1 else 5000
+    runs = int(arguments[2]) if len(arguments) > 2 else 15
     print(f"load of the machine: {os.getloadavg()[0]:.1f}")
-    with tempfile.TemporaryDirectory() as folder:
-        node, server = start(cairn, folder)
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        subprocess.run(
+            [cairn, "sample", "--patients", "1", "--timeline", str(records), "--out",
+             f"{folder}/sample"], check=True, capture_output=True)
+        node = prepare(stack, cairn, folder)
+        server = node.server
         program, port = driver()
-
-        def run(*arguments):
-            return subprocess.run(
-                [cairn, *arguments], check=True, capture_output=True, text=True, cwd=folder,
-                env=dict(os.environ, CAIRN_SERVER=server)).stdout.strip()
         try:
-            run("sample", "--patients", "1", "--timeline", str(records), "--out", "sample")
-            run("load", "sample/clinic")
             browser = Browser(port)
             browser.devtools("Network.enable", {})
-            browser.open(run("link"))
+            browser.open(node.run("link"))
+            browser.wait("document.querySelector('.find')")
+            browser.open(f"{server}/patients")
             browser.wait("document.querySelector('#results a')")
             page = browser.run("return document.querySelector('#results a').href")
             paints, interactives, frames = [], [], []
@@ -79,8 +135,6 @@ def main():
             browser.quit()
         finally:
             program.terminate()
-            node.terminate()
-            node.wait()
     print(f"shown: {shown.split('.')[0]}; scripts: {scripts} bytes")
     told("first contentful paint", paints)
     told("interactive", interactives)
@@ -90,4 +144,5 @@ def main():
           f"interactive {bound / statistics.median(interactives):.2f}")
 
 
-main()
+if __name__ == "__main__":
+    main()
