@@ -1,4 +1,5 @@
 import AccessAudit
+import Contracts
 package import LedgerCore
 import NodeSupport
 package import RecordStore
@@ -20,6 +21,24 @@ extension RecordReader {
             type: type, clauses: [.subject(anyOf: person.subjects)], limit: limit + 1)
         // An index that an earlier program made does not know them.
         if onlyActive, try records.index.hasAllMarks { query.clauses.append(EssentialMark.present) }
+        // Copies are decided one by one, and a page has thousands: once must do for each.
+        let all = try records.index.rows(query, in: .whole)
+        if all.count <= limit {
+            var notes: [Identifier: AccessNote] = [:]
+            for found in all {
+                let (decision, subject) = try judge(found, .read)
+                guard decision.isPermitted else { continue }
+                var note = AccessNote(.opening, of: subject, decision)
+                note.custodian = custodian(of: found)
+                notes[found.row.record] = note
+            }
+            let shown = try withoutDuplicates(
+                all.filter { notes[$0.row.record] != nil }, of: person)
+            for found in shown {
+                if let note = notes[found.row.record] { trail.add(note, record: found.row.record) }
+            }
+            return shown.map(\.row)
+        }
         let found = try records.index.rows(query, in: scope)
         guard found.count > limit else { return try noted(withoutDuplicates(found, of: person)) }
         return try newest(ofPatient: patient, type: type, atMost: limit).reversed()
