@@ -27,6 +27,11 @@ private struct IdentifiedRecord {
                 codes.insert(entry.value)
             } else if IdentifiedRecord.statementParameters.contains(entry.parameter) {
                 statement.insert(entry)
+            } else if found.row.type.hasPrefix("Medication"),
+                ["_content", "medication"].contains(entry.parameter)
+            {
+                // No search parameter has the dosage, so all their words must agree.
+                statement.insert(entry)
             }
         }
     }

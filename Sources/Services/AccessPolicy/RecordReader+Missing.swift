@@ -7,6 +7,7 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SearchIndex
+import SearchIndex
 import Vault
 
 /// A service that knows which members' nodes have gone silent.
@@ -110,8 +111,15 @@ extension RecordReader {
         let sources = access.services.all((any MemberLivenessSource).self)
         let isSilent = try sources.contains { try $0.isSilent(member: member) }
         if isSilent || withheldCopies != nil { return (.unreachable, patients.first?.row.record) }
-        return try patients.first { try !readsWholeRecord(of: $0) }
-            .map { (.partlyShared, $0.row.record) }
+        return try patients.first { patient in
+            // Records stay with a duplicate that the member merged, which needs its own share.
+            for entry in try records.index.ask({ try $0.entries(patient.row.record) }) {
+                guard entry.parameter == "link", case .reference("Patient"?, let id) = entry.value
+                else { continue }
+                if try referenced(type: "Patient", id: id) == nil { return true }
+            }
+            return try !readsWholeRecord(of: patient)
+        }.map { (.partlyShared, $0.row.record) }
     }
 
     /// Whether the caller could read a new, ordinary record of a Patient that is a copy. The answer

@@ -161,6 +161,34 @@ struct LinkedPatientTests {
         try await nodes.stop()
     }
 
+    @Test func neitherAnotherDoseNorAMergedDuplicateGoesUnnoticed() async throws {
+        let nodes = try await TwoNodes()
+        let (holder, home) = try await nodes.parties()
+        func dose(_ number: Int, _ text: String) -> String {
+            #","identifier":[{"system":"urn:rx","value":"\#(number)"}],"#
+                + #""dosageInstruction":[{"text":"\#(text)"}]"#
+        }
+        try await home.register("m")
+        try await home.prescribe("aspirin", "m", dose(1, "100 mg"))
+        try await home.prescribe("metformin", "m", dose(2, "500 mg"))
+        try await holder.register("duplicate")
+        let copy = try await holder.register(
+            "far", "Maren",
+            #","link":[{"type":"replaces","other":{"reference":"Patient/duplicate"}}]"#)
+        let copies = [
+            try await holder.prescribe("aspirin", "far", dose(1, "100 mg")),
+            try await holder.prescribe("metformin", "far", dose(2, "1000 mg")),
+        ]
+        try await holder.send("far", to: home, awaiting: copies + ["\(copy)"])
+        let person = try await Speaking(.practitioner, at: home)
+        try await home.serving { port in
+            let (doctor, search) = (try Visitor(person, port: port), "MedicationRequest?patient=m")
+            #expect(try await doctor.ids(search) == (copies + ["metformin"]).sorted())
+            #expect(try await doctor.warnings(search).map { $0.contains("only part") } == [true])
+        }
+        try await nodes.stop()
+    }
+
     @Test func anEmptyListNamesAMemberThatCouldNotBeAsked() async throws {
         let nodes = try await TwoNodes()
         let (hospital, _) = try await nodes.parties()

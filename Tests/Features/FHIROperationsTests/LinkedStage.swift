@@ -130,11 +130,11 @@ extension SharingParty {
 
     /// Records a prescription; gives the id of its copies.
     @discardableResult
-    func prescribe(_ id: String, _ patient: String) async throws -> String {
+    func prescribe(_ id: String, _ patient: String, _ more: String = "") async throws -> String {
         let record = try await put(
             "MedicationRequest", id,
             #","status":"active","intent":"order","medicationCodeableConcept":{"text":"\#(id)"},"#
-                + #""subject":{"reference":"Patient/\#(patient)"}"#)
+                + #""subject":{"reference":"Patient/\#(patient)"}\#(more)"#)
         return "\(record)"
     }
 
