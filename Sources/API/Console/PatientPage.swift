@@ -61,13 +61,14 @@ extension Handlers {
                         }
                         if let note { html.element("p", PatientPage.words(note)) }
                     }
+                    view.writeConflicts(to: &html)
+                    PatientPage.missing(
+                        &html, missing, patient: (own ?? main.row).fhirID, isOwn: own != nil)
                     if !actions.isEmpty {
-                        html.element("div", [("class", "buttons")]) { html in
+                        html.element("div", [("class", "buttons actions")]) { html in
                             for action in actions { action(&html) }
                         }
                     }
-                    PatientPage.missing(
-                        &html, missing, patient: (own ?? main.row).fhirID, isOwn: own != nil)
                     view.write(to: &html)
                     for section in sections { section(&html) }
                     PatientPage.timeline(&html)
@@ -139,9 +140,9 @@ enum PatientPage {
     /// What patients have on their own page besides, and who acts for them.
     static func ownLinks(_ html: inout HTML, _ patient: String) {
         html.element("p") { html in
-            html.element("a", [("href", "/patients/\(patient)/access")], "Access log")
+            html.element("a", [("href", "/patients/\(patient)/access-log")], "Access log")
             html.text(" · ")
-            html.element("a", [("href", "/patients/\(patient)/consents")], "Consent")
+            html.element("a", [("href", "/patients/\(patient)/sharing")], "Sharing")
             html.text(" · ")
             html.element("a", [("href", "/releases")], "Release requests")
             html.text(" · ")

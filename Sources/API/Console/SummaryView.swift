@@ -37,7 +37,7 @@ struct SummaryView {
         showsSources = !missing.isEmpty || !summary.sources.isSubset(of: [members.own])
     }
 
-    func write(to html: inout HTML) {
+    func writeConflicts(to html: inout HTML) {
         for conflict in summary.conflicts {
             html.element("section", [("class", "conflict")]) { html in
                 html.element("h2", "These allergy statements disagree")
@@ -46,6 +46,9 @@ struct SummaryView {
                 }
             }
         }
+    }
+
+    func write(to html: inout HTML) {
         html.element("section", [("class", "summary"), ("aria-label", "Summary")]) { html in
             // A disputed allergy is still where a reader looks for allergies.
             let disputed = summary.conflicts.compactMap { conflict -> Summary.Line? in
