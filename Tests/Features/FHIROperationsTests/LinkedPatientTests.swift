@@ -107,10 +107,11 @@ struct LinkedPatientTests {
         ] { #expect(page.contains(words), "\(words)") }
         #expect(!page.contains("No current medication") && !page.contains("Missing records"))
         let timeline = try await doctor.json("/patients/m/timeline")
-        let sources = timeline.items("sources").compactMap(\.string)
-        let places = timeline.items("items").compactMap { Array($0.elements).last?.numberText }
-        let counts = names.map { name in places.count { Int($0).map { sources[$0] } == name } }
-        #expect(counts == [6, 3])
+        #expect(timeline.items("sources").compactMap(\.string) == names.reversed())
+        let places = timeline.items("items").map {
+            Array($0.elements).dropFirst(10).first?.numberText
+        }
+        #expect(places.count == 9 && places.compactMap(\.self) == Array(repeating: "1", count: 6))
         let panel = try await doctor.json("/patients/m/records/MedicationRequest/\(metformin)")
         #expect(panel["source"]?.string == names[0])
         #expect(
@@ -156,6 +157,56 @@ struct LinkedPatientTests {
             try await check(
                 "\(name) cannot be reached. Its records may be missing or out of date.",
                 offersRequest: false)
+        }
+        try await nodes.stop()
+    }
+
+    @Test func neitherAnotherDoseNorAMergedDuplicateGoesUnnoticed() async throws {
+        let nodes = try await TwoNodes()
+        let (holder, home) = try await nodes.parties()
+        func dose(_ number: Int, _ text: String) -> String {
+            #","identifier":[{"system":"urn:rx","value":"\#(number)"}],"#
+                + #""dosageInstruction":[{"text":"\#(text)"}]"#
+        }
+        try await home.register("m")
+        try await home.prescribe("aspirin", "m", dose(1, "100 mg"))
+        try await home.prescribe("metformin", "m", dose(2, "500 mg"))
+        try await holder.register("duplicate")
+        let copy = try await holder.register(
+            "far", "Maren",
+            #","link":[{"type":"replaces","other":{"reference":"Patient/duplicate"}}]"#)
+        let copies = [
+            try await holder.prescribe("aspirin", "far", dose(1, "100 mg")),
+            try await holder.prescribe("metformin", "far", dose(2, "1000 mg")),
+        ]
+        try await holder.send("far", to: home, awaiting: copies + ["\(copy)"])
+        let person = try await Speaking(.practitioner, at: home)
+        try await home.serving { port in
+            let (doctor, search) = (try Visitor(person, port: port), "MedicationRequest?patient=m")
+            #expect(try await doctor.ids(search) == (copies + ["metformin"]).sorted())
+            #expect(try await doctor.warnings(search).map { $0.contains("only part") } == [true])
+        }
+        try await nodes.stop()
+    }
+
+    @Test func anEmptyListNamesAMemberThatCouldNotBeAsked() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, _) = try await nodes.parties()
+        nodes.link.isUp = false
+        try await hospital.register("m")
+        let people = [
+            try await Speaking(.practitioner, at: hospital),
+            try await Speaking(.registrationClerk, at: hospital),
+        ]
+        try await hospital.serving { port in
+            let (doctor, clerk) = (
+                try Visitor(people[0], port: port), try Visitor(people[1], port: port)
+            )
+            let warnings = try await doctor.warnings("AllergyIntolerance?patient=m")
+            #expect(warnings.map { $0.hasPrefix("Clinic cannot be reached") } == [true])
+            #expect(try await doctor.warnings("Observation?patient=m").isEmpty)
+            #expect(try await doctor.warnings("AllergyIntolerance?patient=nobody").isEmpty)
+            #expect(try await clerk.warnings("AllergyIntolerance?patient=m").isEmpty)
         }
         try await nodes.stop()
     }
