@@ -131,6 +131,7 @@ let features = [
     Feature("Erasure", [.tests]),
     Feature("FHIROperations", uses: ["FHIRPath"]),
     Feature("MemberCalls"),
+    Feature("FHIROperations", uses: ["FHIRPath"], [.tests]),
     Feature("NetworkStatus", [.tests]),
     Feature("Governance", [.assets]),
     Feature("Reindexing"),
