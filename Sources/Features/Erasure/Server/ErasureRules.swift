@@ -148,16 +148,21 @@ extension Records {
                 try mayDecide(intent.author)
             else { return }
             let rows = try rows(erasure.records)
-            try await requireAsAsked(rows, id)
-            try await requireFiles(of: rows)
-            try await requireErasable(rows, ground: erasure.ground)
+            try await requireApprovable(rows, id, ground: erasure.ground)
             try await reader?.noteErasure(of: rows)
         default: return
         }
     }
 
-    /// Refuses to let records go and leave their files: patients ask for a record by its id alone,
-    /// and afterwards nobody could tell whose these were.
+    /// Refuses to approve a request that something stands in the way of.
+    func requireApprovable(_ rows: [VersionRow], _ id: Digest, ground: String) async throws {
+        try await requireAsAsked(rows, id)
+        try await requireFiles(of: rows)
+        try await requireErasable(rows, ground: ground)
+    }
+
+    /// Refuses to let records go and leave their files: a request may name a record by its id
+    /// alone, and afterwards nobody could tell whose these were.
     private func requireFiles(of rows: [VersionRow]) async throws {
         let going = Set(rows.map(\.record))
         let left = try await files(of: rows).filter {
@@ -179,27 +184,32 @@ extension Records {
     }
 
     /// What is not here is the contract's matter.
-    private func rows(_ records: [some Sequence<UInt8>]) throws -> [VersionRow] {
+    func rows(_ records: [some Sequence<UInt8>]) throws -> [VersionRow] {
         try records.compactMap { Identifier($0) }.compactMap { try index.current(record: $0) }
     }
 
     /// A patient asks for what is said about themselves, a guardian for that about which they
-    /// decide, and nothing else.
+    /// decide, and nothing else but the files that only these records name.
     private func requireOwn(_ rows: [VersionRow], _ author: Identifier) async throws {
         let own = [Role.patient, .guardian].map(\.rawValue)
         guard try (state.person(author)?.roles ?? []).allSatisfy(own.contains) else { return }
-        for row in rows {
+        for row in rows where row.type != "Binary" {
             if let subject = try index.subject(of: row.record),
                 let speaker = try await speaker(author, for: subject),
                 try !mayHave(speaker.except, row.record)
             {
                 continue
             }
-            throw NodeError(
-                .forbidden, "patients and guardians can request erasure only of their own records",
-                hint: "ask the member's privacy officer")
+            throw Records.notOwn
         }
+        let named = rows.filter { $0.type == "Binary" }
+        guard !named.isEmpty else { return }
+        guard Set(named).isSubset(of: try await files(of: rows)) else { throw Records.notOwn }
     }
+
+    static let notOwn = NodeError(
+        .forbidden, "patients and guardians can request erasure only of their own records",
+        hint: "ask the member's privacy officer")
 }
 
 /// Whole years after a day.

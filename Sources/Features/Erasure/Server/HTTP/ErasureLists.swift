@@ -1,0 +1,102 @@
+import AccessAudit
+import AccessPolicy
+package import ConsoleKit
+import Contracts
+import FeatureKit
+package import HTTPKit
+import Hummingbird
+package import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+extension ErasureFeature: PageContributor {
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        caller.holds(.privacyOfficer) ? [PageLink("Erasure requests", "/erasures")] : []
+    }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        guard let caller = call.caller, caller.member == handlers.node.identity.member else {
+            return nil
+        }
+        switch slot {
+        case .home: return try handlers.erasuresAtHome(call, caller)
+        case .record(let stored, _):
+            guard try await handlers.mayRequestErasure(of: stored, caller),
+                let patient = try handlers.node.patient(ofRecord: stored.row.reference)
+            else { return nil }
+            let id = patient.dropFirst("Patient/".count)
+            let path = "/patients/\(id)/erasure?record=\(stored.row.reference)"
+            return {
+                $0.element("p", [("class", "buttons")]) { $0.linkButton("Request erasure", path) }
+            }
+        case .patient, .patientActions: return nil
+        }
+    }
+}
+
+/// Lists of erasure requests. They come from the ledger alone, and name no patient.
+extension Handlers {
+    /// Lines of one list.
+    private static let erasuresShown = 100
+    private static let noneWaiting = "No erasure request is waiting for your decision."
+
+    /// GET /erasures
+    func erasuresPage(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let caller = try call.requireCaller()
+        let waiting = try waitingItems(caller)
+        let others = try erasureItems {
+            !Handlers.decides(caller, $0)
+                && (caller.reviewsEmergencies || Identifier($0.asker) == caller.person)
+        }
+        return await page(call, title: "Erasure requests") { html in
+            if caller.reviewsEmergencies {
+                html.section("Waiting for you", id: "waiting") {
+                    $0.worklist(waiting, empty: Handlers.noneWaiting)
+                }
+            }
+            html.section(
+                caller.reviewsEmergencies ? "Other requests" : "Your requests", id: "erasures"
+            ) { $0.worklist(others, empty: "Requests and their outcomes will appear here.") }
+        }
+    }
+
+    fileprivate func erasuresAtHome(_ call: Call, _ caller: Caller) throws -> PageSection? {
+        var items = try waitingItems(caller)
+        // Whose record is gone has no other way to the certificate.
+        if caller.holds(.patient), try reader(call).request.own.isEmpty {
+            items += try erasureItems { Identifier($0.asker) == caller.person }
+        }
+        guard !items.isEmpty || caller.holds(.privacyOfficer) else { return nil }
+        return { html in
+            html.section("Erasure requests", id: "erasures") {
+                $0.worklist(items, empty: Handlers.noneWaiting)
+            }
+        }
+    }
+
+    private func waitingItems(_ caller: Caller) throws -> [WorkItem] {
+        guard caller.reviewsEmergencies else { return [] }
+        return try erasureItems(isOldestFirst: true) { Handlers.decides(caller, $0) }
+    }
+
+    /// Some of this member's erasures.
+    func erasureItems(
+        isOldestFirst: Bool = false, where isMeant: (WireErasureState) -> Bool
+    ) throws -> [WorkItem] {
+        let state = records.state
+        var found: [(atMs: UInt64, item: WorkItem)] = []
+        try state.entries(prefix: StateKey.erasurePrefix) { key, _ in
+            guard let id = Digest(key.dropFirst()), let erasure = try state.erasure(id),
+                Identifier(erasure.member) == node.identity.member, isMeant(erasure)
+            else { return }
+            found.append((erasure.askedMs, ErasureWords.item(id, erasure)))
+        }
+        return found.sorted { isOldestFirst ? $0.atMs < $1.atMs : $0.atMs > $1.atMs }
+            .prefix(Handlers.erasuresShown).map(\.item)
+    }
+}

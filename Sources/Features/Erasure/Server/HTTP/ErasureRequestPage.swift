@@ -1,0 +1,104 @@
+import AccessPolicy
+import CairnClient
+import ConsoleKit
+import Contracts
+import FHIR
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// GET and POST /patients/{id}/erasure: a patient asks for all their records at this member to be
+/// erased, or with `record=Type/id` for one.
+extension Handlers {
+    func requestErasure(_ call: Call) async throws -> Response {
+        let parameters = FHIRParameters(try call.parameters())
+        try parameters.requireOnly(["record"])
+        let (reader, caller) = (try reader(call), try call.requireCaller())
+        let patient = try await reader.read(type: "Patient", id: try call.resourceID(0))
+        guard try await mayRequestErasure(of: patient, caller) else { throw Records.notOwn }
+        var target = Records.ErasureTarget.subject(patient.row.fhirID)
+        var what = "all records of \(try Handlers.title(patient))"
+        if let text = parameters.value("record") {
+            let row = try reader.named(text)
+            let stored = try await reader.forPeople().read(type: row.type, id: row.fhirID)
+            guard stored.sidecar.origin == nil, stored.sidecar.patient == patient.sidecar.patient
+            else { throw Records.notOwn }
+            if row.type != "Patient" {
+                (target, what) = (.record(row.reference), "“\(try Handlers.title(stored))”")
+            }
+        }
+        let member = try records.state.member(node.identity.member)?.description_p.name ?? ""
+        let own = try erasureItems { Identifier($0.asker) == caller.person }
+        let confirmation = Field(
+            "understood", "I understand that erased records cannot be restored", .checkbox,
+            isRequired: true)
+        let form = Form(
+            "Request erasure", action: call.path + (call.query.map { "?\($0)" } ?? ""),
+            fields: [confirmation], button: "Continue", cancel: "/patients/\(patient.row.fhirID)"
+        ) { [what] html in
+            html.element("p", [("class", "lead")], "Ask \(member) to erase \(what).")
+            html.element(
+                "p",
+                "Its privacy officer decides. Records that the law requires it to keep are not "
+                    + "erased. Records that other organisations keep are not affected: ask them.")
+            html.element(
+                "p",
+                "Before a whole record is erased, download it and withdraw your consents. To erase "
+                    + "a single record, open it and choose “Request erasure”.")
+            guard !own.isEmpty else { return }
+            html.section("Your requests", id: "erasures") { $0.worklist(own, empty: "") }
+        }
+        return try await answer(call, form: form) { _ in
+            let rows = try await reader.erasureScope(target)
+            return try await signaturePage(
+                call,
+                SignatureRequest(
+                    title: "Request erasure",
+                    sentence: "I ask \(member) to permanently erase \(what) "
+                        + "(\(ErasureWords.count(rows.count))).",
+                    detail: ErasureWords.types(rows), commands: try requests(for: rows),
+                    next: "/erasures", back: form.action))
+        }
+    }
+
+    /// Whether the caller decides for the patient of a record that this member keeps.
+    func mayRequestErasure(of stored: StoredVersion, _ caller: Caller) async throws -> Bool {
+        guard caller.holds(.patient) || caller.holds(.guardian), stored.sidecar.origin == nil,
+            let subject = stored.sidecar.patient
+        else { return false }
+        let capacity = try await records.speaker(caller.person, for: subject)?.capacity
+        return capacity == .patient || capacity == .guardian
+    }
+
+    private static func title(_ stored: StoredVersion) throws -> String {
+        Reading(resource: try JSONDocument(parsing: try stored.served()).root).title
+    }
+
+    /// The Patient goes last, as retention is counted from its dates.
+    private func requests(for rows: [VersionRow]) throws -> [SignatureRequest.Command] {
+        guard try rows.allSatisfy({ try records.state.recordGuard($0.record).asked.isEmpty }) else {
+            throw FormError(
+                nil, "A request for some of these records is already waiting for a decision.")
+        }
+        // A patient may name a file only together with the records that refer to it.
+        let last: Set = ["Binary", "DiagnosticReport", "DocumentReference", "Media", "Patient"]
+        let ordered =
+            rows.filter { last.contains($0.type) } + rows.filter { !last.contains($0.type) }
+        return stride(from: 0, to: ordered.count, by: ErasureAct.recordsMax).reversed().map {
+            let part = ordered.dropFirst($0).prefix(ErasureAct.recordsMax).map(\.record)
+            return .erasure(
+                .request(records: part, ground: ErasureGround.patientRequest.rawValue, reason: nil))
+        }
+    }
+}
+
+extension SignatureRequest.Command {
+    static func erasure(_ act: ErasureAct) -> Self {
+        Self(Contracts.Name.erasure.rawValue, act.bytes)
+    }
+}

@@ -1,0 +1,160 @@
+import AccessPolicy
+import CairnClient
+import ConsoleKit
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// GET and POST /erasures/{id}: the state of one request, and its decision or appeal.
+extension Handlers {
+    func erasurePage(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let caller = try call.requireCaller()
+        guard let id = Digest(hex: call.argument(0)), let erasure = try records.state.erasure(id),
+            Identifier(erasure.member) == node.identity.member,
+            caller.reviewsEmergencies || Identifier(erasure.asker) == caller.person
+        else { throw NodeError(.notFound, "you have no erasure request with this id") }
+        let rows = try records.rows(erasure.records)
+        let decides = Handlers.decides(caller, erasure)
+        let facts = try await facts(id, erasure, decides ? rows : [], call)
+        if decides { return try await decide(id, erasure, rows, facts, call) }
+        if erasure.standing == .refused, erasure.appeal.isEmpty,
+            Identifier(erasure.asker) == caller.person
+        {
+            let form = Form(
+                "Erasure request", action: call.path, fields: [], button: "Appeal",
+                cancel: "/erasures", introduction: facts)
+            return try await answer(call, form: form) { _ in
+                try await signaturePage(
+                    call,
+                    SignatureRequest(
+                        title: "Appeal", sentence: "I appeal the refusal of my erasure request.",
+                        detail: "Somebody else decides. You can appeal once.",
+                        commands: [.erasure(.appeal(id, reason: "disputed"))], next: call.path))
+            }
+        }
+        guard call.head.method != .post else {
+            throw NodeError(
+                .conflict, "this request is not waiting for you", hint: "reload the page")
+        }
+        return await page(call, title: "Erasure request", kind: "form", facts)
+    }
+
+    /// Whether a request waits for the caller's decision. Nobody hears an appeal against
+    /// themselves.
+    static func decides(_ caller: Caller, _ erasure: WireErasureState) -> Bool {
+        switch erasure.standing {
+        case .asked: caller.holds(.privacyOfficer)
+        case .appealed: caller.reviewsEmergencies && Identifier(erasure.officer) != caller.person
+        default: false
+        }
+    }
+
+    /// - Parameter rows: the records to describe, with their patients. That is audited.
+    private func facts(
+        _ id: Digest, _ erasure: WireErasureState, _ rows: [VersionRow], _ call: Call
+    ) async throws -> PageSection {
+        let subjects = Set(try rows.compactMap { try records.index.subject(of: $0.record) })
+        let patients = try subjects.sorted().compactMap {
+            try records.index.records(ofSubject: $0, type: "Patient").first
+        }
+        let names = patients.isEmpty ? [] : try await tracedPatients(patients, call).map(\.name)
+        let isWhole = rows.contains { $0.type == "Patient" }
+        let lines = [
+            ("Patient", names.joined(separator: ", ")),
+            ("Records", (isWhole ? "Including the Patient: " : "") + ErasureWords.types(rows)),
+            ("Requested by", try await person(erasure.asker, call)),
+            ("Ground", ErasureWords.ground(erasure.ground)),
+            ("Decided by", try await person(erasure.officer, call)),
+            (
+                "Reason for refusal",
+                [.refused, .appealed].contains(erasure.standing)
+                    ? ErasureWords.reason(erasure.reason) : ""
+            ),
+        ]
+        return { html in
+            html.element("p", [("class", "lead"), ("id", "standing")]) { html in
+                html.element("strong", ErasureWords.state(erasure.standing) + ".")
+                html.text(" \(ErasureWords.count(erasure.records.count)), requested on ")
+                html.time(ms: Int64(clamping: erasure.askedMs))
+            }
+            html.element("dl", [("class", "facts")]) { html in
+                for (name, value) in lines where !value.isEmpty {
+                    html.element("dt", name)
+                    html.element("dd", value)
+                }
+            }
+            if erasure.standing == .approved {
+                html.element("p", "The certificate appears here once every holder has confirmed.")
+            }
+            guard erasure.standing == .done else { return }
+            html.element("p") { html in
+                let path = "/api/v1/erasures/\(id)/certificate"
+                html.element(
+                    "a", [("class", "button"), ("href", path), ("download", "erasure.cert")],
+                    "Download the certificate")
+            }
+        }
+    }
+
+    /// Somebody by the name under which they work here, or else by their roles.
+    private func person(_ field: some Collection<UInt8>, _ call: Call) async throws -> String {
+        guard let id = Identifier(field) else { return "" }
+        if id == call.caller?.person { return "You" }
+        if let name = await name(of: id, isOwn: false) { return name }
+        let roles = (try records.state.person(id)?.roles ?? []).joined(separator: ", ")
+        return roles.isEmpty ? "A former account" : "The " + roles.replacing("-", with: " ")
+    }
+
+    private func decide(
+        _ id: Digest, _ erasure: WireErasureState, _ rows: [VersionRow],
+        _ facts: @escaping PageSection, _ call: Call
+    ) async throws -> Response {
+        var obstacle: String?
+        do {
+            try await records.requireApprovable(rows, id, ground: erasure.ground)
+        } catch let error as NodeError where error.code == .conflict {
+            obstacle = String(error.message.trimmingPrefix(/[a-z-]+:\s/))
+        }
+        let approval =
+            obstacle == nil ? [(ErasureWords.approved, "Approve: erase permanently")] : []
+        let options = approval + ErasureWords.refusals.map { ($0.value, "Refuse: \($0.label)") }
+        let form = Form(
+            "Erasure request", action: call.path,
+            fields: [Field("decision", "Decision", .radio(options), isRequired: true)],
+            button: "Continue", cancel: "/erasures"
+        ) { [obstacle] html in
+            facts(&html)
+            if let obstacle {
+                html.element(
+                    "p", [("class", "alert"), ("id", "obstacle")],
+                    "This request cannot be approved. " + ConsolePage.sentence(obstacle))
+            } else {
+                html.element("p", "No legal hold or retention rule stands in the way.")
+            }
+        }
+        return try await answer(call, form: form) { values in
+            let reason = values["decision"] ?? ""
+            let isApproved = reason == ErasureWords.approved
+            let count = ErasureWords.count(erasure.records.count)
+            return try await signaturePage(
+                call,
+                SignatureRequest(
+                    title: isApproved ? "Approve erasure" : "Refuse erasure",
+                    sentence: isApproved
+                        ? "I approve the permanent erasure of \(count), with all versions and copies."
+                        : "I refuse the erasure of \(count). \(ErasureWords.reason(reason)).",
+                    detail: isApproved
+                        ? "This cannot be undone. Afterwards, have data and keys backed up and older "
+                            + "key backups destroyed." : "The requester can appeal once.",
+                    commands: [.erasure(.decide(id, approved: isApproved, reason: reason))],
+                    next: call.path))
+        }
+    }
+}

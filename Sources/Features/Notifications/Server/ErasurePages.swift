@@ -1,0 +1,12 @@
+import AccessPolicy
+import Erasure
+import FeatureKit
+
+/// Leads from the inbox to the pages of erasure requests, whose notices come from the ledger.
+struct ErasurePages: RecordNoticeSource {
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) -> [Notice] { [] }
+
+    func address(of notice: Notice) -> String? {
+        [.erasureAwaits, .erasureDecided].contains(notice.kind) ? "/erasures/\(notice.about)" : nil
+    }
+}
