@@ -1,0 +1,325 @@
+import AccessAudit
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import FeatureKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+import Notifications
+import RecordStore
+import SearchIndex
+import Synchronization
+import Vault
+
+/// The corrections of the last 30 days, and who had read the versions that they replaced.
+///
+/// All of it is derived from the records and the audit log, so a restart loses nothing. Other
+/// members are asked for the corrections of what was read here: their copy may be gone by then.
+final class CorrectionLog: Sendable {
+    /// One corrected version, as members tell each other.
+    struct Entry: Codable, Sendable {
+        let record: String
+        let version: UInt32
+        let correction: Correction
+        /// The ledger id of the Patient under whom the old version was filed.
+        let patient: String
+        let atMs: UInt64
+    }
+
+    /// An entry with its readers.
+    struct Event: Sendable {
+        let entry: Entry
+        let record: Identifier
+        let custodian: Identifier
+        /// Under which the audit log has reads of the old version.
+        let subject: Identifier
+        /// Who corrected it, if that was here.
+        let author: Identifier?
+        /// When this node learned of it.
+        let noticedMs: UInt64
+        /// Up to when a read was one of the old version.
+        var cutoffMs: UInt64
+        /// Whether the old version is still served here, as a copy.
+        var isStale = false
+        /// People of this member, and when they last read the old version.
+        var readers: [Identifier: UInt64] = [:]
+        /// Other members whose people read the record.
+        var members: Set<Identifier> = []
+        /// The newest audit event that was looked at; `nil` before the first look.
+        var scanned: UInt64?
+    }
+
+    private struct Key: Hashable {
+        let record: Identifier
+        let version: UInt32
+    }
+
+    private struct State {
+        var events: [Key: Event] = [:]
+        /// The index's height and the time at the last search for corrections.
+        var searched: (height: UInt64?, atMs: UInt64)?
+    }
+
+    private struct Question: Codable {
+        let sinceMs: UInt64
+    }
+
+    private let access: AccessControl
+    private let state = Mutex(State())
+    private let thread = SerialThread("cairn.correct")
+
+    /// As far back as an inbox goes.
+    static let keptMs: UInt64 = 30 * 86_400_000
+    /// Between two rounds of the worker, and so the longest that a local correction goes unseen.
+    private static let pauseMs: UInt64 = 2_000
+    /// Versions become visible, and reads are reported, this much later than their time says.
+    private static let overlapMs: UInt64 = 60_000
+    /// A member is asked for everything this often, in case reads were reported later than that.
+    private static let fullQuestionMs: UInt64 = 10 * 60_000
+    /// By default a node that hears nothing stops serving its copies after this long.
+    private static let staleMs: UInt64 = 3_600_000
+    /// Of one search or answer; a call carries 4 MiB.
+    private static let entriesMax = 20_000
+    /// Audit logs that one request waits for. The worker reads the others.
+    private static let scansMax = 64
+    private static let callName = "corrections"
+    /// Types that other systems correct by a plain update, and the parameter of their status.
+    private static let statuses = [
+        "AllergyIntolerance": "verification-status", "Condition": "verification-status",
+        "DiagnosticReport": "status", "DocumentReference": "status", "Immunization": "status",
+        "MedicationRequest": "status", "Observation": "status", "Procedure": "status",
+        "ServiceRequest": "status",
+    ]
+
+    init(_ access: AccessControl) { self.access = access }
+
+    private var index: RecordIndex { access.records.index }
+
+    /// What was corrected after a person read it, the newest first. A report and its results are
+    /// one event.
+    func events(readBy person: Identifier) async throws -> [Event] {
+        try await discover()
+        await scan(atMost: CorrectionLog.scansMax) { $0.scanned == nil || $0.isStale }
+        let read = state.withLock { $0.events.values.filter { $0.readers[person] != nil } }
+        var ranked: [(event: Event, isPart: Bool)] = []
+        for event in read
+        where try event.author != person && access.state.erasure(of: event.record) == nil {
+            ranked.append((event, try index.current(record: event.record)?.type == "Observation"))
+        }
+        ranked.sort {
+            ($1.event.entry.atMs, $0.isPart ? 1 : 0, $0.event.record)
+                < ($0.event.entry.atMs, $1.isPart ? 1 : 0, $1.event.record)
+        }
+        var moments: Set<String> = []
+        return ranked.map(\.event).filter {
+            moments.insert("\($0.entry.patient) \($0.entry.atMs)").inserted
+        }
+    }
+
+    // MARK: This member's corrections
+
+    /// Looks for what was corrected here since the last time.
+    func discover() async throws {
+        let (now, height) = (access.clock(), try index.appliedHeight)
+        let last = state.withLock { $0.searched }
+        if let last, last.height == height { return }
+        let oldest = now - min(now, CorrectionLog.keptMs)
+        let since = last.map { $0.atMs - min($0.atMs, CorrectionLog.overlapMs) } ?? oldest
+        func changed(_ type: String, _ clause: IndexClause) throws -> [VersionRow] {
+            let query = IndexQuery(
+                type: type, clauses: [clause, .changed(sinceMs: since), CopyMark.absent],
+                limit: CorrectionLog.entriesMax)
+            return try index.rows(query, in: .whole).map(\.row)
+        }
+        var rows: [VersionRow] = []
+        // What cannot be opened keeps no other correction from its readers.
+        for row in try changed("Provenance", .isCorrection) {
+            rows += (try? await targets(of: row)) ?? []
+        }
+        let codes = ["amended", "corrected", "entered-in-error"].map(TokenMatch.anySystem)
+        for (type, parameter) in CorrectionLog.statuses {
+            rows += try changed(type, .token(parameter: parameter, anyOf: codes))
+        }
+        for row in rows where row.version > 1 && row.lastUpdatedMs >= oldest {
+            let key = Key(record: row.record, version: row.version)
+            guard state.withLock({ $0.events[key] == nil }),
+                let event = try? await event(row, nowMs: now)
+            else { continue }
+            state.withLock { if $0.events[key] == nil { $0.events[key] = event } }
+        }
+        state.withLock { $0.searched = (height, now) }
+    }
+
+    /// The versions that a Provenance is about.
+    private func targets(of provenance: VersionRow) async throws -> [VersionRow] {
+        try await access.records.open(provenance).parsed().items("target").compactMap { target in
+            guard let text = target["reference"]?.string,
+                case .relative(let type, let id, let version?) = ReferenceTarget(text),
+                let number = UInt32(version), let found = try index.found(type: type, fhirID: id),
+                found.data.share == nil
+            else { return nil }
+            return try index.version(record: found.row.record, number)
+        }
+    }
+
+    private func event(_ row: VersionRow, nowMs: UInt64) async throws -> Event? {
+        guard let former = try index.version(record: row.record, row.version - 1), !former.deleted,
+            let subject = try await access.records.open(former).sidecar.patient,
+            let patient = try index.patient(ofSubject: subject)
+        else { return nil }
+        let stored = try await access.records.open(row)
+        let correction: Correction =
+            try stored.sidecar.patient != subject
+            ? .move : stored.parsed().isEnteredInError ? .error : .amend
+        let atMs = UInt64(clamping: row.lastUpdatedMs)
+        return Event(
+            entry: Entry(
+                record: "\(row.record)", version: row.version, correction: correction,
+                patient: "\(patient.record)", atMs: atMs),
+            record: row.record, custodian: access.member, subject: subject,
+            author: stored.sidecar.author, noticedMs: atMs,
+            cutoffMs: min(nowMs, atMs + CorrectionLog.pauseMs))
+    }
+
+    // MARK: Readers
+
+    /// Reads what is new in the audit log for some events, the newest first.
+    private func scan(atMost limit: Int = .max, where isDue: (Event) -> Bool) async {
+        let due = state.withLock { $0.events }.filter { isDue($0.value) }
+            .sorted { $0.value.noticedMs > $1.value.noticedMs }.prefix(limit).map(\.key)
+        for key in due where !Task.isCancelled {
+            // On one thread, so that no two scans overwrite each other. A log that is being rebuilt
+            // is tried again.
+            try? await withTaskExecutorPreference(thread) { try await self.scan(key) }
+        }
+    }
+
+    private func scan(_ key: Key) async throws {
+        guard var event = state.withLock({ $0.events[key] }) else { return }
+        if event.isStale {
+            let (now, latestMs) = (access.clock(), event.entry.atMs + CorrectionLog.staleMs)
+            let copy = try index.current(record: key.record)
+            event.isStale = now < latestMs && copy?.version ?? .max < key.version
+            event.cutoffMs = min(now, latestMs)
+        }
+        let (known, record) = (event.scanned ?? 0, key.record.bytes.field)
+        let kinds = [AccessNote.Kind.opening, .export].map(\.rawValue)
+        var newest = known
+        _ = try access.log.receipts(of: event.subject, newest: 1, until: { $0.number <= known }) {
+            newest = max(newest, $0.number)
+            guard kinds.contains($0.kind), $0.records.contains(record),
+                let member = Identifier($0.member)
+            else { return false }
+            if member != access.member {
+                event.members.insert(member)
+            } else if $0.atMs <= event.cutoffMs, let person = Identifier($0.person) {
+                event.readers[person] = max($0.atMs, event.readers[person] ?? 0)
+            }
+            return false
+        }
+        event.scanned = newest
+        state.withLock { [event] in $0.events[key] = event }
+    }
+
+    // MARK: Other members' corrections
+
+    private func ask(_ member: Identifier, sinceMs: UInt64) async throws {
+        let entries: [Entry] = try await access.services[MemberCalls.self].ask(
+            member, CorrectionLog.callName, Question(sinceMs: sinceMs))
+        let now = access.clock()
+        for entry in entries.prefix(CorrectionLog.entriesMax) {
+            guard let record = Identifier(hex: entry.record) else { continue }
+            let key = Key(record: record, version: entry.version)
+            guard state.withLock({ $0.events[key] == nil }),
+                entry.atMs < now + CorrectionLog.staleMs,
+                let known = try access.state.record(record), Identifier(known.custodian) == member,
+                entry.version <= known.version, let subject = try subject(ofPatient: entry.patient)
+            else { continue }
+            let noticedMs = min(now, entry.atMs + CorrectionLog.staleMs)
+            let event = Event(
+                entry: entry, record: record, custodian: member, subject: subject, author: nil,
+                noticedMs: noticedMs, cutoffMs: noticedMs, isStale: true)
+            state.withLock { $0.events[key] = event }
+        }
+    }
+
+    /// A Patient of any member as this node's audit log has them, also after the copy is gone.
+    private func subject(ofPatient id: String) throws -> Identifier? {
+        guard let record = Identifier(hex: id),
+            try access.state.record(record)?.erasure.isEmpty == true
+        else { return nil }
+        return try index.subject(of: record)
+            ?? access.records.vault.keystore.patient(named: "\(record)") { nil }
+    }
+}
+
+extension CorrectionLog: MemberCallHandler {
+    /// A member learns only of records that it has reported a read of.
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        guard call.name == CorrectionLog.callName else { return nil }
+        let sinceMs = try call.question(as: Question.self).sinceMs
+        let isMeant = { [own = access.member] (event: Event) in
+            event.custodian == own && event.entry.atMs >= sinceMs
+        }
+        try await discover()
+        await scan { isMeant($0) && !$0.members.contains(call.member) }
+        let events = state.withLock { $0.events }.values
+            .filter { isMeant($0) && $0.members.contains(call.member) }
+        return Array(events.map(\.entry).sorted { $0.atMs > $1.atMs }.prefix(Self.entriesMax))
+    }
+}
+
+extension CorrectionLog: BackgroundWorker {
+    func run(_ environment: WorkerEnvironment) async {
+        var asked: [Identifier: (lastMs: UInt64, fullMs: UInt64)] = [:]
+        while (try? await Task.sleep(for: .milliseconds(CorrectionLog.pauseMs))) != nil {
+            guard environment.servesRecords() else { continue }
+            let now = access.clock()
+            let oldest = now - min(now, CorrectionLog.keptMs)
+            state.withLock { $0.events = $0.events.filter { $0.value.entry.atMs >= oldest } }
+            try? await discover()
+            let partners = ((try? access.state.members()) ?? []).filter {
+                $0 != access.member && access.shares.isPartner($0)
+            }
+            await withTaskGroup(of: (Identifier, UInt64)?.self) { group in
+                for member in partners {
+                    let last = asked[member] ?? (0, 0)
+                    let isFull = last.fullMs + CorrectionLog.fullQuestionMs <= now
+                    let sinceMs = isFull ? oldest : last.lastMs - CorrectionLog.overlapMs
+                    group.addTask {
+                        guard (try? await self.ask(member, sinceMs: sinceMs)) != nil else {
+                            return nil
+                        }
+                        return (member, isFull ? now : last.fullMs)
+                    }
+                }
+                for await case (let member, let fullMs)? in group { asked[member] = (now, fullMs) }
+            }
+            await scan { $0.scanned == nil || $0.isStale }
+        }
+    }
+}
+
+extension CorrectionLog: RecordNoticeSource {
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
+        try await events(readBy: reader.request.caller.person).map { event in
+            let about = try reader.readable(event.record)?.row.reference ?? event.entry.record
+            return Notice(kind: .corrected, atMs: event.noticedMs, about: about)
+        }
+    }
+
+    func address(of notice: Notice) -> String? {
+        notice.kind == .corrected ? "/corrections#corrected" : nil
+    }
+}
+
+extension RecordReader {
+    /// A record by its ledger id; `nil` alike where it is unknown, deleted or hidden.
+    func readable(_ record: Identifier?) throws -> FoundRecord? {
+        try record.flatMap { try records.index.current(record: $0) }
+            .flatMap { try referenced(type: $0.type, id: $0.fhirID) }
+    }
+}

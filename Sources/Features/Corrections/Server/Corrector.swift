@@ -1,0 +1,277 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import Erasure
+import FHIR
+import FHIRAPI
+import FeatureKit
+import FoundationEssentials
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Vault
+
+/// Writes one correction as one transaction: the record's next version, a Provenance with reason
+/// and author, and the answers to the requests that it settles.
+struct Corrector {
+    /// What changes.
+    enum Change {
+        /// The whole new resource.
+        case amend(JSONView)
+        case error
+        case move(to: VersionRow)
+    }
+
+    let node: CairnNode
+    let reader: RecordReader
+    let stored: StoredVersion
+    let resource: JSONView
+    /// Under whom the record is filed.
+    let patient: VersionRow
+
+    /// More corrections than a record gets, and few enough to open for a panel.
+    static let provenancesMax = 100
+
+    /// Opens a record that the caller may correct.
+    ///
+    /// - Throws: `NodeError`: `notFound` where it is hidden, `forbidden` for a copy or the wrong
+    ///   role, `unprocessable` where it has no such correction.
+    init(
+        _ correction: Correction, type: String, id: String, _ reader: RecordReader,
+        _ node: CairnNode
+    ) async throws {
+        (self.node, self.reader) = (node, reader)
+        stored = try await reader.read(type: type, id: id)
+        if let origin = stored.sidecar.origin {
+            throw NodeError(
+                .forbidden, "\(try node.access.name(ofMember: origin.custodian)) keeps this record",
+                hint: "ask its staff to correct it")
+        }
+        guard Correction.all(for: type).contains(correction),
+            let patient = try node.records.index.patient(ofSubject: stored.sidecar.patient)
+        else {
+            throw NodeError(
+                .unprocessable, "this \(type) cannot be corrected in this way",
+                hint: "write its next version through the FHIR API")
+        }
+        guard try reader.mayCorrect(stored.row) else {
+            throw NodeError(
+                .forbidden, "you may read this \(type), but not correct it",
+                hint: "ask a clinician who treats the patient")
+        }
+        self.patient = patient
+        resource = try stored.parsed()
+    }
+
+    /// Refuses a correction of a version that is no longer the newest.
+    func requireNewest(_ version: UInt32) throws {
+        guard version == stored.row.version else {
+            throw NodeError(
+                .conflict, "this record has changed since you opened it, so nothing was saved",
+                hint: "open it again, and check whether it still needs the correction")
+        }
+    }
+
+    /// Writes the correction, and returns the `Provenance/id`.
+    ///
+    /// - Parameters:
+    ///   - author: a Reference to the caller.
+    ///   - answersRequests: whether open requests about the record are thereby settled.
+    /// - Throws: `NodeError` if the record got a newer version since it was opened.
+    @discardableResult
+    func save(
+        _ change: Change, reason: String, author: JSONObject, answersRequests: Bool = true
+    ) async throws -> String {
+        let (correction, versions, owner) = try await plan(change)
+        var entries = [provenance(correction, versions.map(\.row), owner, reason, author)]
+        entries += versions.map { Corrector.entry($0.row, $0.resource) }
+        let requests = node.access.correctionRequests
+        let records = Set(versions.map(\.row.record))
+        let settled =
+            try answersRequests ? requests.waiting { records.contains($0.record) } : []
+        // The reason for a move may tell of the other patient.
+        let outcome = correction == .move ? "Removed from your record" : correction.outcome
+        entries += try settled.map {
+            try requests.answer(
+                $0, outcome: outcome, reason: correction == .move ? nil : reason, by: author)
+        }
+        let written = try await reader.write(entries)
+        for request in settled { try requests.remove(request.id) }
+        // Fixes the moment after which a read is one of the new version.
+        try? await node.access.corrections.discover()
+        if correction == .move { try await endResultShares(of: records) }
+        return written.first?.reference ?? ""
+    }
+
+    private typealias Version = (row: VersionRow, resource: JSONObject)
+
+    private func plan(_ change: Change) async throws -> (Correction, [Version], VersionRow) {
+        switch change {
+        case .amend(let next):
+            return (.amend, [(stored.row, try amended(next))], patient)
+        case .error:
+            guard !resource.isEnteredInError else { throw Corrector.retracted }
+            let all = try await withResults().filter { try !$0.parsed().isEnteredInError }
+            let versions = try all.map {
+                ($0.row, Correction.retracted(try $0.parsed(), type: $0.row.type))
+            }
+            return (.error, versions, patient)
+        case .move(let target):
+            guard let wrong = stored.sidecar.patient,
+                try node.records.index.subject(of: target.record) != wrong
+            else {
+                throw NodeError(
+                    .unprocessable, "the record is already filed under this patient",
+                    hint: "choose the patient to whom it belongs")
+            }
+            var all = try await withResults()
+            // Earlier reasons are about the right patient's data, too.
+            all += try await reader.provenances(of: all.map(\.row))
+            let move = Reassignment(
+                index: node.records.index, wrong: wrong, patient: target,
+                moving: Set(all.map(\.row.reference)))
+            return (.move, try all.map { ($0.row, try move.moved(try $0.parsed())) }, target)
+        }
+    }
+
+    private static let retracted = NodeError(
+        .conflict, "this record is marked as entered in error", hint: "enter a new record instead")
+
+    private func amended(_ next: JSONView) throws -> JSONObject {
+        guard !resource.isEnteredInError else { throw Corrector.retracted }
+        guard PatientCompartment.subject(of: next) == PatientCompartment.subject(of: resource),
+            !next.isEnteredInError
+        else {
+            throw NodeError(
+                .unprocessable, "an amendment cannot change the patient or retract the record",
+                hint: "use the action move or error")
+        }
+        let sides = [resource, next].map { $0.copy { $0 == "note" }.bytes }
+        return Correction.amended(next, type: stored.row.type, isAddition: sides[0] == sides[1])
+    }
+
+    /// The record, with the results that a report or panel consists of.
+    private func withResults() async throws -> [StoredVersion] {
+        var all = [stored]
+        var next = 0
+        while next < all.count {
+            let whole = try all[next].parsed()
+            next += 1
+            for part in whole.items("result") + whole.items("hasMember") {
+                guard let text = part["reference"]?.string,
+                    case .relative("Observation", let id, _) = ReferenceTarget(text),
+                    let found = try reader.referenced(type: "Observation", id: id),
+                    found.data.subject == stored.sidecar.patient, found.data.share == nil,
+                    !all.contains(where: { $0.row.record == found.row.record })
+                else { continue }
+                all.append(try await reader.read(type: "Observation", id: id))
+            }
+        }
+        return all
+    }
+
+    /// Its last target files it with the patient.
+    private func provenance(
+        _ correction: Correction, _ rows: [VersionRow], _ patient: VersionRow, _ reason: String,
+        _ author: JSONObject
+    ) -> JSONObject {
+        let targets =
+            rows.filter { $0.type != "Provenance" }
+            .map { "\($0.reference)/_history/\($0.version + 1)" } + [patient.reference]
+        let own = JSONObject.coding(Correction.system, correction.rawValue)
+        let standard = JSONObject.coding(
+            "http://terminology.hl7.org/CodeSystem/v3-DataOperation",
+            correction == .error ? "NULLIFY" : "UPDATE")
+        return .creating(
+            "Provenance",
+            JSONObject([
+                "meta": JSONObject(["tag": [own]]),
+                "target": targets.map { JSONObject.reference($0) },
+                "recorded": Instant.format(Int64(clamping: node.access.clock())),
+                "reason": [JSONObject(["text": reason])],
+                "activity": JSONObject(["coding": [own, standard], "text": correction.outcome]),
+                "agent": [JSONObject(["who": author])],
+            ]))
+    }
+
+    /// A patch rather than a PUT: that leaves alone the references which were resolved before.
+    private static func entry(_ row: VersionRow, _ resource: JSONObject) -> JSONObject {
+        let patch = Array(#"[{"op":"replace","path":"","value":"#.utf8) + resource.bytes + "}]".utf8
+        return JSONObject([
+            "resource": JSONObject([
+                "resourceType": "Binary", "contentType": JSONPatch.mediaType,
+                "data": Data(patch).base64EncodedString(),
+            ]),
+            "request": JSONObject(["method": "PATCH", "url": row.reference, "ifMatch": row.etag]),
+        ])
+    }
+
+    /// A result's share with whoever ordered it would follow the record to its new patient.
+    private func endResultShares(of records: Set<Identifier>) async throws {
+        let (now, keystore) = (node.access.clock(), node.records.vault.keystore)
+        for (id, share) in node.access.shares.given(where: { !$0.isOver(atMs: now) }) {
+            guard share.untilMs == 0, let terms = try keystore.shareTerms(share.terms),
+                terms.isOfOne, Identifier(terms.patient).map(records.contains) == true
+            else { continue }
+            try await node.eraser.end(id, because: "order-revoked")
+        }
+    }
+}
+
+extension JSONView {
+    var isEnteredInError: Bool {
+        let code = "entered-in-error"
+        return self["status"]?.string == code || self["lifecycleStatus"]?.string == code
+            || self["verificationStatus"]?.hasCode([code]) == true
+    }
+}
+
+extension RecordReader {
+    /// Whether the caller's roles and the access decision let them correct a record.
+    func mayCorrect(_ row: VersionRow) throws -> Bool {
+        guard Correction.isAllowed(request.caller, type: row.type),
+            let found = try records.index.found(record: row.record), found.data.share == nil
+        else { return false }
+        return try judge(found, .write).decision.isPermitted
+    }
+
+    /// The Provenances of some records' corrections that the caller may read, the oldest first.
+    func provenances(of rows: [VersionRow]) async throws -> [StoredVersion] {
+        let targets = rows.map { ReferenceMatch(type: $0.type, id: $0.fhirID) }
+        let query = IndexQuery(
+            type: "Provenance",
+            clauses: [.reference(parameter: "target", anyOf: targets), .isCorrection],
+            limit: Corrector.provenancesMax)
+        var all: [StoredVersion] = []
+        try await scan(try records.index.rows(query, in: scope)) { stored in
+            // Every Provenance names its Patient, without a version.
+            let prefixes = rows.map { "\($0.reference)/_history/" }
+            let isMeant = try stored.parsed().items("target").contains { target in
+                prefixes.contains { target["reference"]?.string?.hasPrefix($0) ?? false }
+            }
+            if isMeant { all.append(stored) }
+            return true
+        }
+        return all
+    }
+
+    /// Writes the entries of a transaction as the caller.
+    @discardableResult
+    func write(_ entries: [JSONObject]) async throws -> [VersionRow] {
+        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
+        let request = WriteRequest(caller: request.caller, reader: self)
+        return try await records.bundle(bundle.bytes, request).entries.compactMap {
+            if case .written(let outcome) = $0 { outcome.row } else { nil }
+        }
+    }
+}
+
+extension AccessControl {
+    func name(ofMember member: Identifier) throws -> String {
+        try state.member(member)?.description_p.name ?? "Another member"
+    }
+}

@@ -1,0 +1,147 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import NodeSupport
+import RecordStore
+
+/// The forms by which staff correct a record.
+extension Handlers {
+    /// GET and POST /corrections/{type}/{id}/{action}
+    func correctionForm(_ call: Call) async throws -> Response {
+        let parameters = FHIRParameters(try call.parameters())
+        guard let correction = Correction(rawValue: call.argument(2)) else {
+            throw NodeError(.notFound, "unknown correction", hint: "use amend, error or move")
+        }
+        try parameters.requireOnly(correction == .move ? ["q"] : [])
+        let reader = try reader(call)
+        let corrector = try await Corrector(
+            correction, type: call.argument(0), id: try call.resourceID(1), reader, node)
+        let row = corrector.stored.row
+        let heading = try await RecordHeading(corrector.stored, reader)
+        let requests = try node.access.correctionRequests.waiting { $0.record == row.record }
+        let amendment = Amendment(corrector.resource, type: row.type)
+        let words = parameters.value("q") ?? ""
+        let patients = try await otherPatients(words, than: corrector.patient, reader)
+        let introduction: PageSection = { html in
+            heading.write(&html)
+            for request in requests { request.write(&html) }
+            html.element("p", [("class", "quiet")], correction.consequences(for: row.type))
+            if correction == .move { html.patientSearch(call.path, words, found: patients.count) }
+        }
+        guard correction != .move || !patients.isEmpty || call.head.method == .post else {
+            return await page(call, title: correction.title, kind: "form", introduction)
+        }
+        var fields = correction == .amend ? amendment.fields : []
+        if correction == .move {
+            fields = [Field("patient", "Right patient", .radio(patients), isRequired: true)]
+        }
+        fields += [correction.reasonField, Field.version(row)]
+        if correction == .amend, !requests.isEmpty {
+            fields.append(
+                Field("answers", "This answers the patient's request", .checkbox, initial: "yes"))
+        }
+        let form = Form(
+            correction.title, action: call.path + (call.query.map { "?\($0)" } ?? ""),
+            fields: fields, button: correction == .amend ? "Save amendment" : correction.action,
+            cancel: heading.path, introduction: introduction)
+        return try await answer(call, form: form) { values in
+            try corrector.requireNewest(values["version"].flatMap { UInt32($0) } ?? 0)
+            var (change, next) = (Corrector.Change.error, heading.path)
+            if correction == .amend { change = .amend(try amendment.applying(values)) }
+            if correction == .move, let id = values["patient"] {
+                let patient = try await reader.read(type: "Patient", id: id).row
+                (change, next) = (.move(to: patient), RecordHeading.path(row, patient))
+            }
+            try await corrector.save(
+                change, reason: values["reason"] ?? "",
+                author: try await author(call),
+                answersRequests: correction != .amend || values["answers"] != nil)
+            return .saved(next: next)
+        }
+    }
+
+    private func otherPatients(
+        _ words: String, than current: VersionRow, _ reader: RecordReader
+    ) async throws -> [Field.Option] {
+        guard !words.isEmpty else { return [] }
+        let today = FHIRTime.date(Int64(clamping: clock()))
+        return try await found(words, reader).versions.filter { $0.row.record != current.record }
+            .map { stored in
+                let patient = try stored.parsed()
+                let parts = [
+                    patient["name"]?.humanName, Person.line(patient, today: today),
+                    FindPage.shownIdentifiers(patient).first?["value"]?.filled,
+                ]
+                return (stored.row.fhirID, RecordHeading.line(parts))
+            }
+    }
+}
+
+extension Field {
+    /// The version that the form shows.
+    fileprivate static func version(_ row: VersionRow) -> Field {
+        Field("version", "Version", .hidden, isRequired: true, initial: "\(row.version)")
+    }
+}
+
+extension Correction {
+    fileprivate var title: String {
+        switch self {
+        case .amend: "Amend a record"
+        case .error: "Mark a record as entered in error"
+        case .move: "Move a record to another patient"
+        }
+    }
+
+    fileprivate var reasonField: Field {
+        let hint = "Shown with the record, also to the patient."
+        return Field(
+            "reason", "Reason", isRequired: true,
+            hint: self == .move ? hint + " Do not name the other patient." : hint)
+    }
+
+    fileprivate func consequences(for type: String) -> String {
+        var sentences: [String] =
+            switch self {
+            case .amend: ["The current version stays in the record's history."]
+            case .error: ["The record stays in the history, but no longer counts."]
+            case .move:
+                [
+                    "This patient, and members with a copy, lose the record. Its links to this "
+                        + "patient's visits and orders are removed. Free text and files move "
+                        + "unchanged, so check them for this patient's details."
+                ]
+            }
+        if self != .amend, type == "DiagnosticReport" {
+            sentences.append("Its results go with it.")
+        }
+        if self != .amend, type == "Encounter" {
+            sentences.append("Records made during the visit must be corrected one by one.")
+        }
+        return (sentences + ["Everybody who has read it is notified."]).joined(separator: " ")
+    }
+}
+
+extension HTML {
+    fileprivate mutating func patientSearch(_ path: String, _ words: String, found: Int) {
+        element("form", [("class", "form"), ("action", path), ("id", "other-patient")]) { html in
+            html.element("div", [("class", "field")]) { html in
+                html.element("label", [("for", "other")], "Find the right patient")
+                html.element(
+                    "p", [("class", "quiet"), ("role", "status")],
+                    words.isEmpty || found > 0
+                        ? "By name, date of birth or identifier." : "No other patient found.")
+                html.void(
+                    "input",
+                    [
+                        ("id", "other"), ("name", "q"), ("type", "search"), ("value", words),
+                        ("autocomplete", "off"), ("maxlength", "100"),
+                    ])
+            }
+            html.element("p") { $0.element("button", [("class", "plain")], "Search") }
+        }
+    }
+}

@@ -1,0 +1,163 @@
+import AccessPolicy
+package import ConsoleKit
+import FHIR
+import FHIRAPI
+import FeatureKit
+package import HTTPKit
+package import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+extension CorrectionsFeature: PageContributor {
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        caller.holds(.practitioner) || caller.speaksForPatients
+            ? [PageLink("Corrections", "/corrections")] : []
+    }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        switch slot {
+        case .home: try await handlers.correctionsAtHome(call)
+        case .record(let stored, _): try await handlers.corrections(of: stored, call)
+        case .patientActions(let patient): try await handlers.detailsButton(patient, call)
+        case .patient: nil
+        }
+    }
+}
+
+/// What the console's own pages show of corrections.
+extension Handlers {
+    /// Requests on a home page; the rest is one click away.
+    private static let requestsAtHome = 5
+    /// How long a home page mentions a correction.
+    private static let newsMs: UInt64 = 7 * 86_400_000
+
+    /// It opens no record, so that a visit to the home page is in no patient's access log.
+    fileprivate func correctionsAtHome(_ call: Call) async throws -> PageSection? {
+        let caller = try call.requireCaller()
+        guard caller.member == node.identity.member,
+            caller.roles.contains(where: Permissions.readers.contains)
+        else { return nil }
+        let (reader, requests) = (try reader(call), node.access.correctionRequests)
+        let waiting = try requests.waiting(for: reader)
+        var items = waiting.prefix(Handlers.requestsAtHome).map { request, row in
+            WorkItem(
+                "A patient requests a correction", path: "/corrections/requests/\(request.id)",
+                detail: RecordHeading.line([Reading.words(row.type), request.asked]), badge: "Open")
+        }
+        let sinceMs = clock() - Handlers.newsMs
+        let corrected = try await node.access.corrections.events(readBy: caller.person)
+        let counts = [
+            ("More requests", "requests", waiting.count - items.count, "waiting"),
+            (
+                "Your correction requests", "own-requests",
+                try requests.answers(to: reader).count { $0.row.lastUpdatedMs >= sinceMs },
+                "answered in the last 7 days"
+            ),
+            (
+                "Corrected after you read it", "corrected",
+                corrected.count { $0.noticedMs >= sinceMs }, "in the last 7 days"
+            ),
+        ]
+        for (title, id, count, words) in counts where count > 0 {
+            items.append(WorkItem(title, path: "/corrections#\(id)", detail: "\(count) \(words)"))
+        }
+        guard !items.isEmpty else { return nil }
+        return { $0.section("Corrections", id: "corrections") { $0.worklist(items, empty: "") } }
+    }
+
+    fileprivate func detailsButton(_ patient: StoredVersion, _ call: Call) async throws
+        -> PageSection?
+    {
+        let path = "/corrections/\(patient.row.reference)"
+        if try reader(call).mayCorrect(patient.row) {
+            return { $0.linkButton("Amend details", path + "/amend") }
+        }
+        guard try await mayRequestCorrection(of: patient, try call.requireCaller()) else {
+            return nil
+        }
+        return { $0.linkButton("Correct personal details", path + "/request") }
+    }
+
+    /// A record's corrections with reason and author, its open requests, and what the caller can
+    /// do.
+    fileprivate func corrections(of stored: StoredVersion, _ call: Call) async throws
+        -> PageSection?
+    {
+        let (reader, caller, row) = (try reader(call), try call.requireCaller(), stored.row)
+        guard !Correction.all(for: row.type).isEmpty else { return nil }
+        let provenances = row.version > 1 ? try await reader.provenances(of: [row]) : []
+        let history = try provenances.reversed().compactMap(CorrectionNote.init)
+        let mayCorrect = try reader.mayCorrect(row)
+        let requests = try node.access.correctionRequests.unanswered {
+            $0.record == row.record && (mayCorrect || $0.person == caller.person)
+        }
+        let mayRequest = try await mayRequestCorrection(of: stored, caller) && requests.isEmpty
+        let isRetracted = try stored.parsed().isEnteredInError
+        let keeper = try stored.sidecar.origin.flatMap {
+            caller.speaksForPatients ? nil : try node.access.name(ofMember: $0.custodian)
+        }
+        guard mayCorrect || mayRequest || keeper != nil || history.count + requests.count > 0
+        else { return nil }
+        return { html in
+            html.element("section", [("id", "record-corrections")]) { html in
+                html.element("h3", "Corrections")
+                for note in history { note.write(&html) }
+                for request in requests {
+                    request.write(&html)
+                    guard mayCorrect else { continue }
+                    html.element("p") {
+                        $0.element("a", [("href", "/corrections/requests/\(request.id)")], "Answer")
+                    }
+                }
+                if mayCorrect { html.correctionButtons(row, isRetracted: isRetracted) }
+                if mayRequest {
+                    html.element("p", [("class", "buttons")]) {
+                        $0.linkButton(
+                            "Request a correction", "/corrections/\(row.reference)/request")
+                    }
+                }
+                guard let keeper else { return }
+                html.element("p", [("class", "quiet")], "Only \(keeper) can correct this record.")
+            }
+        }
+    }
+}
+
+/// One correction in a record's panel.
+private struct CorrectionNote {
+    let correction: Correction
+    let author: String
+    let atMs: Int64
+    let reason: String
+
+    /// `nil` for a Provenance that names somebody other than its signer: any author can write one.
+    init?(_ stored: StoredVersion) throws {
+        let provenance = try stored.parsed()
+        let who = provenance["agent"]?.first?["who"]
+        let person = who?["identifier"]?["value"]?.string.flatMap { Identifier(hex: $0) }
+        let signers = stored.sidecar.earlierAuthors + [stored.sidecar.author]
+        // A copy does not say who wrote its earlier versions.
+        let isUnknown = stored.sidecar.origin != nil && stored.row.version > 1
+        let activity = provenance["activity"]
+        guard let person, isUnknown || signers.contains(person),
+            let kind = Correction.allCases.first(where: { activity?.hasCode([$0.rawValue]) == true }
+            )
+        else { return nil }
+        correction = kind
+        author = who?["display"]?.filled ?? "person \("\(person)".prefix(8))"
+        atMs = provenance["recorded"]?.string.flatMap(Instant.parse) ?? stored.row.lastUpdatedMs
+        reason = provenance["reason"]?.concept ?? ""
+    }
+
+    func write(_ html: inout HTML) {
+        html.element("p", [("class", "typed")]) { html in
+            html.element("strong", correction.outcome)
+            html.text(" by \(author), ")
+            html.time(ms: atMs)
+            html.text("\n" + reason)
+        }
+    }
+}

@@ -1,0 +1,133 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import RecordStore
+
+/// GET /corrections: open requests, one's own requests, and corrections of what one has read.
+extension Handlers {
+    /// Lines of one list. Each opens a record.
+    private static let correctionsShown = 100
+
+    func correctionsPage(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        let (reader, caller) = (try reader(call), try call.requireCaller())
+        let waiting = try await waitingRequests(reader)
+        let own = try await ownRequests(reader)
+        var corrected: [WorkItem] = []
+        for event in try await node.access.corrections.events(readBy: caller.person)
+            .prefix(Handlers.correctionsShown)
+        {
+            corrected.append(try await item(event, reader))
+        }
+        return await page(call, title: "Corrections", kind: "work") { html in
+            if caller.roles.contains(where: Permissions.authors.contains) {
+                html.section("Requests from patients", id: "requests") {
+                    $0.worklist(waiting, empty: "No request is waiting for an answer.")
+                }
+            }
+            if caller.speaksForPatients {
+                html.section("Your requests", id: "own-requests") {
+                    $0.worklist(
+                        own,
+                        empty: "You have made no requests. If a record is wrong, open it and "
+                            + "choose “Request a correction”.")
+                }
+            }
+            html.section("Corrected after you read it", id: "corrected") {
+                $0.worklist(
+                    corrected, empty: "Nothing that you read was corrected in the last 30 days.")
+            }
+        }
+    }
+
+    private func waitingRequests(_ reader: RecordReader) async throws -> [WorkItem] {
+        var items: [WorkItem] = []
+        for (request, row) in try node.access.correctionRequests.waiting(for: reader)
+            .prefix(Handlers.correctionsShown)
+        {
+            let heading = try await RecordHeading(try reader.readable(row.record), reader)
+            items.append(
+                WorkItem(
+                    heading?.title ?? Reading.words(row.type),
+                    path: "/corrections/requests/\(request.id)",
+                    detail: RecordHeading.line([heading?.patient, request.asked])))
+        }
+        return items
+    }
+
+    private func ownRequests(_ reader: RecordReader) async throws -> [WorkItem] {
+        let (requests, person) = (node.access.correctionRequests, reader.request.caller.person)
+        var items: [WorkItem] = []
+        for request in try requests.unanswered(where: { $0.person == person }).reversed() {
+            let heading = try await RecordHeading(try reader.readable(request.record), reader)
+            let keeper = try records.state.record(request.record).flatMap {
+                Identifier($0.custodian)
+            }
+            let parts = [
+                request.content.text.isEmpty ? nil : "“\(request.content.text)”", request.asked,
+                try keeper.map { "With \(try node.access.name(ofMember: $0))" },
+            ]
+            items.append(
+                WorkItem(
+                    heading?.title ?? "A record", path: heading?.path,
+                    detail: RecordHeading.line(parts), badge: "Waiting"))
+        }
+        for found in try requests.answers(to: reader) {
+            let task = try await reader.read(type: "Task", id: found.row.fhirID).parsed()
+            var heading: RecordHeading?
+            if case .relative(let type, let id, _) = ReferenceTarget(
+                task["focus"]?["reference"]?.string ?? "")
+            {
+                heading = try await RecordHeading(try reader.referenced(type: type, id: id), reader)
+            }
+            let outcome = task["businessStatus"]?.concept ?? "Answered"
+            let who = task["owner"]?["display"]?.filled.map { " by \($0)" } ?? ""
+            let reason = task["statusReason"]?.concept.map { ": \($0)" } ?? ""
+            let parts = [
+                task["description"]?.filled.map { "“\($0)”" },
+                "\(outcome)\(who) on \(FHIRTime.day(found.row.lastUpdatedMs))\(reason)",
+            ]
+            items.append(
+                WorkItem(
+                    heading?.title ?? "A record", path: heading?.path,
+                    detail: RecordHeading.line(parts),
+                    badge: task["status"]?.string == "rejected" ? "Declined" : "Corrected"))
+        }
+        return items
+    }
+
+    /// Says of a corrected record only what the reader may see now.
+    private func item(_ event: CorrectionLog.Event, _ reader: RecordReader) async throws -> WorkItem
+    {
+        let heading = try await RecordHeading(try reader.readable(event.record), reader)
+        let patient = try reader.readable(Identifier(hex: event.entry.patient))
+        let readMs = event.readers[reader.request.caller.person] ?? 0
+        let parts = [
+            try await reader.name(ofPatient: patient),
+            "Corrected on \(FHIRTime.day(Int64(clamping: event.entry.atMs))) at "
+                + (try node.access.name(ofMember: event.custodian)),
+            "You read it on \(FHIRTime.day(Int64(clamping: readMs)))",
+        ]
+        let badges: [Correction: String] = [
+            .amend: "Amended", .error: "Entered in error", .move: "Belongs to another patient",
+        ]
+        let isExplained = heading != nil || event.entry.correction == .move && patient != nil
+        return WorkItem(
+            heading?.title ?? "A record that you can no longer see", path: heading?.path,
+            detail: RecordHeading.line(parts),
+            badge: isExplained ? badges[event.entry.correction] : nil,
+            isUrgent: event.entry.correction != .amend)
+    }
+}
+
+extension CorrectionRequest {
+    /// When it was made, in words.
+    var asked: String { "Requested on \(FHIRTime.day(Int64(clamping: content.atMs)))" }
+}

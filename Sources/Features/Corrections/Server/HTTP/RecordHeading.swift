@@ -1,0 +1,69 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import RecordStore
+
+/// Says which record of which patient a page is about.
+struct RecordHeading {
+    let title: String
+    /// `nil` if the reader may not see the Patient.
+    let patient: String?
+    /// What the record says, and its date.
+    let detail: String
+    /// Of the record's panel.
+    let path: String
+
+    init(_ stored: StoredVersion, _ reader: RecordReader) async throws {
+        let reading = Reading(resource: try stored.parsed())
+        let owner = try reader.readable(
+            try reader.records.index.patient(ofSubject: stored.sidecar.patient)?.record)
+        title = stored.row.type == "Patient" ? "Personal details" : reading.title
+        patient = try await reader.name(ofPatient: owner)
+        detail = RecordHeading.line([reading.finding, reading.time.start.map(FHIRTime.words)])
+        path = owner.map { RecordHeading.path(stored.row, $0.row) } ?? "/corrections"
+    }
+
+    /// The same of a record that the reader may see; `nil` otherwise.
+    init?(_ found: FoundRecord?, _ reader: RecordReader) async throws {
+        guard let row = found?.row else { return nil }
+        try await self.init(
+            try await reader.forPeople().read(type: row.type, id: row.fhirID), reader)
+    }
+
+    static func path(_ row: VersionRow, _ patient: VersionRow) -> String {
+        "/patients/\(patient.fhirID)" + (row.type == "Patient" ? "" : "#\(row.reference)")
+    }
+
+    /// Joins the parts that are there.
+    static func line(_ parts: [String?]) -> String {
+        parts.compactMap { $0 }.filter { !$0.isEmpty }.joined(separator: " · ")
+    }
+
+    func write(_ html: inout HTML) {
+        html.element("p", [("class", "lead")]) { html in
+            html.element("a", [("href", path)], title)
+            for part in [detail, patient ?? ""] where !part.isEmpty { html.text(" · " + part) }
+        }
+    }
+}
+
+extension RecordReader {
+    /// Opens a Patient for their name.
+    func name(ofPatient found: FoundRecord?) async throws -> String? {
+        guard let found else { return nil }
+        return try await read(type: "Patient", id: found.row.fhirID).parsed()["name"]?.humanName
+    }
+}
+
+extension CorrectionRequest {
+    /// What the patient wrote.
+    func write(_ html: inout HTML) {
+        html.element("p", [("class", "typed")]) { html in
+            html.element("strong") { html in
+                html.text("Correction requested on ")
+                html.time(ms: Int64(clamping: content.atMs))
+            }
+            if !content.text.isEmpty { html.text("\n" + content.text) }
+        }
+    }
+}
