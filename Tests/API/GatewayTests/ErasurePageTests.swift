@@ -64,7 +64,8 @@ import Testing
             let officer = try await User(.privacyOfficer, at: stage.server)
             try await stage.put(
                 "Condition/c",
-                #""subject":{"reference":"Patient/ada"},"code":{"text":"\#(CorrectionStage.markup)"}"#
+                #""subject":{"reference":"Patient/ada"},"#
+                    + #""code":{"text":"\#(CorrectionStage.markup)"}"#
             )
             let form = "/patients/ada/erasure?record=Condition/c"
             #expect(try await stage.ada.get(form).text.contains(CorrectionStage.escaped))

@@ -89,6 +89,7 @@ struct Corrector {
         let (correction, versions, owner) = try await plan(change)
         var entries = [provenance(correction, versions.map(\.row), owner, reason, author)]
         entries += versions.map { Corrector.entry($0.row, $0.resource) }
+        if correction == .move { entries.append(removal(of: versions.map(\.row), author)) }
         let requests = node.access.correctionRequests
         let records = Set(versions.map(\.row.record))
         let settled =
@@ -195,6 +196,22 @@ struct Corrector {
                 "reason": [JSONObject(["text": reason])],
                 "activity": JSONObject(["coding": [own, standard], "text": correction.outcome]),
                 "agent": [JSONObject(["who": author])],
+            ]))
+    }
+
+    /// What stays with the wrong patient: that records left, and nothing of what they say or where
+    /// they went. By it, the patient's shares withdraw their copies.
+    private func removal(of rows: [VersionRow], _ author: JSONObject) -> JSONObject {
+        let entities = rows.map {
+            JSONObject(["role": "removal", "what": JSONObject.reference($0.reference)])
+        }
+        return .creating(
+            "Provenance",
+            JSONObject([
+                "target": [JSONObject.reference(patient.reference)],
+                "recorded": Instant.format(Int64(clamping: node.access.clock())),
+                "activity": JSONObject.concept(Correction.system, "removal", "Filed by mistake"),
+                "agent": [JSONObject(["who": author])], "entity": entities,
             ]))
     }
 

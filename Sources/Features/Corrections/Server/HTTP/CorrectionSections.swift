@@ -153,11 +153,9 @@ private struct CorrectionNote {
     }
 
     func write(_ html: inout HTML) {
-        html.element("p", [("class", "typed")]) { html in
-            html.element("strong", correction.outcome)
-            html.text(" by \(author), ")
-            html.time(ms: atMs)
-            html.text("\n" + reason)
+        html.element("dl", [("class", "facts")]) { html in
+            html.element("dt", FHIRTime.day(atMs))
+            html.element("dd", "\(correction.outcome) by \(author): \(reason)")
         }
     }
 }

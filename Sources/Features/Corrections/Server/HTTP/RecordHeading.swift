@@ -59,10 +59,7 @@ extension CorrectionRequest {
     /// What the patient wrote.
     func write(_ html: inout HTML) {
         html.element("p", [("class", "typed")]) { html in
-            html.element("strong") { html in
-                html.text("Correction requested on ")
-                html.time(ms: Int64(clamping: content.atMs))
-            }
+            html.element("strong", asked)
             if !content.text.isEmpty { html.text("\n" + content.text) }
         }
     }

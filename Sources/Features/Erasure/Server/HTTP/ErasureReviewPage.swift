@@ -65,10 +65,9 @@ extension Handlers {
             try records.index.records(ofSubject: $0, type: "Patient").first
         }
         let names = patients.isEmpty ? [] : try await tracedPatients(patients, call).map(\.name)
-        let isWhole = rows.contains { $0.type == "Patient" }
         let lines = [
             ("Patient", names.joined(separator: ", ")),
-            ("Records", (isWhole ? "Including the Patient: " : "") + ErasureWords.types(rows)),
+            ("Records", ErasureWords.types(rows)),
             ("Requested by", try await person(erasure.asker, call)),
             ("Ground", ErasureWords.ground(erasure.ground)),
             ("Decided by", try await person(erasure.officer, call)),
@@ -148,11 +147,11 @@ extension Handlers {
                 SignatureRequest(
                     title: isApproved ? "Approve erasure" : "Refuse erasure",
                     sentence: isApproved
-                        ? "I approve the permanent erasure of \(count), with all versions and copies."
+                        ? "I approve the permanent erasure of \(count) and all copies."
                         : "I refuse the erasure of \(count). \(ErasureWords.reason(reason)).",
                     detail: isApproved
-                        ? "This cannot be undone. Afterwards, have data and keys backed up and older "
-                            + "key backups destroyed." : "The requester can appeal once.",
+                        ? "This cannot be undone. Afterwards, have data and keys backed up and "
+                            + "older key backups destroyed." : "The requester can appeal once.",
                     commands: [.erasure(.decide(id, approved: isApproved, reason: reason))],
                     next: call.path))
         }

@@ -1,0 +1,27 @@
+import FHIR
+import FoundationEssentials
+import LedgerCore
+import RecordStore
+
+extension ShareSender {
+    /// The records that a Provenance says were removed from a patient, as far as the grantee may
+    /// have them. They are another patient's now, so no version of theirs passes by to withdraw
+    /// them.
+    func removed(by found: Found, _ given: Given, from patient: Identifier) async throws -> [Data] {
+        guard found.row.type == "Provenance", !found.row.deleted else { return [] }
+        let provenance = try JSONDocument(parsing: try await records.open(found.row).served()).root
+        var removed: [Data] = []
+        for entity in provenance["entity"]?.elements.map({ $0 }) ?? [] {
+            guard entity["role"]?.string == "removal",
+                case .relative(let type, let id, _) = ReferenceTarget(
+                    entity["what"]?["reference"]?.string ?? ""),
+                let record = try records.index.current(type: type, fhirID: id)?.record,
+                let moved = try records.index.places(of: record).first(where: {
+                    $0.place.transaction == found.place.transaction
+                }), try await isWithdrawn(moved, given, of: patient)
+            else { continue }
+            removed.append(record.bytes.field)
+        }
+        return removed
+    }
+}
