@@ -70,6 +70,12 @@ import Testing
                 ["Bronchitis", "10:15:42+01:00"], "195967001"
             ),
             (
+                "Observation/g",
+                subject + #","status":"final","code":{"text":"Glucose"},"#
+                    + #""valueQuantity":{"value":500,"comparator":">"}"#,
+                ["valueQuantity-value": "90"], [#""value":90"#], "comparator"
+            ),
+            (
                 "DocumentReference/d",
                 subject + #","status":"current","docStatus":"final","content":[{"attachment":"#
                     + #"{"contentType":"text/plain","data":"bGVmdA==","hash":"AAAA"}}]"#,
@@ -105,6 +111,30 @@ import Testing
         }
     }
 
+    @Test func aScoreKeepsItsSumAndACriticalResultMovesOnlyWithAWord() async throws {
+        try await CorrectionStage.with { stage in
+            let part = #"{"code":{"text":"Part"},"valueInteger":4}"#
+            try await stage.put(
+                "Observation/s",
+                #""status":"final","code":{"text":"Score"},"subject":{"reference":"Patient/ada"},"#
+                    + #""interpretation":[{"coding":[{"code":"AA"}]}],"valueInteger":8,"#
+                    + #""component":[\#(part),\#(part)]"#)
+            var fields = [
+                "component-0-valueInteger": "1", "component-1-valueInteger": "4", "version": "1",
+                "valueInteger": "8", "interpretation": "AA", "reason": "Typo", "patient": "ben",
+            ]
+            for (action, name, value) in [
+                ("amend", "valueInteger", "5"), ("move?q=ben", "told", "yes"),
+            ] {
+                let path = "/corrections/Observation/s/\(action)"
+                #expect(try await stage.doctor.post(path, fields).status == 422)
+                fields[name] = value
+                #expect(try await stage.doctor.post(path, fields).status == 204)
+                fields["version"] = "2"
+            }
+        }
+    }
+
     @Test func aMovedReportLeavesNothingWithTheWrongPatient() async throws {
         try await CorrectionStage.with { stage in
             let (doctor, subject) = (stage.doctor, #""subject":{"reference":"Patient/ada"}"#)
@@ -117,12 +147,14 @@ import Testing
                     + #""result":[{"reference":"Observation/k"}]"#)
             let patch = #""patch":[{"op":"replace","path":"/valueQuantity/value","value":6.4}]"#
             let target = #""record":"Observation/k","version":1,"reason":"Remeasured""#
+            let report = target.replacing("Observation/k", with: "DiagnosticReport/r")
             let other = #""patch":[{"op":"add","path":"/subject/reference","value":"Patient/ben"}]"#
             for (members, status) in [
                 (#""action":"amend",\#(target)"#, 400),
                 (#""action":"amend",\#(target),\#(other)"#, 422),
-                (#""action":"move",\#(target),"patient":"ada""#, 422),
-                (#""action":"move",\#(target),"patient":"nobody""#, 404),
+                (#""action":"move",\#(target),"patient":"ben""#, 422),
+                (#""action":"move",\#(report),"patient":"ada""#, 422),
+                (#""action":"move",\#(report),"patient":"nobody""#, 404),
                 (#""action":"amend",\#(target),\#(patch)"#, 201),
                 (#""action":"error",\#(target)"#, 409),
             ] {

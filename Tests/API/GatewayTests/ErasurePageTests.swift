@@ -67,6 +67,9 @@ import Testing
                 #""subject":{"reference":"Patient/ada"},"#
                     + #""code":{"text":"\#(CorrectionStage.markup)"}"#
             )
+            // Its reason goes with it.
+            _ = try await stage.doctor.post(
+                "/corrections/Condition/c/error", ["version": "1", "reason": "Never so"])
             let form = "/patients/ada/erasure?record=Condition/c"
             #expect(try await stage.ada.get(form).text.contains(CorrectionStage.escaped))
             #expect(
@@ -77,7 +80,9 @@ import Testing
             let hold = ErasureAct.hold(records: [row.record], patients: false, reason: "lawsuit")
             #expect(try await officer.submit(hold.bytes).problem == "")
             let page = try await officer.get(path).text
-            #expect(page.contains("1 record,") && page.contains("is under a legal hold"), "\(page)")
+            #expect(
+                page.contains("Provenance (1)") && page.contains("is under a legal hold"), "\(page)"
+            )
             #expect(try await officer.post(path, ["decision": "checked"]).status == 422)
         }
     }

@@ -75,7 +75,20 @@ struct Amendment {
         var writer = JSONWriter()
         operations.write(to: &writer)
         let patch = try JSONPatch(try JSONDocument(parsing: writer.bytes).root)
-        return try JSONDocument(parsing: try patch.apply(to: resource, dropsEmptied: true)).root
+        let next = try JSONDocument(parsing: try patch.apply(to: resource, dropsEmptied: true)).root
+        guard Amendment.isSum(next) || !Amendment.isSum(resource) else {
+            throw FormError("valueInteger", "The total must be the sum of its parts.")
+        }
+        return next
+    }
+
+    /// Whether a score is the sum of its components.
+    private static func isSum(_ score: JSONView) -> Bool {
+        func points(_ view: JSONView) -> Int? {
+            view["valueInteger"]?.numberText.flatMap { Int($0) }
+        }
+        let parts = score.items("component").compactMap(points)
+        return parts.count > 1 && parts.reduce(0, &+) == points(score)
     }
 
     /// What repeats or judges a value, and is wrong once that changes.

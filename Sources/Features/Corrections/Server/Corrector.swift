@@ -65,6 +65,36 @@ struct Corrector {
         }
         self.patient = patient
         resource = try stored.parsed()
+        if correction == .move { try requireMovable() }
+    }
+
+    /// Refuses to separate a value from its report, or an order from its results.
+    private func requireMovable() throws {
+        let own = [ReferenceMatch(type: stored.row.type, id: stored.row.fhirID)]
+        let subjects = stored.sidecar.patient.map { [$0] } ?? []
+        func isNamed(by type: String, _ parameter: String) throws -> Bool {
+            let clauses: [IndexClause] = [
+                .reference(parameter: parameter, anyOf: own), .subject(anyOf: subjects),
+            ]
+            let query = IndexQuery(type: type, clauses: clauses, limit: 1)
+            return try !node.records.index.rows(query, in: reader.scope).isEmpty
+        }
+        if try isNamed(by: "DiagnosticReport", "result") {
+            throw NodeError(
+                .unprocessable, "this value is part of a report",
+                hint: "move the report, or mark the value as entered in error")
+        }
+        for type in ["DiagnosticReport", "Observation"] where try isNamed(by: type, "based-on") {
+            throw NodeError(
+                .unprocessable, "this order has results", hint: "have its results moved first")
+        }
+    }
+
+    /// Whether the record, or one of its results, is flagged as critical.
+    func isCritical() async throws -> Bool {
+        try await withResults().contains {
+            try $0.parsed()["interpretation"]?.hasCode(["HH", "LL", "AA"]) == true
+        }
     }
 
     /// Refuses a correction of a version that is no longer the newest.
@@ -128,6 +158,12 @@ struct Corrector {
                 throw NodeError(
                     .unprocessable, "the record is already filed under this patient",
                     hint: "choose the patient to whom it belongs")
+            }
+            // A copy goes when its share ends, and the record would be in nobody's chart.
+            guard try node.records.index.found(record: target.record)?.data.share == nil else {
+                throw NodeError(
+                    .unprocessable, "this patient is registered only at another member",
+                    hint: "register them here first")
             }
             var all = try await withResults()
             // Earlier reasons are about the right patient's data, too.

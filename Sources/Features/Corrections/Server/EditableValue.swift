@@ -20,6 +20,8 @@ struct EditableValue {
     private let kind: Kind
     let path: [String]
     private let value: JSONView
+    /// Whether it is a bound, such as ">500".
+    private let isBound: Bool
 
     /// Where values are looked for; `*` is each element of an array.
     private static let places: [(path: String, label: String, kind: Kind)] =
@@ -108,6 +110,11 @@ struct EditableValue {
         case .attachment, .note: control = .lines
         default: break
         }
+        let comparator = parent["comparator"]?.string
+        if let comparator {
+            hint = "Recorded as \(comparator)\(text). A new number counts as exact."
+        }
+        isBound = comparator != nil
         let isNote = if case .note = kind { true } else { false }
         field = Field(
             path.joined(separator: "-"), label, control, isRequired: !isNote, hint: hint,
@@ -141,7 +148,9 @@ struct EditableValue {
             guard let number = DecimalText(typed: typed) else {
                 throw FormError(field.name, "Enter a number.")
             }
-            return number.text == field.initial ? [] : [.replace(pointer, number)]
+            guard number.text != field.initial else { return [] }
+            let comparator = "/" + (path.dropLast() + ["comparator"]).joined(separator: "/")
+            return [.replace(pointer, number)] + (isBound ? [.set(comparator, nil)] : [])
         case .time:
             guard let new = FHIRTime.range(typed) else {
                 throw FormError(field.name, "Enter a date such as 1980-05-17.")

@@ -37,6 +37,7 @@ extension Handlers {
         var fields = correction == .amend ? amendment.fields : []
         if correction == .move {
             fields = [Field("patient", "Right patient", .radio(patients), isRequired: true)]
+            if try await corrector.isCritical() { fields.append(.criticalResult) }
         }
         fields += [correction.reasonField, Field.version(row)]
         if correction == .amend, !requests.isEmpty {
@@ -68,19 +69,26 @@ extension Handlers {
     ) async throws -> [Field.Option] {
         guard !words.isEmpty else { return [] }
         let today = FHIRTime.date(Int64(clamping: clock()))
-        return try await found(words, reader).versions.filter { $0.row.record != current.record }
-            .map { stored in
-                let patient = try stored.parsed()
-                let parts = [
-                    patient["name"]?.humanName, Person.line(patient, today: today),
-                    FindPage.shownIdentifiers(patient).first?["value"]?.filled,
-                ]
-                return (stored.row.fhirID, RecordHeading.line(parts))
-            }
+        return try await found(words, reader).versions.filter {
+            $0.row.record != current.record && $0.sidecar.origin == nil
+        }
+        .map { stored in
+            let patient = try stored.parsed()
+            let parts = [
+                patient["name"]?.humanName, Person.line(patient, today: today),
+                FindPage.shownIdentifiers(patient).first?["value"]?.filled,
+            ]
+            return (stored.row.fhirID, RecordHeading.line(parts))
+        }
     }
 }
 
 extension Field {
+    /// A moved result has no order, so nothing escalates it any more.
+    fileprivate static let criticalResult = Field(
+        "told", "I have told the right patient's doctor of this critical result", .checkbox,
+        isRequired: true)
+
     /// The version that the form shows.
     fileprivate static func version(_ row: VersionRow) -> Field {
         Field("version", "Version", .hidden, isRequired: true, initial: "\(row.version)")
@@ -133,7 +141,8 @@ extension HTML {
                 html.element(
                     "p", [("class", "quiet"), ("role", "status")],
                     words.isEmpty || found > 0
-                        ? "By name, date of birth or identifier." : "No other patient found.")
+                        ? "By name, date of birth or identifier."
+                        : "No other patient of this organisation found.")
                 html.void(
                     "input",
                     [

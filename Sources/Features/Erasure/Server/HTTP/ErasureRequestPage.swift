@@ -11,6 +11,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import SearchIndex
 
 /// GET and POST /patients/{id}/erasure: a patient asks for all their records at this member to be
 /// erased, or with `record=Type/id` for one.
@@ -54,7 +55,8 @@ extension Handlers {
             html.section("Your requests", id: "erasures") { $0.worklist(own, empty: "") }
         }
         return try await answer(call, form: form) { _ in
-            let rows = try await reader.erasureScope(target)
+            var rows = try await reader.erasureScope(target)
+            if case .record = target { rows += try corrections(of: rows, patient, reader) }
             return try await signaturePage(
                 call,
                 SignatureRequest(
@@ -73,6 +75,25 @@ extension Handlers {
         else { return false }
         let capacity = try await records.speaker(caller.person, for: subject)?.capacity
         return capacity == .patient || capacity == .guardian
+    }
+
+    /// The reasons for some records' corrections and the requests for them, which repeat what the
+    /// records say.
+    private func corrections(
+        of rows: [VersionRow], _ patient: StoredVersion, _ reader: RecordReader
+    ) throws -> [VersionRow] {
+        let named = rows.map { ReferenceMatch(type: $0.type, id: $0.fhirID) }
+        let subjects = patient.sidecar.patient.map { [$0] } ?? []
+        var found: [VersionRow] = []
+        for (type, link, mark) in [("Provenance", "target", "_tag"), ("Task", "focus", "code")] {
+            let clauses: [IndexClause] = [
+                .reference(parameter: link, anyOf: named), .subject(anyOf: subjects),
+                .token(parameter: mark, anyOf: [.system("urn:cairn:correction")]), CopyMark.absent,
+            ]
+            let query = IndexQuery(type: type, clauses: clauses, limit: ErasureAct.recordsMax)
+            found += try records.index.rows(query, in: reader.scope).map(\.row)
+        }
+        return found
     }
 
     private static func title(_ stored: StoredVersion) throws -> String {
