@@ -134,6 +134,8 @@ let features = [
     Feature("FHIROperations", uses: ["FHIRPath"], [.tests]),
     Feature("NetworkStatus", [.tests]),
     Feature("Governance", [.assets]),
+    Feature("MemberCalls"),
+    Feature("Governance"),
     Feature("Reindexing"),
     Feature("Releases", [.contract, .assets, .tests]),
     Feature("Replicas", uses: ["Erasure"]),
@@ -145,6 +147,7 @@ let features = [
     Feature("MemberCalls"),
     Feature("PatientIdentity", uses: ["Consent", "MemberCalls"], [.assets, .tests]),
     Feature("Orders", uses: ["Directory", "Notifications"], [.assets, .tests]),
+    Feature("Corrections", uses: ["Consent", "Erasure", "MemberCalls", "Notifications"]),
     Feature("Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature(
         "Portal", uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications"],

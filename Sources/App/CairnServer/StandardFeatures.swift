@@ -4,6 +4,7 @@ import BreakGlass
 import BulkExport
 import Care
 import Consent
+import Corrections
 import Directory
 import Erasure
 import FHIROperations
@@ -43,6 +44,7 @@ package enum StandardFeatures {
         ReleasesFeature.self,
         NotificationsFeature.self,
         OrdersFeature.self,
+        CorrectionsFeature.self,
         AuditReportsFeature.self,
         FHIROperationsFeature.self,
         PortalFeature.self,

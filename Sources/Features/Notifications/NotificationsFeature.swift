@@ -13,6 +13,7 @@ package enum NotificationsFeature: NodeFeature {
         let services = context.services
         services.add(LedgerEventCache(context.records.reader, services))
         services.add(RecentActs(context.records.state, services))
+        services.add(ErasurePages())
         let subscriptions = try Subscriptions(context.access)
         services.add(NoticeDelivery(subscriptions))
         let (queue, clock) = (subscriptions.breakGlassMail, context.clock)

@@ -9,7 +9,8 @@ import Testing
     /// Who may: `*` anyone, `+` any known person, `k` any known person by their own key, `h` any
     /// role at its member, else initials of roles, with `k` by their own key: a administrator, c
     /// registration clerk, p the other five who treat, u auditor, o privacy officer, r patient,
-    /// guardian, researcher and insurer, who read what the decision lets them. Patients in the
+    /// guardian, researcher and insurer, who read what the decision lets them, g the first two of
+    /// these. Patients in the
     /// console, who may see their own record, are looked at apart.
     static let expected = listedRoutes + careRoutes
 
@@ -89,6 +90,19 @@ import Testing
         ("GET /api/v1/network/requests", "a"),
         ("POST /api/v1/network/etcd-check", "ak"),
         ("GET /api/v1/ledger/{channel}/ordering", "+"),
+        ("GET /corrections", "pcr"),
+        ("GET /corrections/{type}/{id}/{action}", "pc"),
+        ("POST /corrections/{type}/{id}/{action}", "pc"),
+        ("GET /corrections/{type}/{id}/request", "g"),
+        ("POST /corrections/{type}/{id}/request", "g"),
+        ("GET /corrections/requests/{id}", "pc"),
+        ("POST /corrections/requests/{id}", "pc"),
+        ("POST /api/v1/corrections", "pc"),
+        ("GET /patients/{id}/erasure", "g"),
+        ("POST /patients/{id}/erasure", "g"),
+        ("GET /erasures", "aog"),
+        ("GET /erasures/{id}", "aog"),
+        ("POST /erasures/{id}", "aog"),
         ("GET /api/v1/erasures", "h"),
         ("GET /api/v1/erasures/scope", "aopc"),
         ("GET /api/v1/erasures/{id}", "h"),
@@ -279,6 +293,8 @@ import Testing
         default:
             (!who.hasSuffix("k") || tier == .ownKey)
                 && who.contains { $0 == initials[role] || $0 == capitals[role] }
+                && ((initials[role].map { who.contains($0) } ?? false)
+                    || who.contains("g") && [.patient, .guardian].contains(role))
         }
     }
 

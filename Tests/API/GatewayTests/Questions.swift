@@ -132,6 +132,8 @@ struct Question: Sendable {
         "/api/v1/consents?subject=parent",
         "/home", "/patients", "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02",
         "/api/v1/consents?subject=parent", "/patients/parent/access-request",
+        "/api/v1/consents?subject=parent", "/corrections/\(sugar)/amend",
+        "/corrections/Observation/child-weight/move?q=leaf",
         "/patients", "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02",
         "/patients/parent", "/patients/parent/timeline", "/patients/parent/consents",
         "/patients/parent/records/\(sugar)", "/patients/parent/records/\(sugar)/proof",
@@ -163,6 +165,7 @@ struct Question: Sendable {
         ("/patients/parent/access", .patient), ("/patients/parent/access/list", .patient),
         ("/releases", .patient), ("/api/v1/releases", .patient), ("/api/v1/inbox", .patient),
         ("/api/v1/inbox/events?seconds=0", .patient), ("/inbox", .patient),
+        ("/corrections/\(sugar)/request", .patient), ("/patients/parent/erasure", .patient),
     ]
 
     /// It takes another member.
@@ -203,6 +206,10 @@ struct Question: Sendable {
                 body: #"{"resourceType":"Condition","subject":{"reference":"Patient/parent"}}"#),
             Question("DELETE", "/fhir/Observation?_id=parent-sugar", [("if-match", "W/\"9\"")]),
             Question("POST", "/patients/parent/access-request"),
+            Question("POST", "/corrections/\(sugar)/error"),
+            Question(
+                "POST", "/api/v1/corrections",
+                body: #"{"action":"error","record":"\#(sugar)","version":9,"reason":"x"}"#),
             Question("POST", "/api/v1/shares?subject=parent"),
             Question("POST", "/api/v1/shares?subject=child"),
             Question("POST", "/api/v1/consents", body: consent),
@@ -275,6 +282,10 @@ struct Question: Sendable {
         // Reviews of accesses, which no nurse reaches.
         "emergencyList", "emergencyReview", "emergencyReviewSubmit", "keepReviewNote",
         "insiderPage",
+        "erasuresPage", "erasurePage", "erasurePageSubmit",
+        // They take a request or a correction: CorrectionTests and ErasurePageTests ask as others.
+        "corrections", "requestCorrectionSubmit", "answerCorrection", "answerCorrectionSubmit",
+        "requestErasureSubmit",
         // For officers, from whom nothing is hidden; in emergencies; once others have agreed.
         "accessReport", "labels", "relabel", "duties", "prepareDuty", "breakGlass",
         "leaveToConfirm",

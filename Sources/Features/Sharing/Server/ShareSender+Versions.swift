@@ -68,6 +68,7 @@ extension ShareSender {
                 if try isOwn(one.row.record) {
                     next = try await self.part(
                         of: one, given, subject, progress, isFirst: batch.versions.isEmpty)
+                    batch.withdrawn += try await removed(by: one, given, from: subject)
                 }
             } catch {
                 // Who may be dying does not wait for what is damaged, or out of reach, and nobody
@@ -171,7 +172,7 @@ extension ShareSender {
 
     /// Whether a version made a record more sensitive than the share reaches, after the grantee
     /// may have had what was before. Of a record that it never had, it learns nothing.
-    private func isWithdrawn(
+    func isWithdrawn(
         _ found: Found, _ given: Given, of patient: Identifier
     ) async throws -> Bool {
         let (row, place) = found
