@@ -10,6 +10,9 @@ package struct DemoCommand: AsyncParsableCommand {
         commandName: "demo",
         abstract: "Run a hospital and a clinic with sixty invented patients on this machine.",
         discussion: """
+            The start page lists sample people to log in as with one click, and each finds work \
+            waiting. The nodes listen on localhost only.
+
             Each member is a separate `cairn serve` process with its own keys and data, and logs \
             to DIR/hospital.out or DIR/clinic.out. If one member exits, the other keeps running. \
             Ctrl-C stops both; the next run continues with the same data.
@@ -94,12 +97,18 @@ package struct DemoCommand: AsyncParsableCommand {
         let network = try DemoNetwork(layout)
         defer { network.stop() }
         try await network.start()
-        let sample = DemoSample(layout: layout)
-        try await sample.load(showingProgress: !asJSON)
+        let people = DemoPeople(layout: layout)
+        // People are enrolled after the load. Loading again would undo corrections and erasures.
+        if try await !people.isEnrolled(DemoPeople.users[0]) {
+            try await DemoSample(layout: layout).load(showingProgress: !asJSON)
+        }
+        for user in DemoPeople.users { try await people.enrol(user) }
+        try await DemoStory(layout: layout).tell()
+        try people.offerLogins()
         let report = DemoReport(
             layout: layout, members: network.processIDs, etcd: network.etcdServers,
-            people: try await sample.enrolPeople(),
-            clinicLink: layout.usesEtcd && !asJSON ? try await sample.link(at: .clinic) : nil)
+            people: asJSON ? try await people.withLinks() : [],
+            clinicLink: layout.usesEtcd && !asJSON ? try await people.link(at: .clinic) : nil)
         if asJSON { Output.json(report.json) } else { report.lines.forEach(Output.line) }
         try await network.supervise()
     }

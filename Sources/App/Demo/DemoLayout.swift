@@ -1,4 +1,5 @@
 import CLIKit
+import SampleData
 
 /// An organisation in the demo network.
 struct DemoMember: Hashable, Sendable {
@@ -17,6 +18,10 @@ struct DemoMember: Hashable, Sendable {
     static let sampled = [hospital, clinic]
 }
 
+extension DemoMember {
+    init(_ member: SampleMember) { self = member == .hospital ? .hospital : .clinic }
+}
+
 /// The paths and addresses that a demo uses.
 struct DemoLayout: Sendable {
     /// An absolute path, so that printed paths work from any directory.
@@ -32,6 +37,9 @@ struct DemoLayout: Sendable {
     var etcd: String { "\(folder)/etcd" }
     var sample: String { "\(folder)/sample" }
     var people: String { "\(folder)/people" }
+    var browserWallets: String { "\(people)/browser" }
+    /// In the founder's data directory, so that they are removed with the network.
+    var finishedSteps: String { "\(data(.hospital))/demo-steps" }
 
     /// Where a member listens for other members' nodes. Without etcd, only the hospital does.
     func peerAddress(_ member: DemoMember) -> String {
@@ -44,6 +52,8 @@ struct DemoLayout: Sendable {
     func log(_ member: DemoMember) -> String { "\(data(member)).out" }
     func genesis(_ member: DemoMember) -> String { "\(data(member))/genesis.cairn" }
     func wallet(_ member: DemoMember) -> String { "\(data(member))/wallets/administrator.wallet" }
+    func wallet(_ user: SampleUser) -> String { "\(people)/\(user.label).wallet" }
+    func browserWallet(_ user: SampleUser) -> String { "\(browserWallets)/\(user.label).wallet" }
 
     /// The options that run a command at a member as its administrator.
     func administrator(of member: DemoMember) -> [String] {

@@ -33,7 +33,7 @@ final class DemoNetwork {
         self.layout = layout
         do {
             try FileManager.default.createDirectory(
-                atPath: layout.people, withIntermediateDirectories: true)
+                atPath: layout.browserWallets, withIntermediateDirectories: true)
         } catch {
             throw CommandFailure.usage(
                 "cannot create \(layout.people)", hint: "name a writable folder with --data")

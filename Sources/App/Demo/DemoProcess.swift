@@ -18,7 +18,7 @@ final class DemoProcess {
     private let log: String?
     private var status: CInt?
 
-    /// Short, because the demo runs about twenty brief commands in sequence.
+    /// Short, because the demo runs a dozen brief commands in sequence.
     private static let pollMs = 10
     /// How long a child may take to shut down before it is killed.
     private static let stopSeconds = 45

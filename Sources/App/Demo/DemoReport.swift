@@ -1,5 +1,6 @@
 import CLIKit
 import FHIR
+import SampleData
 
 /// What the demo prints once it is ready.
 struct DemoReport {
@@ -7,6 +8,7 @@ struct DemoReport {
     let members: [(member: DemoMember, id: Int)]
     /// Empty without etcd.
     let etcd: [DemoEtcdServer]
+    /// Only for the JSON line.
     let people: [DemoPerson]
     /// With etcd: logs the clinic's administrator in.
     let clinicLink: String?
@@ -25,16 +27,9 @@ struct DemoReport {
                 + (layout.usesEtcd ? " (pid \($0.id))" : "")
         }
         lines += etcd.map { "\(Self.padded($0.name)) \($0.url) (pid \($0.id))" }
-        lines += [
-            "", "Open one of these links; each logs one person in, once, within ten minutes:",
-        ]
-        for person in people {
-            lines.append("")
-            lines.append("  \(person.name), \(person.title) at \(person.member.name)")
-            lines.append("  \(person.link)")
-        }
+        lines += ["", "Open \(layout.url(.hospital)) and choose a person to log in as."]
         if layout.usesEtcd { return lines + failures }
-        return lines + searches + ["", "Ctrl-C stops both. For new links, start it again."]
+        return lines + searches + ["", "Ctrl-C stops both."]
     }
 
     private func export(_ member: DemoMember) -> String {
@@ -69,7 +64,7 @@ struct DemoReport {
             "Kill a second, and etcd has no majority. A write waits and gets 503, and reads go on:",
             "",
             "  kill -9 \(etcd[1].id)", write, "  cairn search 'Patient?_count=3'",
-            "", "Ctrl-C stops all. Start it again for new links, and the founder catches up.",
+            "", "Ctrl-C stops all. Start it again, and the founder catches up.",
         ]
     }
 
@@ -106,11 +101,11 @@ struct DemoReport {
         writer.beginArray()
         for person in people {
             writer.beginObject()
-            writer.member("name", person.name)
-            writer.member("role", person.role)
+            writer.member("name", person.user.name)
+            writer.member("role", person.user.role)
             writer.member("member", person.member.name)
             writer.member("url", layout.url(person.member))
-            writer.member("wallet", person.wallet)
+            writer.member("wallet", layout.wallet(person.user))
             writer.member("link", person.link)
             if let patient = person.patient { writer.member("patient", patient) }
             writer.endObject()

@@ -8,14 +8,21 @@ struct DemoTests {
     /// In CI a missing etcd fails a test instead of skipping it.
     static let runsEtcd = LocalEtcd.isInstalled || ProcessInfo.processInfo.environment["CI"] != nil
 
-    @Test func servesItsPatientsSurvivesAMemberAndRestarts() async throws {
+    @Test func tellsItsStorySurvivesAMemberAndRestarts() async throws {
         let folder = try TempFolder("demo")
         let first = try await RunningDemo(in: folder)
         #expect(first.report.members.map(\.kind) == ["hospital", "clinic"])
         #expect(first.report.members.map(\.name) == ["City Hospital", "Harbour Clinic"])
         try await expectPeopleCanSignIn(first.report)
+        try await expectOneRecord(first.report, isSharedWithTheDoctor: true)
+        let browser = try await Browser.start(width: 1_600)
+        try await expectHomes(first.report, browser)
+        try await withdrawConsent(first.report, browser)
+        try await browser.quit()
+        try await expectOneRecord(first.report, isSharedWithTheDoctor: false)
         let patients = try await patientCounts(first.report)
         #expect(patients.allSatisfy { $0 > 0 } && patients.reduce(0, +) >= 60, "\(patients)")
+        let story = try await storyCounts(first.report)
 
         let (hospital, clinic) = (first.report.members[0], first.report.members[1])
         try #require(kill(clinic.pid, SIGKILL) == 0)
@@ -29,10 +36,18 @@ struct DemoTests {
         #expect(stopped.exit == 0 && stopped.stdout.count { $0 == "\n" } == 1, "\(stopped)")
         #expect(kill(hospital.pid, 0) != 0, "the hospital outlived the demo")
 
+        // As if each of these steps had been interrupted just before it was noted as finished.
+        let steps = folder.url("demo/hospital/demo-steps")
+        for name in try FileManager.default.contentsOfDirectory(atPath: steps.path)
+        where name != "consent" {
+            try FileManager.default.removeItem(at: steps.appending(path: name))
+        }
         let second = try await RunningDemo(in: folder)
         #expect(try await patientCounts(second.report) == patients)
         #expect(second.report.people.map(\.patient) == first.report.people.map(\.patient))
         try await expectPeopleCanSignIn(second.report)
+        #expect(try await storyCounts(second.report) == story)
+        try await expectOneRecord(second.report, isSharedWithTheDoctor: false)
         for member in second.report.members { kill(member.pid, SIGKILL) }
         let ended = try await second.process.result(timeoutSeconds: 60)
         #expect(ended.exit == 4 && ended.stderr.contains("members-exited"), "\(ended)")
@@ -46,6 +61,7 @@ struct DemoTests {
         let (members, etcd) = (first.report.members, try #require(first.report.etcd))
         try #require(members.map(\.kind) == ["hospital", "clinic", "practice"] && etcd.count == 3)
         try await expectPeopleCanSignIn(first.report)
+        try await expectOneRecord(first.report, isSharedWithTheDoctor: true)
         var patients = try await patientCounts(first.report)
         #expect(patients[0] > 0 && patients[1] > 0 && patients[2] == 0, "\(patients)")
 
@@ -109,8 +125,8 @@ struct DemoTests {
     private func expectPeopleCanSignIn(_ report: RunningDemo.Report) async throws {
         #expect(
             report.people.map(\.role) == [
-                "patient", "practitioner", "practitioner", "laboratory-technician",
-                "privacy-officer", "administrator",
+                "patient", "practitioner", "practitioner", "nurse", "registration-clerk",
+                "laboratory-technician", "radiographer", "privacy-officer", "administrator",
             ])
         for person in report.people {
             #expect(report.members.first { $0.name == person.member }?.url == person.url)
@@ -142,7 +158,7 @@ struct DemoTests {
         return counts
     }
 
-    private func client(_ url: String, _ wallet: String) async throws -> HTTPClient {
+    func client(_ url: String, _ wallet: String) async throws -> HTTPClient {
         let token = try await CairnBinary.run(["token", "--server", url, "--wallet", wallet])
         try #require(token.exit == 0, "\(token)")
         return HTTPClient(
@@ -151,7 +167,7 @@ struct DemoTests {
 }
 
 /// A demo on free ports that has printed its JSON line.
-private struct RunningDemo {
+struct RunningDemo {
     struct Member: Decodable {
         let name, kind, url, wallet: String
         let pid: Int32
@@ -190,6 +206,7 @@ private struct RunningDemo {
             }
             try await Task.sleep(for: .milliseconds(20))
         }
+        #expect(!process.stderr.contains("warning"), "\(process.stderr)")
         report = try JSONDecoder().decode(Report.self, from: Data(process.stdout.utf8))
     }
 

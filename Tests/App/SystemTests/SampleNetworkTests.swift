@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// `cairn demo` on its own ports: both members as processes, loaded, with a link for each person.
+/// `cairn demo` on its own ports: both members as processes, loaded.
 final class SampleNetwork: Sendable {
     /// First of three ports, and where the data lies.
     let port: Int
@@ -34,20 +34,6 @@ final class SampleNetwork: Sendable {
     var output: String { script.stdout }
     var hospital: String { "http://localhost:\(port)" }
     var clinic: String { "http://localhost:\(port + 1)" }
-
-    /// The links by whom they log in: "doctor at Harbour Clinic".
-    var links: [String: String] {
-        var links: [String: String] = [:]
-        var whom = ""
-        for line in output.split(separator: "\n") {
-            if line.contains("/#login=") {
-                links[whom] = line.trimmingCharacters(in: .whitespaces)
-            } else {
-                whom = line.components(separatedBy: ", ").last ?? ""
-            }
-        }
-        return links
-    }
 
     /// As Ctrl-C does.
     func stop() async throws -> CommandResult {
@@ -82,23 +68,17 @@ final class SampleNetwork: Sendable {
 
 @Suite("make run", .serialized)
 struct SampleNetworkTests {
-    private static let everyone = [
-        "patient at City Hospital", "doctor at City Hospital", "doctor at Harbour Clinic",
-        "laboratory technician at City Hospital", "privacy officer at City Hospital",
-        "administrator at City Hospital",
-    ]
-
     /// Twice: the second start, on other ports, finds all that the first one made, and the data of
     /// both members holds in the end.
-    @Test func startsTwoMembersLoadsOnceAndLogsEverybodyIn() async throws {
+    @Test func startsTwoMembersAndLoadsOnce() async throws {
         let folder = try TempFolder("run")
         let data = folder.url("data").path
         var network = try await SampleNetwork.start(data, port: try SampleNetwork.freePorts())
-        #expect(Set(network.links.keys) == Set(Self.everyone), "\(network.output)")
+        #expect(network.output.contains("Open \(network.hospital) and"), "\(network.output)")
         let loaded = network.output.components(separatedBy: "\n").filter { $0.contains("created") }
         #expect(loaded.count == 2 && loaded.allSatisfy { $0.contains(" 0 failed") }, "\(loaded)")
         let first = try await network.stop()
-        #expect(first.exit == 0 && !first.stderr.contains("error"), "\(first)")
+        #expect(first.exit == 0 && !first.stderr.contains(#/error|warning/#), "\(first)")
 
         network = try await SampleNetwork.start(data, port: try SampleNetwork.freePorts())
         let clinic = HTTPClient(url: network.clinic)
@@ -106,43 +86,12 @@ struct SampleNetworkTests {
             let ready = try await clinic.get("/readyz").text
             return (ready.contains("\nfollowing"), ready)
         }
-        #expect(network.output.components(separatedBy: " 0 created, 0 updated, ").count == 3)
-        let browser = try await Browser.start(width: 1280)
-        for (whom, link) in network.links {
-            try await expectLogIn(whom, link, browser)
-            try await browser.forget()
-        }
-        try await browser.quit()
+        #expect(!network.output.contains("created"), "\(network.output)")
         try await expectWholeTimeline(network)
         #expect(try await network.stop().exit == 0)
         for member in ["hospital", "clinic"] {
             let verified = try await CairnBinary.run(["verify", "--data", "\(data)/\(member)"])
             #expect(verified.exit == 0, "\(verified)")
-        }
-    }
-
-    /// Each kind of person comes to what is theirs, and sees their own name.
-    private func expectLogIn(
-        _ whom: String, _ link: String, _ browser: Browser
-    ) async throws {
-        try await browser.open(link)
-        try await browser.wait("document.querySelector('[data-do=leave]')")
-        let path = try await browser.text("location.pathname")
-        let name = try await browser.text("document.querySelector('.me')?.innerText ?? ''")
-        #expect(name.contains(whom.components(separatedBy: " at ")[1]), "\(whom): \(name)")
-        #expect(try await browser.complaints() == [])
-        switch whom {
-        case "patient at City Hospital":
-            #expect(path.hasPrefix("/patients/") && name.contains("Maren Castellanos"), "\(path)")
-        case "administrator at City Hospital", "privacy officer at City Hospital":
-            #expect(path == "/network", "\(whom): \(path)")
-            try await browser.open(link.components(separatedBy: "/#")[0] + "/patients")
-            #expect(
-                try await !browser.text("document.body.innerText").contains("Castellanos"))
-        case "doctor at City Hospital", "doctor at Harbour Clinic":
-            #expect(path == "/patients" && name.hasPrefix("Dr. "), "\(path) \(name)")
-        default:
-            #expect(name.contains("Agata Wilk"), "\(path) \(name)")
         }
     }
 

@@ -1,12 +1,12 @@
 import AccessPolicy
-import ConsoleKit
+package import ConsoleKit
 import FHIR
 import FeatureKit
 package import HTTPKit
 import HTTPTypes
 package import Hummingbird
 import Identity
-import LedgerCore
+package import LedgerCore
 import LedgerRuntime
 package import NodeSupport
 import RecordStore
@@ -100,7 +100,7 @@ extension Handlers {
     /// The secret of a session for somebody who has shown who they are.
     ///
     /// - Parameter key: the one that showed it; `nil` where none did.
-    func beginSession(of person: Identifier, by key: Digest? = nil) throws -> String {
+    package func beginSession(of person: Identifier, by key: Digest? = nil) throws -> String {
         do {
             let link = try sessions.makeLink(for: person, by: key, nowMs: clock())
             return try sessions.begin(link: link, nowMs: clock()).secret
@@ -122,7 +122,8 @@ extension Handlers {
         guard let caller = call.caller else {
             return LogInPage.answer(
                 network: node.identity.genesis.body.name,
-                problem: authenticator.leftAlone(call.head), accountLink: accountLink())
+                problem: authenticator.leftAlone(call.head), accountLink: accountLink(),
+                sections: logInSections(for: call.head))
         }
         let hasHome =
             caller.member == node.identity.member && !caller.roles.isEmpty
@@ -213,14 +214,18 @@ struct LinkRequest {
 
 /// The page for whom the node does not know.
 package enum LogInPage {
-    /// - Parameter accountLink: leads staff to the account that they have elsewhere.
+    /// - Parameters:
+    ///   - accountLink: leads staff to the account that they have elsewhere.
+    ///   - sections: other ways to log in.
     package static func answer(
-        network: String, problem: NodeError? = nil, accountLink: String?
+        network: String, problem: NodeError? = nil, accountLink: String?,
+        sections: [PageSection] = []
     ) -> Response {
         let page = ConsolePage(title: "Log in", kind: "login", network: network)
         let html = page.html { html in
             html.element("section", [("class", "notice")]) { html in
                 html.element("h1", "Welcome to \(network)")
+                for section in sections { section(&html) }
                 html.element("p", [("id", "state"), ("role", "status")]) { html in
                     if let problem {
                         html.text("\(ConsolePage.sentence(problem.message)) ")

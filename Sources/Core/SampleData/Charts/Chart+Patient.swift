@@ -6,7 +6,7 @@ extension Chart {
         if person.members.count == 2, member == person.home { addConsent(at: moment + 4) }
     }
 
-    private func patientMembers(number: String) -> JSON {
+    func patientMembers(number: String) -> JSON {
         let name: JSON = [
             "use": "official", "family": .string(person.family), "given": [.string(person.given)],
         ]
@@ -29,7 +29,7 @@ extension Chart {
         ]
     }
 
-    private func identifier(
+    func identifier(
         _ code: String, _ display: String, _ system: String, _ value: String
     ) -> JSON {
         [

@@ -37,9 +37,12 @@ package struct SampleUser: Sendable {
                 title: "patient", role: "patient"),
             staff(.hospital, .internalMedicine, "doctor", "doctor", "practitioner"),
             staff(.clinic, .generalPractice, "clinic-doctor", "doctor", "practitioner"),
+            staff(.hospital, .nursing, "nurse", "nurse", "nurse"),
+            office("Lucia Ferraro", "registration clerk", "registration-clerk", label: "clerk"),
             staff(
                 .hospital, .laboratory, "technician", "laboratory technician",
                 "laboratory-technician"),
+            office("Jonas Mbeki", "radiographer", "radiographer"),
             office("Thea Brandvold", "privacy officer", "privacy-officer"),
             office("Mateo Iriarte", "administrator", "administrator"),
         ]
@@ -55,7 +58,7 @@ package struct SampleUser: Sendable {
         return Array(lines.joined().utf8)
     }
 
-    private static func staff(
+    static func staff(
         _ member: SampleMember, _ duty: Staff.Duty, _ label: String, _ title: String,
         _ role: String
     ) -> SampleUser {
@@ -65,12 +68,14 @@ package struct SampleUser: Sendable {
             role: role)
     }
 
-    /// Somebody at the hospital who treats nobody: no resource tells of them.
-    private static func office(_ name: String, _ title: String, _ role: String) -> SampleUser {
+    /// Somebody at the hospital whom no patient's records name.
+    private static func office(
+        _ name: String, _ title: String, _ role: String, label: String? = nil
+    ) -> SampleUser {
         let member = SampleMember.hospital
         return SampleUser(
-            member: member, person: member.ledgerID(role), label: role, name: name, title: title,
-            role: role)
+            member: member, person: member.ledgerID(role), label: label ?? role, name: name,
+            title: title, role: role)
     }
 }
 
@@ -80,7 +85,7 @@ extension Staff {
 }
 
 extension SampleMember {
-    fileprivate func ledgerID(_ name: String) -> String {
+    func ledgerID(_ name: String) -> String {
         var dice = Dice(seed: 0, rawValue, "ledger", name)
         return dice.uuid().digits
     }

@@ -1,0 +1,68 @@
+import CLIKit
+import CairnClient
+import FHIR
+import Identity
+import SampleData
+
+/// Calls a member's API as the owner of a wallet.
+struct DemoClient: Sendable {
+    let url: String
+    let wallet: Wallet
+
+    static let channel = "main"
+
+    init(_ url: String, wallet path: String) throws {
+        self.url = url
+        wallet = try WalletFile.read(path).unlock(passphrase: nil)
+    }
+
+    func with<Result: Sendable>(
+        _ body: (CairnHTTPClient) async throws -> Result
+    ) async throws -> Result {
+        guard let address = ServerAddress(url) else {
+            throw CommandFailure.usage("\(url) is not a valid address", hint: "check --port")
+        }
+        return try await CairnHTTPClient.with(
+            server: address, credentials: .wallet(wallet), body: body)
+    }
+
+    /// Returns `nil` where the node has no such thing.
+    func get(_ target: String) async throws -> JSONView? {
+        do {
+            return try await send(ClientRequest(.get, target))
+        } catch ClientError.notFound {
+            return nil
+        }
+    }
+
+    /// The elements of one array in the response.
+    func list(_ name: String, at target: String) async throws -> [JSONView] {
+        try await get(target)?[name].map { Array($0.elements) } ?? []
+    }
+
+    @discardableResult
+    func send(
+        _ method: ClientRequest.Method, _ target: String, _ body: some Sequence<UInt8>,
+        as mediaType: String
+    ) async throws -> JSONView {
+        try await send(
+            ClientRequest(
+                method, target, headers: [("content-type", mediaType)],
+                body: .bytes(Array(body), digest: nil)))
+    }
+
+    private func send(_ request: ClientRequest) async throws -> JSONView {
+        try JSONDocument(parsing: try await with { try await $0.send(request).body }).root
+    }
+}
+
+extension DemoLayout {
+    /// Acts as the administrator who set the member up.
+    func client(_ member: DemoMember) throws -> DemoClient {
+        try DemoClient(url(member), wallet: wallet(member))
+    }
+
+    func client(_ user: SampleUser) throws -> DemoClient {
+        try DemoClient(url(DemoMember(user.member)), wallet: wallet(user))
+    }
+}

@@ -1,0 +1,156 @@
+import CLIKit
+import CairnClient
+import Crypto
+import FHIR
+import FoundationEssentials
+import Identity
+import LedgerCore
+import SampleData
+import SampleLogin
+
+/// Somebody who can log in to the demo.
+struct DemoPerson {
+    let user: SampleUser
+    /// A single-use login link for the console.
+    let link: String
+
+    var member: DemoMember { DemoMember(user.member) }
+
+    /// For a patient, their FHIR id at `member`.
+    var patient: String? {
+        user.role == "patient" ? SampleStory.patientID(.main, at: user.member) : nil
+    }
+}
+
+/// Enrols the sample's people, and lets them log in and sign in a browser.
+struct DemoPeople {
+    let layout: DemoLayout
+
+    /// Those who log in. The patient comes first.
+    static let users = SampleUser.all(SampleStory.population)
+
+    /// What to try as each person, by label.
+    private static let suggestions = [
+        "patient": "See both members' records, then withdraw your consent to the hospital.",
+        "doctor": "Open Maren Castellanos, compare her allergy statements and order an HbA1c.",
+        "clinic-doctor": "Acknowledge Tobias Wrenfield's result once the laboratory has sent it.",
+        "nurse": "Record Maren Castellanos's vital signs before her appointment.",
+        "clerk": "Decide which look-alike registrations are the same person. One is a twin.",
+        "technician": "Enter the result that the clinic waits for. Potassium of 6.8 is critical.",
+        "radiographer": "Report on Gregor Achterberg's chest X-ray.",
+        "privacy-officer": "Review Dr. Calloway's break-glass access.",
+        "administrator": "Vote on the clinic's proposal, or change somebody's roles.",
+    ]
+
+    func isEnrolled(_ user: SampleUser) async throws -> Bool { try await entry(user) != nil }
+
+    private func entry(_ user: SampleUser) async throws -> JSONView? {
+        try await layout.client(DemoMember(user.member)).get("/api/v1/people/\(user.person)")
+    }
+
+    /// Makes a wallet for somebody who is not on the ledger yet, and enrols them.
+    func enrol(_ user: SampleUser) async throws {
+        guard try await !isEnrolled(user) else { return }
+        // A wallet whose owner is not on the ledger is left from an interrupted run.
+        try newWallet(for: user, .ed25519).write(
+            to: layout.wallet(user), passphrase: nil, overwrite: true)
+        try await enrolWallet(of: user)
+    }
+
+    /// Enrols somebody with the key in their wallet.
+    func enrolWallet(of user: SampleUser) async throws {
+        let own = try layout.client(user).wallet
+        let administrator = try layout.client(DemoMember(user.member))
+        try await administrator.with { client in
+            let command = PeopleCommand.enrol(
+                person: own.person, member: try await client.ownMember(),
+                keys: [try Self.publicKey(own)], roles: [user.role])
+            try await client.submit(
+                command.bytes, to: "people", version: command.version, administrator.wallet,
+                channel: DemoClient.channel)
+        }
+    }
+
+    /// Registers a key for the person's browser. They co-sign it, which makes it valid at once.
+    func addBrowserKey(of user: SampleUser) async throws {
+        let path = layout.browserWallet(user)
+        if let known = try? WalletFile.read(path), let keys = try await entry(user)?["keys"],
+            keys.elements.contains(where: { $0["id"]?.string == "\(known.publicKeys[0].id)" })
+        {
+            return
+        }
+        let browser = try newWallet(for: user, .p256)
+        try browser.write(to: path, passphrase: nil, overwrite: true)
+        let administrator = try layout.client(DemoMember(user.member))
+        let command = PeopleCommand.addKey(person: browser.person, key: try Self.publicKey(browser))
+        var act = CollectedAct(
+            StampedIntent.intent(
+                contract: "people", version: command.version, command: command.bytes,
+                channel: DemoClient.channel, wallet: administrator.wallet,
+                nowMs: WallClock.nowMs(), nonce: Fresh.identifier()))
+        try act.stamp(with: administrator.wallet)
+        try act.stamp(with: try layout.client(user).wallet)
+        let intent = StampedIntent(act)
+        _ = try await administrator.with {
+            try await $0.submit([intent], channel: DemoClient.channel)
+        }
+    }
+
+    /// Puts everybody on each member's start page. The ports can differ from the previous run.
+    func offerLogins() throws {
+        for member in layout.members {
+            let logins = Self.users.map { user in
+                let home = DemoMember(user.member)
+                let title = user.title.prefix(1).uppercased() + user.title.dropFirst()
+                // The patient signs for her account at the clinic in the same browser.
+                let accounts = user.role == "patient" ? [user, SampleStory.clinicPatient] : [user]
+                return LoginChoice(
+                    label: user.label, name: user.name, title: "\(title), \(home.name)",
+                    suggestion: Self.suggestions[user.label] ?? "",
+                    account: home == member
+                        ? .local(person: user.person, keys: accounts.compactMap(browserKey))
+                        : .remote(url: layout.url(home)))
+            }
+            try LoginChoice.write(logins, toDirectory: layout.data(member))
+        }
+    }
+
+    /// Everybody, with a new login link.
+    func withLinks() async throws -> [DemoPerson] {
+        var people: [DemoPerson] = []
+        for user in Self.users {
+            let link = try await link(at: DemoMember(user.member), person: user.person)
+            people.append(DemoPerson(user: user, link: link))
+        }
+        return people
+    }
+
+    /// - Parameter person: `nil` for the member's administrator.
+    func link(at member: DemoMember, person: String? = nil) async throws -> String {
+        let body = person.map { #"{"person":"\#($0)"}"# } ?? "{}"
+        let answer = try await layout.client(member)
+            .send(.post, "/console/links", body.utf8, as: "application/json")
+        return layout.url(member) + (answer["path"]?.string ?? "")
+    }
+
+    private func browserKey(of user: SampleUser) -> LoginChoice.Key? {
+        let wallet = try? WalletFile.read(layout.browserWallet(user)).unlock(passphrase: nil)
+        guard let key = wallet?.defaultKey, case .p256(let secret) = key.material else {
+            return nil
+        }
+        return LoginChoice.Key(id: "\(key.id)", pkcs8: Array(secret.derRepresentation))
+    }
+
+    private func newWallet(for user: SampleUser, _ scheme: KeyScheme) throws -> Wallet {
+        let member = DemoMember(user.member)
+        return try Wallet(
+            network: try layout.client(member).wallet.network,
+            person: try PeopleChange.person(user.person), member: nil, label: user.name,
+            server: layout.url(member), keys: [WalletKey.generate(scheme)])
+    }
+
+    private static func publicKey(_ wallet: Wallet) throws -> PublicKey {
+        let key = wallet.defaultKey
+        return try PublicKey(scheme: key.stampScheme, bytes: key.publicKey.bytes)
+    }
+}

@@ -1,0 +1,81 @@
+/// What `cairn demo` adds to the sample at its first start: work that is open today, for each role.
+///
+/// Resources have fixed ids, so writing them again creates no second one.
+package struct SampleStory: Sendable {
+    /// Resources that one person writes together.
+    package struct Part: Sendable {
+        /// The ``SampleUser/label`` of the author.
+        package let author: String
+        /// Its name is unique in the story.
+        package let upload: SampleUpload
+    }
+
+    /// The sample that `cairn sample` writes by default.
+    package static let population = SamplePopulation(seed: 1, patients: 60)
+
+    /// Breaks the glass. An overdue review suspends him, so he is nobody who logs in.
+    package static let emergencyDoctor = SampleUser.staff(
+        .hospital, .emergency, "emergency-doctor", "doctor", "practitioner")
+
+    /// The main patient's account at the clinic, a ledger person of its own.
+    package static let clinicPatient = SampleUser(
+        member: .clinic, person: SampleMember.clinic.ledgerID("patient"), label: "clinic-patient",
+        name: person(0).name, title: "patient", role: "patient")
+
+    let now: Snapshot
+    /// The hospital's member id on the ledger.
+    let hospitalID: String
+
+    /// - Parameters:
+    ///   - nowSeconds: Since 1970.
+    ///   - hospitalID: The hospital's member id on the ledger.
+    package init(nowSeconds: Int, hospitalID: String) {
+        now = Snapshot(seconds: nowSeconds)
+        self.hospitalID = hospitalID
+    }
+
+    /// The FHIR id of a patient of the cast at a member.
+    package static func patientID(_ role: SampleRole, at member: SampleMember) -> String {
+        chart(role, at: member).patientID
+    }
+
+    /// In the order in which they are written.
+    package var parts: [Part] {
+        [
+            part("staff", by: "administrator", .hospital, staff),
+            part("registrations", by: "clerk", .hospital, registrations),
+            part("clinic-records", by: "clinic-doctor", .clinic, clinicRecords),
+            part("hospital-records", by: "doctor", .hospital, hospitalRecords),
+        ]
+    }
+
+    private func part(
+        _ name: String, by author: String, _ member: SampleMember, _ entries: [SampleEntry]
+    ) -> Part {
+        Part(author: author, upload: SampleUpload(member: member, name: name, entries: entries))
+    }
+
+    static func person(_ index: Int) -> SamplePerson {
+        SamplePerson(index: index, seed: population.seed, until: population.until)
+    }
+
+    static func chart(_ role: SampleRole, at member: SampleMember) -> Chart {
+        chart((0..<population.patients).first { SampleRole.of($0) == role } ?? 0, at: member)
+    }
+
+    static func chart(_ index: Int, at member: SampleMember) -> Chart {
+        Chart(
+            person(index), at: member, seed: population.seed, until: population.until,
+            hasFiles: false)
+    }
+
+    /// A resource whose id follows from its name.
+    func entry(
+        _ type: String, _ name: String, at member: SampleMember, _ members: JSON
+    ) -> SampleEntry {
+        let id = member.id(type, "story-\(name)")
+        let head: JSON = ["resourceType": .string(type), "id": .string(id)]
+        return SampleEntry(
+            type: type, id: id, version: 1, moment: now, resource: head.setting(members))
+    }
+}

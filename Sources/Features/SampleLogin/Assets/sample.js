@@ -1,0 +1,35 @@
+// Logs in as the sample person named behind the #, and keeps their signing keys in this browser.
+
+import { ask } from "./ask.js";
+import { store } from "./browserkey.js";
+
+const state = document.getElementById("state");
+
+async function logIn() {
+  const label = new URLSearchParams(location.hash.slice(1)).get("as");
+  if (label === null) return;
+  history.replaceState(null, "", location.pathname + location.search);
+  state.className = "";
+  state.textContent = "Logging in…";
+  try {
+    const answer = await ask("/console/sample", {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ label }),
+    });
+    for (const { id, pkcs8 } of (await answer.json()).keys) {
+      const der = Uint8Array.from(atob(pkcs8), (character) => character.charCodeAt(0));
+      await store(id, await crypto.subtle.importKey(
+        "pkcs8", der, { name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]));
+    }
+    new BroadcastChannel("log-in").postMessage(null);
+    location.replace("/");
+  } catch (error) {
+    state.className = "bad";
+    state.textContent = error.message;
+    state.scrollIntoView({ block: "nearest" });
+  }
+}
+
+addEventListener("hashchange", logIn);
+logIn();

@@ -1,0 +1,38 @@
+package import ConsoleAssets
+package import ConsoleKit
+package import HTTPKit
+package import HTTPTypes
+import SignIn
+
+extension SampleLoginFeature: PageContributor, LogInPageContributor {
+    package static let assets = [
+        "sample.js": Asset.File(PackageResources.sample_js, Asset.script),
+        "sample.css": Asset.File(PackageResources.sample_css, "text/css; charset=utf-8"),
+    ]
+
+    package static func logInSection(for head: HTTPRequest, _ handlers: Handlers) -> PageSection? {
+        let logins = handlers.sampleLogins(for: head)
+        guard !logins.isEmpty else { return nil }
+        return { html in
+            html.void("link", [("rel", "stylesheet"), ("href", "/assets/sample.css")])
+            html.element("script", [("type", "module"), ("src", "/assets/sample.js")], "")
+            html.element(
+                "p",
+                "This is a demo, and everyone in it is invented. Choose a person to log in as, and "
+                    + "log out to choose another.")
+            html.element("ul", [("class", "sample-people")]) { html in
+                for login in logins { html.element("li") { link(login, &$0) } }
+            }
+        }
+    }
+
+    private static func link(_ login: LoginChoice, _ html: inout HTML) {
+        var page = ""
+        if case .remote(let url) = login.account { page = url + path }
+        html.element("a", [("href", "\(page)#as=\(login.label)")]) { html in
+            html.element("strong", login.name)
+            html.element("span", [("class", "quiet")], login.title)
+            html.element("span", login.suggestion)
+        }
+    }
+}
