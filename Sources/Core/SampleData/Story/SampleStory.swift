@@ -42,7 +42,7 @@ package struct SampleStory: Sendable {
     /// In the order in which they are written.
     package var parts: [Part] {
         [
-            part("staff", by: "administrator", .hospital, staff),
+            part("staff", by: "clerk", .hospital, staff),
             part("registrations", by: "clerk", .hospital, registrations),
             part("clinic-records", by: "clinic-doctor", .clinic, clinicRecords),
             part("hospital-records", by: "doctor", .hospital, hospitalRecords),
