@@ -22,7 +22,6 @@ async function logIn() {
       await store(id, await crypto.subtle.importKey(
         "pkcs8", der, { name: "ECDSA", namedCurve: "P-256" }, false, ["sign"]));
     }
-    new BroadcastChannel("log-in").postMessage(null);
     location.replace("/");
   } catch (error) {
     state.className = "bad";
