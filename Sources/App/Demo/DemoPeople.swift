@@ -57,30 +57,30 @@ struct DemoPeople {
         try await enrolWallet(of: user)
     }
 
-    /// Enrols somebody with the key in their wallet.
+    /// Enrols somebody with the key in their wallet, and a new one for their browser.
     func enrolWallet(of user: SampleUser) async throws {
-        let own = try layout.client(user).wallet
+        let wallets = [try layout.client(user).wallet, try newBrowserWallet(for: user)]
         let administrator = try layout.client(DemoMember(user.member))
         try await administrator.with { client in
             let command = PeopleCommand.enrol(
-                person: own.person, member: try await client.ownMember(),
-                keys: [try Self.publicKey(own)], roles: [user.role])
+                person: wallets[0].person, member: try await client.ownMember(),
+                keys: try wallets.map(Self.publicKey), roles: [user.role])
             try await client.submit(
                 command.bytes, to: "people", version: command.version, administrator.wallet,
                 channel: DemoClient.channel)
         }
     }
 
-    /// Registers a key for the person's browser. They co-sign it, which makes it valid at once.
+    /// Registers a browser key for somebody whom an earlier version enrolled without one. They
+    /// co-sign it, which makes it valid at once.
     func addBrowserKey(of user: SampleUser) async throws {
-        let path = layout.browserWallet(user)
-        if let known = try? WalletFile.read(path), let keys = try await entry(user)?["keys"],
-            keys.elements.contains(where: { $0["id"]?.string == "\(known.publicKeys[0].id)" })
+        if let known = try? WalletFile.read(layout.browserWallet(user)).publicKeys.first,
+            let keys = try await entry(user)?["keys"],
+            keys.elements.contains(where: { $0["id"]?.string == "\(known.id)" })
         {
             return
         }
-        let browser = try newWallet(for: user, .p256)
-        try browser.write(to: path, passphrase: nil, overwrite: true)
+        let browser = try newBrowserWallet(for: user)
         let administrator = try layout.client(DemoMember(user.member))
         let command = PeopleCommand.addKey(person: browser.person, key: try Self.publicKey(browser))
         var act = CollectedAct(
@@ -139,6 +139,12 @@ struct DemoPeople {
             return nil
         }
         return LoginChoice.Key(id: "\(key.id)", pkcs8: Array(secret.derRepresentation))
+    }
+
+    private func newBrowserWallet(for user: SampleUser) throws -> Wallet {
+        let wallet = try newWallet(for: user, .p256)
+        try wallet.write(to: layout.browserWallet(user), passphrase: nil, overwrite: true)
+        return wallet
     }
 
     private func newWallet(for user: SampleUser, _ scheme: KeyScheme) throws -> Wallet {

@@ -17,9 +17,11 @@ struct DemoStory {
     /// The main patient's FHIR id at the clinic.
     private static let mainAtClinic = SampleStory.patientID(.main, at: .clinic)
     private static let personSystem = "urn:cairn:person"
-    private static let pollMs = 50
+    /// Finds the clinic's newest record about her.
+    private static let lastWritten = "AllergyIntolerance?criticality=high&"
+    private static let pollMs = 100
     /// Copies arrive in a second or two; this is a minute or more.
-    private static let pollsMax = 1_200
+    private static let pollsMax = 600
 
     func tell() async throws {
         try await step("emergency-doctor") { try await people.enrol(SampleStory.emergencyDoctor) }
@@ -36,13 +38,18 @@ struct DemoStory {
             }
         }
         try await step("clinic-account", openClinicAccount)
-        try await step("consent") { try await giveConsent(to: "\(hospital)") }
+        var readers = ["patient"]
+        try await step("consent") {
+            if try await giveConsent(to: "\(hospital)") { readers.append("doctor") }
+        }
         for role in [SampleRole.fibrillation, .pregnancy] {
             try await step("share-\(role.rawValue)") { try await share(role) }
         }
         try await step("break-glass", breakGlass)
         try await step("proposal", propose)
-        try await step("copies", waitForCopies)
+        try await step("copies") {
+            for reader in readers { try await waitForCopies(as: try user(reader)) }
+        }
     }
 
     /// A step that fails does not stop the demo: in a folder from an earlier version, the user may
@@ -75,7 +82,6 @@ struct DemoStory {
                 "--member-server", layout.url(clinic), "--out", layout.wallet(account),
             ], as: patient)
         if try await !people.isEnrolled(account) { try await people.enrolWallet(of: account) }
-        try await people.addBrowserKey(of: account)
         let staff = try layout.client(try user("clinic-doctor"))
         let target = "/fhir/Patient/\(Self.mainAtClinic)"
         let identifiers = try await staff.list("identifier", at: target)
@@ -91,8 +97,8 @@ struct DemoStory {
         try await run(["portal", "connect", clinic.name], as: patient)
     }
 
-    /// Leaves any rule about the hospital's staff alone, be it a consent or an objection.
-    private func giveConsent(to hospital: String) async throws {
+    /// Returns `false`, and changes nothing, if she has a consent or an objection already.
+    private func giveConsent(to hospital: String) async throws -> Bool {
         let account = SampleStory.clinicPatient
         let rules = try await layout.client(account)
             .list("entry", at: "/api/v1/consents?subject=\(Self.mainAtClinic)")
@@ -100,9 +106,9 @@ struct DemoStory {
             provision["type"]?.string == "deny"
                 || provision["purpose"]?.elements.contains { $0["code"]?.string == "TREAT" } == true
         }
-        if !isDecided {
-            try await run(["consent", "give", Self.mainAtClinic, "--for", hospital], as: account)
-        }
+        guard !isDecided else { return false }
+        try await run(["consent", "give", Self.mainAtClinic, "--for", hospital], as: account)
+        return true
     }
 
     /// The clinic shares a patient with the hospital, which links them to its own on arrival.
@@ -143,17 +149,21 @@ struct DemoStory {
             in: layout.folder)
     }
 
-    /// Waits until the patient finds the clinic's observations at the hospital.
-    private func waitForCopies() async throws {
-        func count(as user: SampleUser) async throws -> Int {
+    /// Waits until a reader at the hospital finds at least what the clinic holds of the patient.
+    private func waitForCopies(as reader: SampleUser) async throws {
+        func counts(as user: SampleUser) async throws -> [Int] {
             let id = SampleStory.patientID(.main, at: user.member)
-            let found = try await layout.client(user)
-                .get("/fhir/Observation?patient=\(id)&_summary=count")
-            return found?["total"]?.numberText.flatMap { Int($0) } ?? 0
+            var counts: [Int] = []
+            for search in ["Observation?", "MedicationRequest?status=active&", Self.lastWritten] {
+                let found = try await layout.client(user)
+                    .get("/fhir/\(search)patient=\(id)&_summary=count")
+                counts.append(found?["total"]?.numberText.flatMap { Int($0) } ?? 0)
+            }
+            return counts
         }
-        let atClinic = try await count(as: SampleStory.clinicPatient)
+        let atClinic = try await counts(as: SampleStory.clinicPatient)
         for _ in 0..<Self.pollsMax {
-            if try await count(as: try user("patient")) >= atClinic { return }
+            if zip(try await counts(as: reader), atClinic).allSatisfy(>=) { return }
             try await Task.sleep(for: .milliseconds(Self.pollMs))
         }
         throw CommandFailure(

@@ -9,7 +9,7 @@ extension DemoTests {
         ("doctor", "Solberg", "Maren Castellanos"),
         ("clinic-doctor", "Lindqvist", "Tobias Wrenfield"),
         ("nurse", "Osei", "Maren Castellanos"),
-        ("clerk", "Ferraro", "Raphael Soto"),
+        ("clerk", "Ferraro", "Rafael Sotto"),
         ("technician", "Wilk", "Basic metabolic panel"),
         ("radiographer", "Mbeki", "Chest X-ray"),
         ("privacy-officer", "Brandvold", "Calloway"),

@@ -21,7 +21,7 @@ extension SampleStory {
     var registrations: [SampleEntry] {
         let (misspelt, swapped, twin) = (Self.person(1), Self.person(5), Self.person(4))
         return [
-            registration(1, like: misspelt, given: "Raphael", family: misspelt.family),
+            registration(1, like: misspelt, given: misspelt.given, family: "Sotto"),
             registration(2, like: swapped, given: swapped.family, family: swapped.given),
             registration(3, like: twin, given: "Lina", family: twin.family),
         ]
@@ -43,7 +43,7 @@ extension SampleStory {
             ]))
     }
 
-    /// An order for the hospital's laboratory, and the main patient's recent HbA1c and allergy.
+    /// A laboratory order with its appointment, and the main patient's recent HbA1c and allergy.
     var clinicRecords: [SampleEntry] {
         let member: JSON = ["system": "urn:cairn:member", "value": .string(hospitalID)]
         let name = SampleMember.hospital.name
@@ -54,6 +54,7 @@ extension SampleStory {
             Panel.metabolic.concept, .snomed("108252007", "Laboratory procedure"),
             for: .correction, at: .clinic, because: "Muscle weakness and palpitations",
             ["priority": "urgent", "performer": [.reference(hospital.reference, name)]])
+        let visit = appointment(for: .correction, at: .clinic, "Discuss laboratory results")
         let allergy = Allergy.penicillin
         let reaction: JSON = [
             "manifestation": [allergy.reaction.json], "severity": .string(allergy.severity),
@@ -65,7 +66,7 @@ extension SampleStory {
                 "verificationStatus": .concept(.allergyVerification, "confirmed", "Confirmed"),
                 "criticality": .string(allergy.criticality), "reaction": [reaction],
             ])
-        return [hospital, panel, recentResult, confirmed]
+        return [hospital, panel, visit, recentResult, confirmed]
     }
 
     /// An order for radiology, and the main patient's appointment and contrary allergy statement.
@@ -82,7 +83,7 @@ extension SampleStory {
                 "verificationStatus": .concept(.allergyVerification, "refuted", "Refuted"),
                 "note": [note],
             ])
-        return [image, appointment, refuted]
+        return [image, appointment(for: .main, at: .hospital, "Diabetes review"), refuted]
     }
 
     private static func doctor(at member: SampleMember) -> Staff {
@@ -136,15 +137,17 @@ extension SampleStory {
     }
 
     /// In the next half hour, or in this one if the day would be over by then.
-    private var appointment: SampleEntry {
+    private func appointment(
+        for role: SampleRole, at member: SampleMember, _ topic: String
+    ) -> SampleEntry {
         let minutes = 30
         let current = Snapshot(seconds: now.seconds - now.seconds % (minutes * 60))
         let start = (current + minutes).day == now.day ? current + minutes : current
-        let actors = [Self.chart(.main, at: .hospital).patient, Self.doctor(at: .hospital).json]
+        let actors = [Self.chart(role, at: member).patient, Self.doctor(at: member).json]
         return entry(
-            "Appointment", "today", at: .hospital,
+            "Appointment", "today", at: member,
             [
-                "status": "booked", "description": "Diabetes review",
+                "status": "booked", "description": .string(topic),
                 "start": .string(start.text), "end": .string((start + minutes).text),
                 "minutesDuration": .integer(minutes), "created": .string(ago(days: 12).text),
                 "participant": .array(actors.map { ["actor": $0, "status": "accepted"] }),
