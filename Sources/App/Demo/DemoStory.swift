@@ -20,8 +20,8 @@ struct DemoStory {
     /// Finds the clinic's newest record about her.
     private static let lastWritten = "AllergyIntolerance?criticality=high&"
     private static let pollMs = 100
-    /// Copies arrive in a second or two; this is a minute or more.
-    private static let pollsMax = 600
+    /// Copies arrive in a second or two; this is half a minute or more.
+    private static let pollsMax = 300
 
     func tell() async throws {
         try await step("emergency-doctor") { try await people.enrol(SampleStory.emergencyDoctor) }
@@ -38,18 +38,12 @@ struct DemoStory {
             }
         }
         try await step("clinic-account", openClinicAccount)
-        var readers = ["patient"]
-        try await step("consent") {
-            if try await giveConsent(to: "\(hospital)") { readers.append("doctor") }
-        }
         for role in [SampleRole.fibrillation, .pregnancy] {
             try await step("share-\(role.rawValue)") { try await share(role) }
         }
         try await step("break-glass", breakGlass)
         try await step("proposal", propose)
-        try await step("copies") {
-            for reader in readers { try await waitForCopies(as: try user(reader)) }
-        }
+        try await step("consent") { try await giveConsent(to: "\(hospital)") }
     }
 
     /// A step that fails does not stop the demo: in a folder from an earlier version, the user may
@@ -97,18 +91,22 @@ struct DemoStory {
         try await run(["portal", "connect", clinic.name], as: patient)
     }
 
-    /// Returns `false`, and changes nothing, if she has a consent or an objection already.
-    private func giveConsent(to hospital: String) async throws -> Bool {
+    /// Does nothing if she has an objection, or has ever consented to another member.
+    private func giveConsent(to hospital: String) async throws {
         let account = SampleStory.clinicPatient
-        let rules = try await layout.client(account)
-            .list("entry", at: "/api/v1/consents?subject=\(Self.mainAtClinic)")
-        let isDecided = rules.compactMap { $0["resource"]?["provision"] }.contains { provision in
-            provision["type"]?.string == "deny"
-                || provision["purpose"]?.elements.contains { $0["code"]?.string == "TREAT" } == true
+        let client = try layout.client(account)
+        let rules = try await client.list(
+            "entry", at: "/api/v1/consents?subject=\(Self.mainAtClinic)")
+        let shares = try await layout.client(.clinic).list("shares", at: "/api/v1/shares")
+        let objects = rules.contains { $0["resource"]?["provision"]?["type"]?.string == "deny" }
+        let hasConsented = shares.contains {
+            $0["opener"]?.string == account.person && $0["purpose"]?.string != "patrqt"
         }
-        guard !isDecided else { return false }
+        guard !objects, !hasConsented else { return }
+        // Her own copies come first. Those that came under the consent go with its withdrawal.
+        try await waitForCopies(as: try user("patient"))
         try await run(["consent", "give", Self.mainAtClinic, "--for", hospital], as: account)
-        return true
+        try await waitForCopies(as: try user("doctor"))
     }
 
     /// The clinic shares a patient with the hospital, which links them to its own on arrival.

@@ -36,12 +36,8 @@ struct DemoTests {
         #expect(stopped.exit == 0 && stopped.stdout.count { $0 == "\n" } == 1, "\(stopped)")
         #expect(kill(hospital.pid, 0) != 0, "the hospital outlived the demo")
 
-        // As if each of these steps had been interrupted just before it was noted as finished.
-        let steps = folder.url("demo/hospital/demo-steps")
-        for name in try FileManager.default.contentsOfDirectory(atPath: steps.path)
-        where name != "consent" {
-            try FileManager.default.removeItem(at: steps.appending(path: name))
-        }
+        // As if every step had been interrupted just before it was noted as finished.
+        try FileManager.default.removeItem(at: folder.url("demo/hospital/demo-steps"))
         let second = try await RunningDemo(in: folder)
         #expect(try await patientCounts(second.report) == patients)
         #expect(second.report.people.map(\.patient) == first.report.people.map(\.patient))
