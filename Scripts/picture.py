@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Makes the README's pictures, docs/images/console-light.png and docs/images/console-dark.png.
 
-Starts a sample network as `make run` does, in a folder of its own, logs the clinic's doctor in with
-headless Chromium, and takes the main patient's page. Needs .build/release/cairn (`make build`),
-chromium and chromium-driver (`Scripts/install-packages.sh --tests`).
+Starts a sample network as `make run` does, in a folder of its own, logs the hospital's doctor in
+with headless Chromium, and takes the main patient's page. Needs .build/release/cairn
+(`make build`), chromium and chromium-driver (`Scripts/install-packages.sh --tests`).
 """
 import os
 import signal
@@ -14,23 +14,10 @@ import tempfile
 from browser import Browser, driver
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-WIDTH, HEIGHT = 1280, 860
-WHO = "doctor at Harbour Clinic"
+WIDTH, HEIGHT = 1280, 1100
+WHO = "doctor"
 PATIENT = "Castellanos"
 SECONDS_MAX = 120
-
-
-def link(folder, port):
-    """A new log-in link for the person, from a network that runs."""
-    with open(f"{folder}/sample/people.tsv", encoding="utf-8") as page:
-        rows = [line.rstrip("\n").split("\t") for line in page]
-    person = next(row[1] for row in rows if f"{row[4]} at Harbour Clinic" == WHO
-                  and row[0] == "clinic")
-    return subprocess.run(
-        [f"{ROOT}/.build/release/cairn", "link", "--person", person,
-         "--server", f"http://localhost:{port + 1}",
-         "--wallet", f"{folder}/clinic/wallets/administrator.wallet"],
-        check=True, capture_output=True, text=True).stdout.strip()
 
 
 def start(folder, port):
@@ -55,13 +42,12 @@ def main():
         try:
             for theme in ["light", "dark"]:
                 browser = Browser(driver_port, WIDTH, HEIGHT, theme == "dark")
-                browser.open(link(folder, port))
-                browser.wait("location.pathname === '/patients'")
-                browser.open(f"http://localhost:{port + 1}/patients?q={PATIENT}")
+                browser.open(f"http://localhost:{port}/#as={WHO}")
+                browser.wait("location.pathname === '/home'")
+                browser.open(f"http://localhost:{port}/patients?q={PATIENT}")
                 browser.wait("document.querySelector('main a[href*=\"/patients/\"]')")
                 browser.run("document.querySelector('main a[href*=\"/patients/\"]').click()")
                 browser.wait("document.querySelector('#list li')")
-                browser.wait("/2 of 2/.test(document.querySelector('.head').textContent)")
                 browser.picture(f"{ROOT}/docs/images/console-{theme}.png")
                 print(f"docs/images/console-{theme}.png")
                 browser.quit()
