@@ -140,6 +140,7 @@ let features = [
     Feature("Releases", [.contract, .assets, .tests]),
     Feature("Replicas", uses: ["Erasure"]),
     Feature("Terminology"),
+    Feature("SampleLogin", [.assets]),
     Feature("BreakGlass", [.assets, .tests]),
     Feature("Consent", uses: ["Directory"], [.assets, .tests]),
     Feature("AuditReports", uses: ["Consent", "Directory"], [.tests]),
@@ -237,7 +238,7 @@ let api: [Target] = [
 
 let app: [Target] = [
     target(.app, "LocalEtcd", ["Identity"]),
-    target(.app, "Demo", ["CLIKit", "LocalEtcd", "SampleData", signals]),
+    target(.app, "Demo", ["CLIKit", "LocalEtcd", "SampleData", "SampleLogin", signals]),
     target(
         .app, "CairnServer",
         ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),

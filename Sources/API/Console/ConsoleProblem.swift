@@ -61,7 +61,7 @@ package enum ConsoleProblem {
         var response: Response
         if problem.code == .unauthorized {
             response = LogInPage.answer(
-                network: network, problem: problem, accountLink: accountLink)
+                network: network, problem: problem, accountLink: accountLink, sections: sections)
         } else {
             let page = ConsolePage(
                 title: "Request failed", kind: "problem", guardToken: outcome?.session?.guardToken,

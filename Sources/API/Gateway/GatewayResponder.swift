@@ -70,7 +70,9 @@ package struct GatewayResponder: HTTPResponder {
                     error, response, outcome,
                     network: handlers.node.identity.genesis.body.name,
                     accountLink: handlers.accountLink(from: target),
-                    sections: handlers.refusalSections(at: target, for: outcome?.caller),
+                    sections: response.status == .unauthorized
+                        ? handlers.logInSections(for: request.head)
+                        : handlers.refusalSections(at: target, for: outcome?.caller),
                     requestID: requestID, nowMs: clock())
             }
             if response.status == .unauthorized,

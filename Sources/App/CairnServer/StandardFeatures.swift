@@ -22,6 +22,7 @@ import Orders
 import Reindexing
 import Releases
 import Replicas
+import SampleLogin
 import Sharing
 import Terminology
 
@@ -50,6 +51,7 @@ package enum StandardFeatures {
         PortalFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
+        SampleLoginFeature.self,
         BulkExportFeature.self,
         GovernanceFeature.self,
         CareFeature.self,

@@ -36,6 +36,8 @@ import Testing
         ("GET /assets/{name}", "*"),
         ("POST /console/session", "*"),
         ("DELETE /console/session", "+"),
+        ("GET /console/sample", "*"),
+        ("POST /console/sample", "*"),
         ("GET /console/challenge", "*"),
         ("POST /console/passkey", "*"),
         ("POST /console/links", "k"),

@@ -259,7 +259,7 @@ struct Question: Sendable {
     static let apart: Set<String> = [
         // A node, its keys, its people, and how they sign in.
         "livez", "readyz", "metrics", "discovery", "memberDocument", "capabilities", "openAPI",
-        "asset",
+        "asset", "samplePeople", "logInAsSamplePerson",
         "home", "people", "person", "oneself", "ownKeys", "issueToken", "makeLink", "openSession",
         "closeSession", "logInChallenge", "logInByPasskey", "leaveToSignIn", "returnFromSignIn",
         "smartConfiguration", "fhirSmartConfiguration", "openIDConfiguration", "signingKeys",
