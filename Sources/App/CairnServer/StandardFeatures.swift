@@ -16,9 +16,9 @@ import MemberCalls
 import NetworkStatus
 package import NodeSupport
 import Notifications
+import Orders
 import PatientIdentity
 import Portal
-import Orders
 import Reindexing
 import Releases
 import Replicas
@@ -28,7 +28,8 @@ import Terminology
 
 /// The composition root: the one list of features.
 package enum StandardFeatures {
-    /// In the order in which they open. A feature comes after those whose services it uses.
+    /// In the order in which they open, and in which pages show their parts. A feature comes after
+    /// those whose services it needs to open.
     package static let all: [any Feature.Type] = [
         ReindexingFeature.self,
         ErasureFeature.self,
@@ -38,23 +39,22 @@ package enum StandardFeatures {
         ConsentFeature.self,
         BreakGlassFeature.self,
         SharingFeature.self,
-        MemberCallsFeature.self,
-        PatientIdentityFeature.self,
         BackupFeature.self,
         KeyEscrowFeature.self,
         ReleasesFeature.self,
         NotificationsFeature.self,
         OrdersFeature.self,
-        CorrectionsFeature.self,
         AuditReportsFeature.self,
         FHIROperationsFeature.self,
         PortalFeature.self,
+        CareFeature.self,
+        CorrectionsFeature.self,
+        PatientIdentityFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         SampleLoginFeature.self,
         BulkExportFeature.self,
         GovernanceFeature.self,
-        CareFeature.self,
     ]
 }
 

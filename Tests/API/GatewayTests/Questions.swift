@@ -38,9 +38,8 @@ struct Question: Sendable {
 
     /// All ways to records but searches of one type (`Probes`), in the order in which they are
     /// asked: what would destroy something if it were not hidden comes last.
-    static let all: [Question] = reads + operations + identity + wideSearches + silent + writes
-    static let all: [Question] = reads + careForms + operations + wideSearches + silent + writes
-    static let all: [Question] = reads + orders + operations + wideSearches + silent + writes
+    static let all: [Question] =
+        reads + careForms + orders + operations + identity + wideSearches + silent + writes
 
     /// A record of somebody of whom the nurse may know nothing.
     private static let sugar = "Observation/parent-sugar"
@@ -100,6 +99,7 @@ struct Question: Sendable {
         ]
         return [match, decision] + forms + pages.map { Question("GET", $0) }
     }
+
     /// The forms that a nurse may open, and their empty submissions.
     private static let careForms: [Question] =
         (["appointment", "visit", "document", "note", "vitals", "score", "allergy", "plan"]
@@ -129,10 +129,8 @@ struct Question: Sendable {
         "/api/v1/proofs/{record}",
         "/api/v1/erasures/scope?record=\(sugar)", "/api/v1/erasures/scope?subject=parent",
         "/api/v1/storage/places?record=\(sugar)", "/api/v1/storage/places?subject=parent",
-        "/api/v1/consents?subject=parent",
-        "/home", "/patients", "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02",
-        "/api/v1/consents?subject=parent", "/patients/parent/access-request",
-        "/api/v1/consents?subject=parent", "/corrections/\(sugar)/amend",
+        "/api/v1/consents?subject=parent", "/home", "/patients/parent/access-request",
+        "/corrections/\(sugar)/amend",
         "/corrections/Observation/child-weight/move?q=leaf",
         "/patients", "/patients?q=leaf", "/patients?q=Q-1", "/patients?q=1985-11-02",
         "/patients/parent", "/patients/parent/timeline", "/patients/parent/consents",
