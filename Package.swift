@@ -144,7 +144,7 @@ let features = [
     Feature("Notifications", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
     Feature("PatientIdentity", uses: ["Consent", "MemberCalls"], [.assets, .tests]),
     Feature("Orders", uses: ["Directory", "Notifications"], [.assets, .tests]),
-    Feature("Corrections", uses: ["Consent", "Erasure", "MemberCalls", "Notifications"]),
+    Feature("Corrections", uses: ["MemberCalls", "Orders"]),
     Feature("Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature(
         "Portal", uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications"],

@@ -57,6 +57,24 @@ import Testing
         }
     }
 
+    @Test func aValueAmendedPastACriticalLimitMustBeFlagged() async throws {
+        try await CorrectionStage.with { stage in
+            try await stage.put(
+                "Observation/k",
+                #""status":"final","code":{"coding":[{"code":"2823-3"}]},"#
+                    + #""subject":{"reference":"Patient/ada"},"#
+                    + #""valueQuantity":{"value":5.5,"unit":"mmol/L"}"#)
+            for (flag, status) in [("H", 422), ("HH", 204)] {
+                let fields = [
+                    "valueQuantity-value": "7.5", "interpretation": flag, "version": "1",
+                    "reason": "Typing error",
+                ]
+                let answer = try await stage.doctor.post("/corrections/Observation/k/amend", fields)
+                #expect(answer.status == status, "\(answer.text)")
+            }
+        }
+    }
+
     @Test func eachTypeIsAmendedAndRetractedInItsOwnWay() async throws {
         let subject = #""subject":{"reference":"Patient/ada"}"#
         let cases: [(String, String, [String: String], has: [String], lacks: String)] = [

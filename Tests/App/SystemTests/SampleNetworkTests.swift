@@ -42,28 +42,7 @@ final class SampleNetwork: Sendable {
     }
 
     /// The first of several free ports in a row.
-    static func freePorts(_ count: Int = 3) throws -> Int {
-        var random = SystemRandomNumberGenerator()
-        for _ in 0..<200 {
-            let first = Int.random(in: 20_000..<30_000, using: &random)
-            if (first..<first + count).allSatisfy(isFree) { return first }
-        }
-        throw RunningServer.NotReady(description: "no \(count) ports in a row are free")
-    }
-
-    private static func isFree(_ port: Int) -> Bool {
-        let socket = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
-        defer { close(socket) }
-        var address = sockaddr_in()
-        address.sin_family = sa_family_t(AF_INET)
-        address.sin_port = in_port_t(port).bigEndian
-        address.sin_addr.s_addr = INADDR_LOOPBACK.bigEndian
-        return withUnsafePointer(to: &address) {
-            $0.withMemoryRebound(to: sockaddr.self, capacity: 1) {
-                bind(socket, $0, socklen_t(MemoryLayout<sockaddr_in>.size)) == 0
-            }
-        }
-    }
+    static func freePorts(_ count: Int = 3) throws -> Int { try Network.freePort(count: count) }
 }
 
 @Suite("make run", .serialized)

@@ -1,6 +1,7 @@
 import ConsoleKit
 import FHIR
 import FHIRAPI
+import Orders
 
 /// The form fields for a record's main values, and the JSON Patch that their answers make.
 struct Amendment {
@@ -22,7 +23,8 @@ struct Amendment {
         values = EditableValue.all(in: resource, type: type)
         takesNote = TypeLayout(resourceType: type)?.element(named: "note")?.isList ?? false
         let given = resource["interpretation"]
-        if type == "Observation", given != nil || resource["referenceRange"] != nil {
+        let hasLimits = resource["referenceRange"] != nil || CriticalLimits(resource) != nil
+        if type == "Observation", given != nil || hasLimits {
             let known = Amendment.interpretations.first { given?.hasCode([$0.value]) ?? false }
             interpretation = known?.value ?? (given == nil ? "none" : "other")
         } else {

@@ -11,6 +11,7 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import Orders
 import RecordStore
 import SearchIndex
 import Vault
@@ -186,6 +187,13 @@ struct Corrector {
             throw NodeError(
                 .unprocessable, "an amendment cannot change the patient or retract the record",
                 hint: "use the action move or error")
+        }
+        let numbers = [resource, next].map { $0["valueQuantity"]?["value"]?.numberText }
+        if numbers[0] != numbers[1], let flag = CriticalLimits(next)?.missingFlag {
+            throw NodeError(
+                .unprocessable, "the new value is beyond a critical limit",
+                hint:
+                    "set the interpretation to \(flag.lowercased()), so that the doctor is alerted")
         }
         let sides = [resource, next].map { $0.copy { $0 == "note" }.bytes }
         return Correction.amended(next, type: stored.row.type, isAddition: sides[0] == sides[1])
