@@ -40,6 +40,28 @@ struct PatientMatchTests {
         }
     }
 
+    /// A probable match names its member, and the one question is audited where it was sent.
+    private static func checkProbableMatch(_ network: Network) async throws {
+        let hospital = try await network.hospital.client()
+        let raphael = { patient($0, "Raphael", number: "000-00-0000") }
+        for id in ["r", "r2"] { try await put(id, raphael(id), hospital) }
+        #expect(try await network.hospital.run(["patient", "merge", "r2", "r"]).exit == 0)
+        let theirs = try await put(
+            "r", patient("r", "Rafael", number: "5823"), network.second().client())
+        try await network.agree()
+        let answer = try await match(raphael("r"), "?network=true", hospital)
+        #expect(found(answer).contains("\(theirs) probable"), "\(answer)")
+        let search = try await hospital.get("/fhir/AllergyIntolerance?patient=r")
+        #expect(search.text.contains("Clinic holds records"), "\(search)")
+
+        let person = try await hospital.get("/api/v1/people/me").object["id"] as? String
+        let granted = try await network.hospital.run(["person", "grant", "auditor", person ?? ""])
+        #expect(granted.exit == 0, "\(granted)")
+        let log = try await hospital.get("/fhir/AuditEvent?patient=r")
+        let events = log.object["entry"] as? [Any] ?? []
+        #expect(events.count { "\($0)".contains("sent to Clinic") } == 1, "\(log)")
+    }
+
     @Test func staffFindReviewAndLinkAcrossMembers() async throws {
         let network = try await Network.pair()
         let (hospital, clinic) = (
@@ -85,6 +107,8 @@ struct PatientMatchTests {
             let result = try await network.hospital.run(["patient"] + command)
             #expect(result.exit == 0 && result.stdout.contains(words), "\(result)")
         }
+
+        try await Self.checkProbableMatch(network)
 
         _ = try await network.second().stop()
         let alone = try await Self.match(maren, "?network=true", hospital)

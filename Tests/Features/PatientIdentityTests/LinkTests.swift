@@ -108,6 +108,24 @@ struct LinkTests {
         #expect(try await nodes.stopAndVerify().isEmpty)
     }
 
+    @Test func aQueuedCopyIsNamedUntilStaffDecide() async throws {
+        let nodes = try await TwoNodes()
+        let (hospital, clinic) = try await nodes.parties()
+        let here = try await hospital.register("h", "Raphael", number: nil)
+        let there = try await clinic.register("c", "Rafael")
+        func missing() async throws -> [Identifier?] {
+            try await clinic.reader.missingMembers(asking: there).map(\.patient)
+        }
+        try await hospital.send(here, to: clinic)
+        let queued = try clinic.node.reviewQueue.copies(like: there, for: clinic.reader)
+        #expect(queued.map(\.other.record) == [here] && queued.first?.comparison.given == .close)
+        #expect(try await missing() == [here])
+        #expect(try await clinic.reader.show(patient: "c").details == "born 12 April 1961")
+        try await clinic.decide(.unlink, "c", "\(here)")
+        #expect(try await missing().isEmpty)
+        try await nodes.stop()
+    }
+
     @Test func aMergeIsReversibleAndErasedWithThePatient() async throws {
         let folder = try TestFolder()
         var test = try await TestNode(folder.path)
@@ -124,6 +142,9 @@ struct LinkTests {
         let merged = try #require(try await desk.served("Patient", "dup"))
         #expect(merged.contains(#""active":false"#) && merged.contains("replaced-by"))
         #expect(try desk.linked(to: kept) == [duplicate])
+        #expect(try await desk.served("Patient", "kept")?.contains(#""replaces""#) == true)
+        let erased = try await desk.records.erasureScope(.subject("dup"))
+        #expect(erased.map(\.type).sorted() == ["Linkage", "Patient"])
         #expect(try await desk.queue().isEmpty)
         let found = try await desk.reader.likelyDuplicates(of: JSONDocument(parsing: merged).root)
         #expect(found.map(\.row.fhirID) == ["kept"])
@@ -132,6 +153,7 @@ struct LinkTests {
         try await desk.decide(.unlink, "kept", "dup")
         let restored = try #require(try await desk.served("Patient", "dup"))
         #expect(restored.contains(#""active":true"#) && !restored.contains("replaced-by"))
+        #expect(try await desk.served("Patient", "kept")?.contains("replaces") == false)
         #expect(try desk.linked(to: kept).isEmpty)
         #expect(try await desk.queue().isEmpty)
 
@@ -167,7 +189,7 @@ struct LinkTests {
             try await Speaking(.patient, at: hospital), try await Speaking(.patient, at: clinic)
         )
         let local = try await hospital.register("h", number: nil, identifier: here.personIdentifier)
-        let copy = try await clinic.register("c", "Mia", identifier: there.personIdentifier)
+        let copy = try await clinic.register("c", "Maran", identifier: there.personIdentifier)
         try await nodes.agree()
         let subject = try #require(try hospital.records.index.subject(of: local))
         let token = PortalConsent.token(subject: subject, person: here.person)
@@ -178,6 +200,10 @@ struct LinkTests {
         // Staff have no basis for that copy.
         let patient = try await hospital.reader.show(patient: "h").patient
         #expect(try await hospital.reader.relations(of: patient).isEmpty)
+        #expect(try hospital.node.reviewQueue.copies(like: local, for: hospital.reader).isEmpty)
+        // Her person id on somebody else's Patient links nothing.
+        try await hospital.register("h", "Ingrid", number: nil, identifier: here.personIdentifier)
+        #expect(try hospital.linked(to: local).isEmpty && hospital.linked(to: copy).isEmpty)
         try await nodes.stop()
     }
 

@@ -82,6 +82,9 @@ struct Comparison: Sendable {
     /// Whether they may be linked without anyone looking.
     var permitsAutomaticLink: Bool { national == .same && hasMatchingDemographics }
 
+    /// Whether the given name and the birth date leave it open that they are one person.
+    var isPlausible: Bool { given != .different && birth != .different }
+
     /// The given name must be the same: Daniel and Daniela may be twins under one number.
     private var hasMatchingDemographics: Bool {
         given == .same && birth == .same && !mayBeTwins && national != .different
@@ -166,6 +169,7 @@ struct Comparison: Sendable {
         }
         if Spelling.isClose(left.joined(), right.joined()) { return .close }
         if one != other, Spelling.isClose(one, other) { return .close }
+        if Spelling.isCloseWithFForPH(one, other) { return .close }
         let isShortened = one.hasPrefix(other) || other.hasPrefix(one)
         return isShortened || left.contains(other) || right.contains(one) ? .partial : .different
     }

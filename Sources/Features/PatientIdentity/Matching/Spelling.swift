@@ -10,6 +10,12 @@ enum Spelling {
         return isWithin(max(left.count, right.count) >= longWord ? 2 : 1, left[...], right[...])
     }
 
+    /// Whether they are close, and one has "f" where the other has "ph": Rafael and Raphael.
+    static func isCloseWithFForPH(_ left: String, _ right: String) -> Bool {
+        left.utf8.contains(UInt8(ascii: "f")) != right.utf8.contains(UInt8(ascii: "f"))
+            && isClose(left.replacing("ph", with: "f"), right.replacing("ph", with: "f"))
+    }
+
     /// Whether one insertion, deletion, substitution or transposition makes them equal.
     static func isOneEditApart(_ left: String, _ right: String) -> Bool {
         isWithin(1, scalars(left)[...], scalars(right)[...])

@@ -114,15 +114,29 @@ struct LinkEditor {
                 hint: "merge with the Patient that replaced it, or unlink them first")
         }
         try reader.require(.write, duplicate.stored.row)
+        try reader.require(.write, survivor.stored.row)
     }
 
     private func merge(_ duplicate: ShownPatient, into survivor: ShownPatient) async throws {
-        guard !duplicate.patient.isReplaced else { return }
+        // It tells a member with a copy of the survivor alone that there are more records.
+        try await add(
+            "replaces", duplicate, to: survivor, active: survivor.resource["active"]?.bool)
+        try await add("replaced-by", survivor, to: duplicate, active: false)
+    }
+
+    private func add(
+        _ type: String, _ other: ShownPatient, to patient: ShownPatient, active: Bool?
+    ) async throws {
+        let links = patient.resource.items("link")
+        let isThere = links.contains {
+            $0["type"]?.string == type && Registration.target(of: $0) == other.id
+        }
+        guard !isThere else { return }
         let link = JSONObject([
-            "other": JSONObject.reference(survivor.stored.row.reference), "type": "replaced-by",
+            "other": JSONObject.reference(other.stored.row.reference), "type": type,
         ])
-        let links = duplicate.resource.items("link") + [try JSONDocument(parsing: link.bytes).root]
-        try await rewrite(duplicate, active: false, links: links)
+        try await rewrite(
+            patient, active: active, links: links + [try JSONDocument(parsing: link.bytes).root])
     }
 
     private func unmerge(_ patient: ShownPatient, from other: ShownPatient) async throws {

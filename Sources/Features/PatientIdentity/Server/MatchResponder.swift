@@ -108,7 +108,6 @@ struct MatchResponder: MemberCallHandler {
                 asker, purpose: treats ? .treat : .patrqt, workstation: "patient matching"),
             [note])
         return MatchAnswer.Match(
-            record: "\(inUse.record)", grade: best.grade, score: best.comparison.score,
-            permitsAutomaticLink: best.comparison.permitsAutomaticLink)
+            record: "\(inUse.record)", grade: best.grade, score: best.comparison.score)
     }
 }

@@ -147,8 +147,11 @@ final class PatientLinks: Sendable {
             copy.member == Identifier(share.custodian)
         else { return [] }
         return try Set(index.patients(ofPerson: person) + index.wards(of: person))
-            .filter { try load($0)?.found.data.subject.map(terms.connects) == true }
-            .map { PatientPair(copy.record, $0) }
+            .compactMap(load).filter {
+                // A person id can stand on the wrong Patient, such as a mother's on her child's.
+                $0.found.data.subject.map(terms.connects) == true
+                    && $0.compared(with: copy).isPlausible
+            }.map { PatientPair(copy.record, $0.record) }
     }
 
     /// Each link is sound by itself, but "Maria" matches both "Maria Anna" and "Maria Sofia".
@@ -182,6 +185,11 @@ extension PatientLinks: PatientLinkSource {
         -> (holders: [LinkedPatient], unreached: [Identifier])
     {
         let found = try await locator.locate(record, for: reader, isExplicit: false)
-        return (found.holders.filter(\.isLinked).map(\.patient), found.unreached)
+        // Until staff decide, a likely match must not look like an absence of records.
+        let queued = try access.services[ReviewQueue.self].copies(like: record, for: reader)
+            .filter(\.comparison.isPlausible)
+            .map { LinkedPatient(member: $0.other.member, record: $0.other.record) }
+        let answered = found.holders.map(\.patient)
+        return (queued.filter { !answered.contains($0) } + answered, found.unreached)
     }
 }

@@ -27,7 +27,6 @@ struct MatchAnswer: Codable, Sendable {
         let record: String
         let grade: MatchGrade
         let score: Double
-        let permitsAutomaticLink: Bool
     }
 
     var match: Match?
@@ -38,7 +37,6 @@ struct Whereabouts: Sendable {
     struct Holder: Sendable {
         let patient: LinkedPatient
         let match: MatchAnswer.Match
-        let isLinked: Bool
     }
 
     var holders: [Holder] = []
@@ -59,7 +57,7 @@ final class PatientLocator: Sendable {
     /// No answer stands for a member that was not reached.
     private let answers = Mutex<[Key: (answer: MatchAnswer?, until: ContinuousClock.Instant)]>([:])
 
-    /// How long a new objection can go unnoticed. Each question that finds somebody is audited.
+    /// How long a new objection can go unnoticed. Each question is audited.
     private static let answerLifetime = Duration.seconds(60)
     /// Spares the next pages the wait for a member that is away.
     private static let silenceLifetime = Duration.seconds(5)
@@ -119,7 +117,7 @@ final class PatientLocator: Sendable {
             keys.filter { isExplicit || answers[$0]?.until ?? now <= now }
         }
         try await ask(
-            stale, about: local, of: person.compactMap { around.patients[$0] },
+            stale, about: local, of: person.compactMap { around.patients[$0] }, for: reader,
             within: isExplicit ? Self.explicitWait : Self.pageWait)
         var found = Whereabouts()
         for key in keys {
@@ -134,8 +132,7 @@ final class PatientLocator: Sendable {
             else { continue }
             found.holders.append(
                 Whereabouts.Holder(
-                    patient: LinkedPatient(member: key.member, record: theirs), match: match,
-                    isLinked: match.permitsAutomaticLink || person.contains(theirs)))
+                    patient: LinkedPatient(member: key.member, record: theirs), match: match))
         }
         return found
     }
@@ -152,27 +149,42 @@ final class PatientLocator: Sendable {
 
     private func ask(
         _ keys: [Key], about local: IndexedPatient, of person: [IndexedPatient],
-        within limit: Duration
+        for reader: RecordReader, within limit: Duration
     ) async throws {
         guard !keys.isEmpty else { return }
         // The question reveals the patient just as an answer does.
         let disclosure = try Disclosure(of: person, access)
         let demographics = local.registration.demographics.forOtherMembers
+        let (decision, subject) = try reader.judge(local.found, .read)
+        var note = AccessNote(.listing, of: subject, decision)
+        note.records = [local.record]
         answers.withLock { if $0.count > Self.answersMax { $0.removeAll() } }
         await withDiscardingTaskGroup { group in
             for key in keys {
                 let question = MatchQuestion(person: "\(key.person)", demographics: demographics)
-                group.addTask { [self] in
-                    let answer: MatchAnswer? = try? await withTimeout(limit) { [calls] in
-                        guard try disclosure.isPermitted(to: key.member) else {
-                            return MatchAnswer()
-                        }
-                        return try await calls.ask(key.member, MatchQuestion.name, question)
-                    }
+                group.addTask { [self, note, request = reader.request] in
+                    let answer: MatchAnswer? =
+                        try? await disclosure.isPermitted(to: key.member)
+                        ? send(question, to: key.member, note, request, within: limit)
+                        : MatchAnswer()
                     let lifetime = answer == nil ? Self.silenceLifetime : Self.answerLifetime
                     answers.withLock { $0[key] = (answer, .now + lifetime) }
                 }
             }
+        }
+    }
+
+    /// The question leaves only once its audit event is durable. `nil` without a route.
+    private func send(
+        _ question: MatchQuestion, to member: Identifier, _ note: AccessNote,
+        _ request: AccessRequest, within limit: Duration
+    ) async throws -> MatchAnswer? {
+        guard calls.isReachable(member) else { return nil }
+        var request = request
+        request.workstation = "patient matching, sent to \(try access.memberName(member))"
+        try await access.log.keep(request, [note])
+        return try await withTimeout(limit) { [calls] () -> MatchAnswer in
+            try await calls.ask(member, MatchQuestion.name, question)
         }
     }
 }

@@ -84,6 +84,18 @@ final class ReviewQueue: Sendable {
         return found
     }
 
+    /// The pairs of one person with copies that a reader may see. It needs no pass, and audits
+    /// nothing.
+    func copies(like record: Identifier, for reader: RecordReader) throws -> [QueuedPair] {
+        guard links.access.shares.mayHaveCopies,
+            let local = try links.person(of: record).filter(reader.mayRead)
+                .first(where: { !$0.isCopy && !$0.isReplaced })
+        else { return [] }
+        return try links.index.candidates(for: local.registration.demographics, in: reader.scope)
+            .filter(\.patient.isCopy)
+            .compactMap { try pending(PatientPair(local.record, $0.patient.record))?.0 }
+    }
+
     /// A pair that still needs a decision, and the people they belong to.
     private func pending(_ pair: PatientPair) throws -> (QueuedPair, people: PatientPair)? {
         let around = try links.neighbourhood(of: [pair.first, pair.second])

@@ -20,6 +20,7 @@ struct ShownPatient: Sendable {
     var id: String { stored.row.fhirID }
     var name: String { resource["name"]?.humanName ?? "No name" }
     var birthDate: String? { resource["birthDate"]?.string }
+    var birthDateInWords: String? { birthDate.map(FHIRTime.words) }
 
     var addresses: [String] {
         resource.items("address").map { address in
@@ -32,7 +33,7 @@ struct ShownPatient: Sendable {
     var summary: String { details.isEmpty ? name : "\(name), \(details)" }
 
     var details: String {
-        [birthDate.map { "born \($0)" }, addresses.first].compactMap { $0 }
+        [birthDateInWords.map { "born \($0)" }, addresses.first].compactMap { $0 }
             .joined(separator: ", ")
     }
 

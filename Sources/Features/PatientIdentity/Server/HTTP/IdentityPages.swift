@@ -28,7 +28,8 @@ extension PatientIdentityFeature: PageContributor {
         case .home: return try await handlers.identityHome(call, caller)
         case .patientActions(let patient):
             return { $0.linkButton("Linked records", "/identity/\(patient.row.fhirID)") }
-        case .patient, .record: return nil
+        case .patient(let patient): return try await handlers.queuedCopies(like: patient, call)
+        case .record: return nil
         }
     }
 }
@@ -64,6 +65,21 @@ extension Handlers {
         }
     }
 
+    fileprivate func queuedCopies(like patient: StoredVersion, _ call: Call) async throws
+        -> PageSection?
+    {
+        let reader = try reader(call)
+        let pairs = try node.reviewQueue.copies(like: patient.row.record, for: reader)
+        let items = try await workItems(pairs.prefix(Self.homePairs), reader)
+        guard !items.isEmpty else { return nil }
+        return { html in
+            html.section("Records that may be this patient’s", id: "unlinked") { html in
+                html.element("p", "This page leaves them out until you compare and link them.")
+                html.worklist(items, empty: "")
+            }
+        }
+    }
+
     private func workItems(_ pairs: ArraySlice<QueuedPair>, _ reader: RecordReader) async throws
         -> [WorkItem]
     {
@@ -72,7 +88,7 @@ extension Handlers {
             return WorkItem(
                 one.name, path: "/identity/\(one.id)/\(other.id)",
                 detail: "May be \(other.name)\(source)"
-                    + (other.birthDate.map { ", born \($0)" } ?? ""),
+                    + (other.birthDateInWords.map { ", born \($0)" } ?? ""),
                 badge: pair.comparison.verdict, isUrgent: pair.comparison.mayBeTwins)
         }
     }

@@ -70,7 +70,7 @@ extension Handlers {
         return demographics
     }
 
-    /// Other members are asked about the stored Patient, so that nobody can try out names.
+    /// Other members are asked about the stored Patient, so each question is audited under one.
     private func whereabouts(of best: Candidate?, _ reader: RecordReader) async throws
         -> Whereabouts
     {

@@ -66,7 +66,7 @@ private struct ReviewPage {
         row(&html, "Family name", swapped ?? comparison.family.words) { names($0, "family") }
         row(&html, "Given names", swapped ?? comparison.given.words) { names($0, "given") }
         row(&html, "Name") { names($0, "text") }
-        row(&html, "Birth date", comparison.birth.words) { [$0.birthDate ?? ""] }
+        row(&html, "Birth date", comparison.birth.words) { [$0.birthDateInWords ?? ""] }
         row(&html, "Gender", comparison.gender.words) { [$0.resource["gender"]?.string ?? ""] }
         row(&html, "Multiple birth") {
             let demographics = $0.patient.registration.demographics
