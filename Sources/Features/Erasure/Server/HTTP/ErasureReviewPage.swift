@@ -68,6 +68,7 @@ extension Handlers {
         let lines = [
             ("Patient", names.joined(separator: ", ")),
             ("Records", ErasureWords.types(rows)),
+            ("Not included", try duplicates(besides: rows)),
             ("Requested by", try await person(erasure.asker, call)),
             ("Ground", ErasureWords.ground(erasure.ground)),
             ("Decided by", try await person(erasure.officer, call)),
@@ -100,6 +101,24 @@ extension Handlers {
                     "Download the certificate")
             }
         }
+    }
+
+    /// Names the local Patients of the same people that a request leaves out; empty for none.
+    private func duplicates(besides rows: [VersionRow]) throws -> String {
+        var others: Set<Identifier> = []
+        for source in node.services.all((any PatientLinkSource).self) {
+            for row in rows where row.type == "Patient" {
+                let local = try source.linked(to: row.record).filter {
+                    $0.member == node.identity.member
+                }
+                others.formUnion(local.map(\.record))
+            }
+        }
+        let ids = try others.subtracting(rows.map(\.record)).sorted().compactMap {
+            try records.index.current(record: $0)?.fhirID
+        }
+        return ids.map { "A duplicate registration. Erase it with: cairn erase --subject \($0)" }
+            .joined(separator: ". ")
     }
 
     /// Somebody by the name under which they work here, or else by their roles.
