@@ -51,18 +51,18 @@ struct PortalStage {
         #"{"system":"urn:cairn:person","value":"\#(person as? String ?? "")"}"#
     }
 
-    private static func demographics(_ person: String) -> String {
+    static func demographics(_ person: String) -> String {
         #""name":[{"family":"Castellanos","given":["Maren"]}],"birthDate":"1961-04-12","#
             + #""gender":"female","identifier":[\#(identifier(person)),{"value":"6104121234","#
             + #""system":"https://registry.example/person-number","type":{"coding":[{"#
             + #""system":"http://terminology.hl7.org/CodeSystem/v2-0203","code":"NI"}]}}]"#
     }
 
-    private static func put(_ client: HTTPClient, _ path: String, _ more: String) async throws {
+    static func put(_ client: HTTPClient, _ path: String, _ more: String) async throws {
         let parts = path.split(separator: "/")
         let body = #"{"resourceType":"\#(parts[0])","id":"\#(parts[1])",\#(more)}"#
         let made = try await client.send("PUT", "/fhir/\(path)", Data(body.utf8))
-        try #require(made.status == 201, "\(made)")
+        try #require([200, 201].contains(made.status), "\(made)")
     }
 
     private static func json(_ server: RunningServer, _ command: [String]) async throws
@@ -106,9 +106,7 @@ struct PortalStage {
         for name in ["Ida", "Uma"] {
             let patient = #"{"reference":"Patient/\#(name)"}"#
             for (staff, person) in [(doctor, home), (clinicDoctor, derived["person"] as? String)] {
-                try await Self.put(
-                    staff, "Patient/\(name)",
-                    #""name":[{"given":["\#(name)"]}],"birthDate":"2020-02-02""#)
+                try await Self.name(twin: name, "Maria \(name)", by: staff)
                 try await Self.put(
                     staff, "RelatedPerson/\(name)",
                     #""patient":\#(patient),"identifier":[\#(Self.identifier(person))],"#
@@ -120,6 +118,12 @@ struct PortalStage {
                 #""subject":\#(patient),"code":{"text":"Croup of \#(name)"}"#)
         }
         return (wallet, client)
+    }
+
+    static func name(twin id: String, _ names: String, by staff: HTTPClient) async throws {
+        let given = names.split(separator: " ").map(String.init)
+        try await put(
+            staff, "Patient/\(id)", #""name":[{"given":\#(given)}],"birthDate":"2020-02-02""#)
     }
 
     func writeCondition(_ name: String, _ more: String = "") async throws {

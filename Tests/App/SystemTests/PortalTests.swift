@@ -17,6 +17,7 @@ struct PortalTests {
         try await shareByStaff(stage, browser)
         try await browser.quit()
         try await connectOneTwin(stage)
+        try await correctThePerson(stage)
         _ = try await stage.clinic.stop()
         try await stage.expect(stage.patient, "/home", shows: "Accesses at Clinic are missing")
         try await stage.expect(stage.patient, PortalStage.everything, shows: "Metformin")
@@ -26,6 +27,14 @@ struct PortalTests {
         let (wallet, guardian) = try await stage.enrolGuardian()
         let connect = ["portal", "connect", "Clinic", "--wallet", wallet]
         #expect(try await stage.hospital.run(connect).stderr.contains("--patient"))
+        for staff in [stage.doctor, stage.clinicDoctor] {
+            for names in ["Maria Uma", "Maria"] {
+                try await PortalStage.name(twin: "Ida", names, by: staff)
+                let refused = try await stage.hospital.run(connect + ["--patient", "Uma"])
+                #expect(refused.stderr.contains("do not identify this child"), "\(refused)")
+            }
+            try await PortalStage.name(twin: "Ida", "Maria Ida", by: staff)
+        }
         let connected = try await stage.hospital.run(connect + ["--patient", "Uma"])
         #expect(connected.exit == 0, "\(connected)")
         try await stage.expect(
@@ -33,6 +42,41 @@ struct PortalTests {
         try await stage.expect(guardian, "/patients/Ida/download", lacks: "Croup")
         try await stage.expect(guardian, "/patients/Uma/sharing", shows: "Disconnect Clinic")
         try await stage.expect(guardian, "/home", shows: "Ida’s data", "Uma’s data")
+        #expect(try await stage.clinicDoctor.send("DELETE", "/fhir/RelatedPerson/Uma").status < 300)
+        try await stage.expect(guardian, "/patients/Uma/download", lacks: "Croup")
+        #expect(try await stage.hospital.run(connect + ["--patient", "Ida"]).exit == 0)
+        try await stage.expect(guardian, "/fhir/Condition", shows: "Croup of Ida")
+        try await eraseAtHome(stage, guardian)
+    }
+
+    private func eraseAtHome(_ stage: PortalStage, _ guardian: HTTPClient) async throws {
+        _ = try await stage.enrol("privacy-officer", at: stage.hospital)
+        let folder = stage.network.folder.path
+        let erased = try await stage.hospital.run([
+            "erase", "--subject", "Ida", "--ground", "unlawful", "--out", folder + "/ida.cert",
+            "--wallet", folder + "/privacy-officer.wallet",
+        ])
+        #expect(erased.exit == 0, "\(erased)")
+        try await stage.expect(guardian, "/fhir/Condition", lacks: "Croup")
+        try await PortalStage.put(
+            stage.clinicDoctor, "Condition/later",
+            #""subject":{"reference":"Patient/Ida"},"code":{"text":"Croup again"}"#)
+        // A later record of another patient has arrived, so this one would have, too.
+        try await stage.writeCondition("Tendinopathy")
+        try await stage.expect(stage.patient, PortalStage.everything, shows: "Tendinopathy")
+        #expect(try await !guardian.get("/fhir/Condition").text.contains("Croup"))
+    }
+
+    /// The connection gives nothing while the clinic's Patient is somebody else.
+    private func correctThePerson(_ stage: PortalStage) async throws {
+        let stranger = PortalStage.demographics(String(repeating: "5", count: 32))
+        try await PortalStage.put(stage.clinicDoctor, "Patient/c", stranger)
+        try await stage.expect(stage.patient, "/fhir/MedicationRequest", lacks: "Metformin")
+        try await stage.expect(stage.patient, "/patients/h/download", lacks: "Depression")
+        try await PortalStage.put(
+            stage.clinicDoctor, "Patient/c", PortalStage.demographics(stage.person))
+        try await stage.expect(
+            stage.patient, PortalStage.everything, shows: "Metformin", "Depression")
     }
 
     private func declineWhileUnconnected(_ stage: PortalStage, _ browser: Browser) async throws {

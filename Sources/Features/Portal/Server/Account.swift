@@ -87,8 +87,32 @@ extension Handlers {
     func ward(_ row: VersionRow) async throws -> PortalCall.Ward {
         let stored = try await records.open(row, isDecided: true, room: nil)
         let patient = try JSONDocument(parsing: stored.served()).root
+        let name = patient["name"]?.first
+        let given = name?["given"]?.elements.compactMap(\.string) ?? []
         return PortalCall.Ward(
             birthDate: patient["birthDate"]?.string ?? "",
-            givenName: patient["name"]?.first?["given"]?.first?.string?.lowercased() ?? "")
+            familyName: name?["family"]?.string?.lowercased() ?? "",
+            givenNames: given.joined(separator: " ").lowercased().split(separator: " ")
+                .map(String.init),
+            birthOrder: patient["multipleBirthInteger"]?.numberText.flatMap { Int($0) })
+    }
+
+    /// The caller's ward with this description. Both members ask, since either may have only one of
+    /// two twins.
+    ///
+    /// - Throws: `NodeError.conflict` if another of their wards could be meant.
+    func account(of caller: Caller, ward wanted: PortalCall.Ward) async throws -> Account? {
+        var similar: [(account: Account, ward: PortalCall.Ward)] = []
+        for account in try accounts(of: caller) where account.isWard {
+            let ward = try await ward(account.row)
+            if ward.resembles(wanted) { similar.append((account, ward)) }
+        }
+        guard similar.count <= 1, !wanted.birthDate.isEmpty, !wanted.givenNames.isEmpty else {
+            throw NodeError(
+                .conflict,
+                "the records at \(try memberName(node.identity.member)) do not identify this child",
+                hint: "ask both members to record all given names, birth date and birth order")
+        }
+        return similar.first { $0.ward == wanted }?.account
     }
 }

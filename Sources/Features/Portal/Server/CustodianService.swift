@@ -90,11 +90,10 @@ private struct Custodian {
         return rules.filter { $0.id != connection }
     }
 
-    func accessLog(_ connection: String) async throws -> [AccessEntry] {
+    func accessLog(_ connection: String) async throws -> PortalCall.Accesses {
         let grant = try grant(connection)
-        return try await handlers.accessEntries(
-            of: grant.account.row.fhirID, for: grant.reader.request, alias: grant.alias,
-            connection: grant.id)
+        return try await handlers.accesses(
+            of: grant.account, for: grant.reader.request, alias: grant.alias, connection: grant.id)
     }
 
     func prepare(_ drafting: PortalCall.Drafting) async throws -> PortalCall.Prepared {
@@ -144,21 +143,18 @@ private struct Custodian {
     }
 
     private func accounts(of caller: Caller, ward: PortalCall.Ward?) async throws -> [Account] {
-        var found: [Account] = []
-        for account in try handlers.accounts(of: caller) where account.isWard == (ward != nil) {
+        let found =
             if let ward {
-                guard !ward.birthDate.isEmpty, try await handlers.ward(account.row) == ward else {
-                    continue
-                }
+                [try await handlers.account(of: caller, ward: ward)].compactMap(\.self)
+            } else {
+                try handlers.accounts(of: caller).filter { !$0.isWard }
             }
-            found.append(account)
-        }
         guard !found.isEmpty else {
             throw NodeError(
                 .notFound,
                 ward == nil
                     ? "the other member has no patient record for this wallet"
-                    : "the other member has no ward of yours with this given name and birth date",
+                    : "the other member has no ward of yours with these names and birth details",
                 hint: "ask its registration desk to link your account with the record")
         }
         return found

@@ -1,3 +1,4 @@
+import AuditReports
 import FoundationEssentials
 import LedgerCore
 
@@ -7,7 +8,7 @@ enum PortalCall: String {
     case connect = "portal.connect"
     /// A connection's id, answered with `[Rule]`.
     case rules = "portal.rules"
-    /// A connection's id, answered with `[AccessEntry]`.
+    /// A connection's id, answered with `Accesses`.
     case accessLog = "portal.access-log"
     /// `Drafting`, answered with `Prepared`.
     case prepare = "portal.prepare"
@@ -29,7 +30,25 @@ enum PortalCall: String {
 
     /// Tells a guardian's wards apart, also twins.
     struct Ward: Codable, Equatable {
-        let birthDate, givenName: String
+        let birthDate, familyName: String
+        let givenNames: [String]
+        /// `Patient.multipleBirthInteger`.
+        let birthOrder: Int?
+
+        /// Whether both could describe one child, with something left out of either.
+        func resembles(_ other: Ward) -> Bool {
+            let (names, others) = (Set(givenNames), Set(other.givenNames))
+            return birthDate == other.birthDate
+                && (names.isSubset(of: others) || others.isSubset(of: names))
+                && (birthOrder == nil || other.birthOrder == nil || birthOrder == other.birthOrder)
+        }
+    }
+
+    /// Who accessed a patient's records at one member.
+    struct Accesses: Codable {
+        let entries: [AccessEntry]
+        /// Whether older audit events are left out.
+        let hasOlder: Bool
     }
 
     struct Drafting: Codable {

@@ -20,6 +20,10 @@ struct ForbiddenParts {
     /// What is told of one share: a message names thousands.
     private static let partsBytesMax = 2_048
 
+    static let all = ForbiddenParts()
+
+    private init() { isAll = true }
+
     /// - Parameters:
     ///   - objections: those that are in force.
     ///   - tellsParts: whether the other node can be told of parts. One that cannot gets nothing.

@@ -224,6 +224,7 @@ package final class ShareExchange: Sendable {
         try table.forget(over, eraser.vault.keystore)
         try await receiver.renewFiles()
         try await endGuardianships()
+        try await suspendPortalShares()
     }
 
     private func exchange(with transport: SharingTransport, mayGive: () -> Bool) async throws {

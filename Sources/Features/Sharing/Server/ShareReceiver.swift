@@ -92,6 +92,8 @@ package final class ShareReceiver: Sendable {
             && refused.withLock({ $0[id].map { $0 <= .now } ?? true })
         {
             var progress = try vault.keystore.kept(id)?.progress ?? WireShareProgress()
+            // Nothing is asked for of a share that this member suspended itself.
+            if table.isWithheld(id), !progress.withheld { continue }
             progress.share = id.bytes.field
             progress.segments = arriving[id]?.segments ?? 0
             list.shares.append(progress)
@@ -156,7 +158,7 @@ package final class ShareReceiver: Sendable {
         // What the patient forbids is told by itself, and no key comes with it.
         guard batch.hasKeyring else { return try note(forbidden: batch, of: id, kept) }
         // It was on its way before that.
-        guard !kept.progress.withheld else { return }
+        guard !kept.progress.withheld, !table.isWithheld(id) else { return }
         // It came before, and another file is awaited by now.
         guard
             !batch.file || batch.locator.isEmpty

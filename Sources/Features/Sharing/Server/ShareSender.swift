@@ -192,7 +192,7 @@ package final class ShareSender: Sendable {
     /// To what the patient objects: the grantee does not get it, and nobody there reads what it has
     /// of that, whoever opened it; but for what the decision lets pass before an objection.
     private func forbidden(_ given: Given) throws -> ForbiddenParts {
-        try forbidden(objections(given), of: given)
+        try isDisowned(given) ? .all : forbidden(objections(given), of: given)
     }
 
     private func forbidden(_ all: [AccessRule], of given: Given) throws -> ForbiddenParts {

@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 import AuditReports
 import ConsoleKit
@@ -18,6 +19,13 @@ private struct AccessHistory {
     var gaps: [String] = []
     /// The members' names.
     var members: [String] = []
+    /// Those of them whose older accesses are left out.
+    var truncated: [String] = []
+
+    mutating func add(_ accesses: PortalCall.Accesses, at member: String) {
+        entries += accesses.entries.map { ($0, member) }
+        if accesses.hasOlder, !truncated.contains(member) { truncated.append(member) }
+    }
 
     func write(_ html: inout HTML, atMost limit: Int = .max) {
         html.styleSheet("portal.css")
@@ -48,6 +56,8 @@ private struct AccessHistory {
 extension Handlers {
     /// Lines of the access log on the home page.
     private static let accessesOnHome = 5
+    /// As many audit events as `accessEntries` summarises.
+    private static let eventsShown = 1_000
 
     /// GET /patients/{id}/access-log
     func accessLogPage(_ call: Call) async throws -> Response {
@@ -59,6 +69,11 @@ extension Handlers {
             html.element(
                 "p", [("class", "lead")],
                 "Who else accessed the records at \(AccessEntry.list(history.members)), by day.")
+            for member in history.truncated {
+                html.element(
+                    "p", [("class", "quiet")],
+                    "Older accesses at \(member) are not shown. Its complete log has them.")
+            }
             history.write(&html)
             html.element("p", [("class", "buttons")]) { html in
                 html.element(
@@ -108,7 +123,7 @@ extension Handlers {
                 detail: "Decide who may see the records, and connect other providers"),
             WorkItem(
                 "Access log", path: account.path + "/access-log",
-                detail: "Everybody who accessed the records"),
+                detail: "Who accessed the records, and when"),
             WorkItem(
                 "Download the whole record", path: account.path + "/download",
                 detail: "One FHIR file to keep or take to another provider"),
@@ -121,19 +136,31 @@ extension Handlers {
     private func accessHistory(_ account: Account, _ call: Call) async throws -> AccessHistory {
         let home = try memberName(node.identity.member)
         var history = AccessHistory(members: [home])
-        history.entries = try await accessEntries(
-            of: account.row.fhirID, for: try reader(call).request
-        ).map { ($0, home) }
-        let remote: [(connection: Connection, answer: [AccessEntry]?, problem: String?)] =
+        history.add(try await accesses(of: account, for: try reader(call).request), at: home)
+        let remote: [(connection: Connection, answer: PortalCall.Accesses?, problem: String?)] =
             await ask(try connections(of: account), .accessLog)
-        for (connection, entries, problem) in remote {
+        for (connection, accesses, problem) in remote {
             let name = connection.memberName
             if !history.members.contains(name) { history.members.append(name) }
-            history.entries += (entries ?? []).map { ($0, name) }
+            if let accesses { history.add(accesses, at: name) }
             if let problem { history.gaps.append("\(problem) Accesses at \(name) are missing.") }
         }
         history.entries.sort { $0.entry.lastMs > $1.entry.lastMs }
         return history
+    }
+
+    /// `accessEntries`, and whether other people's accesses go back further.
+    func accesses(
+        of account: Account, for request: AccessRequest, alias: Identifier? = nil,
+        connection: Digest? = nil
+    ) async throws -> PortalCall.Accesses {
+        let entries = try await accessEntries(
+            of: account.row.fhirID, for: request, alias: alias, connection: connection)
+        let others = try await node.searchReceipts(
+            of: account.subject, newest: Handlers.eventsShown + 1, before: nil
+        ) { ![account.person, alias ?? account.person].contains(Identifier($0.person)) }
+        return PortalCall.Accesses(
+            entries: entries, hasOlder: others.receipts.count > Handlers.eventsShown)
     }
 
     /// A page's title, which tells a guardian whose page it is.

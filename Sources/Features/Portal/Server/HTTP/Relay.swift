@@ -78,11 +78,13 @@ extension Handlers {
 
     func prepareConnection(_ call: Call) async throws -> Response {
         let (account, member) = (try account(call), try otherMember(call))
+        let ward = account.isWard ? try await ward(account.row) : nil
+        if let ward { _ = try await self.account(of: call.requireCaller(), ward: ward) }
         let question = PortalCall.Connecting(
             person: account.person,
             token: "\(PortalConsent.token(subject: account.subject, person: account.person))",
             proof: try await call.body.collect(limitBytes: Handlers.signedBytesMax) { Data($0) },
-            ward: account.isWard ? try await ward(account.row) : nil)
+            ward: ward)
         return try await prepared(.connect, question, at: member)
     }
 

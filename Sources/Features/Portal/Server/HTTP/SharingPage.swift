@@ -114,7 +114,7 @@ extension Holding {
                     "You have no rules here, so the usual access rules of \(name) apply.")
             } else {
                 html.element("ul", [("class", "lines")]) { html in
-                    for rule in rules { html.rule(rule.sentence, "Withdraw", id: rule.id) }
+                    for rule in rules { html.rule(rule) }
                 }
             }
             html.element("details") { html in
@@ -122,18 +122,11 @@ extension Holding {
                 form(&html, audiences)
             }
             guard let connection else { return }
-            html.element("details") { html in
-                html.element("summary", "Disconnect \(name)")
-                html.element("p") { html in
-                    html.text("Its records leave this account. Your rules there stay in force. ")
-                    html.element(
-                        "button",
-                        [
-                            ("type", "button"), ("class", "plain"),
-                            ("data-disconnect", "\(connection.id)"),
-                        ], "Sign and disconnect")
-                }
-            }
+            html.confirmation(
+                "Disconnect \(name)",
+                "You may see all the records at \(name) in this account. Withdraw this consent? "
+                    + "The records then leave this account, and your rules there stay in force.",
+                button: "Sign and disconnect", ("data-disconnect", "\(connection.id)"))
         }
     }
 
@@ -152,11 +145,23 @@ extension Holding {
 }
 
 extension HTML {
-    fileprivate mutating func rule(_ sentence: String, _ action: String, id: String) {
+    fileprivate mutating func rule(_ rule: PortalCall.Rule) {
         element("li") { html in
-            html.element("span", sentence)
-            html.element(
-                "button", [("type", "button"), ("class", "plain"), ("data-end", id)], action)
+            html.element("span", rule.sentence)
+            html.confirmation(
+                "Withdraw", "Withdraw the rule above? It stops applying immediately.",
+                button: "Sign and withdraw", ("data-end", rule.id))
+        }
+    }
+
+    /// An action that opens a question; only the button below that signs.
+    fileprivate mutating func confirmation(
+        _ action: String, _ question: String, button: String, _ target: HTML.Attribute
+    ) {
+        element("details") { html in
+            html.element("summary", action)
+            html.element("p", question)
+            html.element("button", [("type", "button"), target], button)
         }
     }
 

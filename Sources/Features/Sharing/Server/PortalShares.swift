@@ -1,0 +1,50 @@
+import AccessPolicy
+import Consent
+import Contracts
+import Erasure
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Vault
+import VaultSharing
+
+// The ledger lets no node end a patient's `PortalConsent`. So each of the two members suspends it
+// while its own records do not say that the signer is that patient or their guardian.
+
+extension ShareSender {
+    /// Whether it is a `PortalConsent` of somebody who no longer speaks for its patient.
+    func isDisowned(_ given: Given) throws -> Bool {
+        guard given.terms.portalToken != nil else { return false }
+        guard let person = Identifier(given.terms.speaker), let subject = try subject(of: given)
+        else { return true }
+        return try !records.patients(ofPerson: person).contains { $0.record == given.patient }
+            && records.guardian(person, for: subject) == nil
+    }
+}
+
+extension ShareExchange {
+    /// Withholds each `PortalConsent` that has no account here any more, and destroys the copies of
+    /// those that either member withholds. They come again if it resumes.
+    func suspendPortalShares() async throws {
+        let (keystore, now) = (eraser.vault.keystore, sender.clock())
+        let purpose = PurposeOfUse.patrqt.rawValue
+        for (id, share) in table.had(where: { $0.purpose == purpose && !$0.isOver(atMs: now) }) {
+            guard let terms = try keystore.shareTerms(share.terms), terms.portalToken != nil
+            else { continue }
+            let isOrphaned = try access.portalSubject(of: terms) == nil
+            guard isOrphaned || table.isWithheld(id) else { continue }
+            let turn = await receiver.turns.take(Eraser.copies)
+            defer { turn.end() }
+            var progress = try keystore.kept(id)?.progress ?? WireShareProgress()
+            if isOrphaned { progress.withheld = true }
+            table.withhold(id, progress)
+            guard progress.withheld else { continue }
+            let records = Set(try keystore.copies(of: id).map(\.record))
+            guard !records.isEmpty else { continue }
+            try keystore.beginAgain(id)
+            receiver.arriving.expectAgain(id)
+            try await eraser.withdraw(records, of: id, from: share.custodian)
+        }
+    }
+}
