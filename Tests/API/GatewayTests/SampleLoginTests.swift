@@ -4,6 +4,7 @@ import NodeSupport
 import FeatureKit
 import Identity
 import LedgerCore
+import LedgerRuntime
 import Testing
 
 @testable import SampleLogin
