@@ -98,7 +98,8 @@ import Testing
         let person = try await server.enrol(key, roles: [.guardian])
         let children = [try await patient("Ann"), try await patient("Ben")]
         let browser = try await SessionTests.browser(server, as: .wallet(key))
-        #expect(try await browser.send("GET", "/home").headers["location"] == "/network")
+        let empty = try await browser.send("GET", "/home")
+        #expect(empty.status == 200 && !empty.text.contains("/patients/"))
         for child in children {
             _ = try await store(
                 "RelatedPerson",
@@ -113,7 +114,7 @@ import Testing
         for child in children {
             #expect(start.text.contains("/patients/\(child)\""), "\(start.text)")
             let page = try await browser.send("GET", "/patients/\(child)")
-            #expect(page.text.contains("/patients/\(child)/consents"), "\(page.text)")
+            #expect(page.text.contains("/patients/\(child)/sharing"), "\(page.text)")
         }
     }
 

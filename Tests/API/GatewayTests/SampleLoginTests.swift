@@ -20,7 +20,8 @@ import Testing
             try LoginChoice.write([login], toDirectory: directory)
             #expect(LoginChoice.read(fromDirectory: directory).count == 1)
             let nobody = TestServer.Credential.none
-            let start = try await server.send("GET", "/", as: nobody)
+            let start = try await server.send(
+                "GET", "/", as: nobody, headers: [("accept", "text/html")])
             #expect(start.status == 200 && !start.text.contains("Ada Byron"))
             #expect(try await server.send("GET", "/console/sample", as: nobody).status == 404)
             let answer = try await server.send(

@@ -87,7 +87,7 @@ extension Handlers {
 
     /// Another member's erasure of its patient would not reach a note that is kept here.
     private func isOfOwnPatient(_ entry: WireEmergencyState) -> Bool {
-        Identifier(entry.event.custodian) == node.identity.member
+        (Identifier(entry.event.custodian) ?? Identifier(entry.member)) == node.identity.member
     }
 
     private func emergency(_ call: Call) throws -> (Digest, WireEmergencyState) {
