@@ -109,8 +109,11 @@ struct SampleTests {
         }
         #expect(corrected == ["2"])
         let found = try await bench.client.get("/fhir/Patient?name=Vanterpool").resources
-        let links = found.compactMap { ($0["link"] as? [[String: Any]])?.first?["type"] as? String }
-        #expect(links.sorted() == ["replaced-by", "replaces"])
+        // A search lists the person once; the survivor leads to the duplicate.
+        let link = try #require((found.first?["link"] as? [[String: Any]])?.first)
+        #expect(found.count == 1 && link["type"] as? String == "replaces")
+        let duplicate = try #require((link["other"] as? [String: Any])?["reference"] as? String)
+        #expect(try await bench.client.get("/fhir/\(duplicate)").text.contains("replaced-by"))
         let dead = try await bench.client.get("/fhir/Patient?name=Okonjo&gender=male").resources
         #expect(dead.contains { $0["deceasedDateTime"] != nil })
     }

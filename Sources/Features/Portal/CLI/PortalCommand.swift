@@ -39,7 +39,7 @@ struct PortalKeyCommand: AsyncParsableCommand {
         discussion: CommandStatus.discussion(
             examples: """
                   cairn portal key Clinic
-                  cairn portal key Clinic --out clinic.wallet --member-server https://clinic.example
+                  cairn portal key Clinic --out clinic.wallet
                 """))
 
     @Argument(help: "The other member: its name or id.")
