@@ -143,14 +143,15 @@ extension SampleStory {
         let minutes = 30
         let current = Snapshot(seconds: now.seconds - now.seconds % (minutes * 60))
         let start = (current + minutes).day == now.day ? current + minutes : current
-        let present = [Self.chart(role, at: member).patient, Self.doctor(at: member).json]
+        let (patient, doctor) = (Self.chart(role, at: member).patient, Self.doctor(at: member).json)
+        let actors = [patient, doctor]
         return entry(
             "Appointment", "today", at: member,
             [
                 "status": "booked", "description": .string(topic),
                 "start": .string(start.text), "end": .string((start + minutes).text),
                 "minutesDuration": .integer(minutes), "created": .string(ago(days: 12).text),
-                "participant": .array(present.map { ["actor": $0, "status": "accepted"] }),
+                "participant": .array(actors.map { ["actor": $0, "status": "accepted"] }),
             ])
     }
 }
