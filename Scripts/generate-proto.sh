@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Regenerates the Generated folders from proto/: vault.proto goes to Vault, sidecar.proto, notice.proto and
-# directory.proto to Node, the rest to LedgerCore.
+# directory.proto to NodeSupport, the schemas of features to their contracts, the rest to LedgerCore.
 # Needs protoc (Debian: protobuf-compiler); protoc-gen-swift is built from the swift-protobuf
 # checkout of this package.
 set -euo pipefail
@@ -22,11 +22,17 @@ generate() {
         --swift_opt=UseAccessLevelOnImports=true "$@"
 }
 
-mapfile -t ledger < <(ls proto/cairn/v1/*.proto | grep -vE '/(vault|sidecar|notice|directory)\.proto$')
+elsewhere='vault|sidecar|notice|directory'
+for pair in Prescriptions:prescriptions SupplyChain:packs Insurance:claims; do
+    generate "Sources/Features/${pair%:*}/Contract/Generated" "proto/cairn/v1/${pair#*:}.proto"
+    elsewhere+="|${pair#*:}"
+done
+mapfile -t ledger < <(ls proto/cairn/v1/*.proto | grep -vE "/($elsewhere)\.proto$")
 generate Sources/Core/LedgerCore/Generated "${ledger[@]}"
 generate Sources/Core/Vault/Generated proto/cairn/v1/vault.proto
 generate Sources/Services/NodeSupport/Generated proto/cairn/v1/sidecar.proto proto/cairn/v1/notice.proto \
     proto/cairn/v1/directory.proto
 
 # The tests compare schemas and generated files with this, so that neither changes alone.
-cksum proto/cairn/v1/*.proto Sources/*/*/Generated/*.pb.swift >Scripts/generated-proto.cksum
+cksum proto/cairn/v1/*.proto Sources/*/*/Generated/*.pb.swift \
+    Sources/Features/*/Contract/Generated/*.pb.swift >Scripts/generated-proto.cksum

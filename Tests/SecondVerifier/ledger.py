@@ -14,7 +14,7 @@ from keys import check_stamp_holds
 from messages import Malformed, embedded, encode, new
 from parsing import checked_path, first_version, is_for_all, key_of, parse_writes
 from parsing import read_command
-from policies import AUTHORS, ROLES, administrator, is_name, majority
+from policies import AUTHORS, OFFICERS, ROLES, administrator, is_name, majority
 from refusals import Refused, demand, require
 from trees import NOTHING, domain, root_from, state_root, tagged, u32
 from versions import Versions
@@ -187,7 +187,11 @@ class Ledger:
     def begin(self, height):
         """The block of an activation begins; False where none waits for that height."""
         self.height = max(self.height, height)
-        return self.versions.begin(height)
+        is_older = self.versions.find("records") is not None and not self.versions.officers_write()
+        begun = self.versions.begin(height)
+        if is_older and self.versions.officers_write():
+            self.parameters.roles = sorted({*self.parameters.roles, "supply-chain-officer"})
+        return begun
 
     def is_first(self, intent):
         if intent.contract != "members":
@@ -333,7 +337,8 @@ class Ledger:
         writes = parse_writes(transaction)
         newest = max(write.commitment.scheme for write in writes)
         demand(newest <= transaction.intent.contract_version, "commitment")
-        held = any(one.member == member and AUTHORS & set(one.roles) for one in signers)
+        writers = AUTHORS | OFFICERS if self.versions.officers_write() else AUTHORS
+        held = any(one.member == member and writers & set(one.roles) for one in signers)
         demand(held, "role")
         attached = transaction.attachment.writes
         created = {write.record for write in writes if write.previous == 0}

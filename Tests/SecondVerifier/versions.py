@@ -7,8 +7,9 @@ from policies import is_name
 from refusals import demand
 
 KNOWN = {
-    "access": 1, "approvals": 1, "basis": 1, "emergency": 1, "erasure": 1, "members": 5,
-    "people": 4, "records": 2, "release": 1, "sharing": 1}
+    "access": 1, "approvals": 1, "basis": 1, "claims": 1, "emergency": 1, "erasure": 1,
+    "members": 5, "packs": 1, "people": 4, "prescriptions": 1, "records": 3, "release": 1,
+    "sharing": 1}
 BEFORE = ("members", "people", "records")
 CONTRACTS_MAX, ACTIVATIONS_MAX = 64, 1_000
 
@@ -36,6 +37,11 @@ class Versions:
         """Whether the rules hold that came with version 4 of members."""
         row = self.find("members")
         return row is not None and row.newest >= 4
+
+    def officers_write(self) -> bool:
+        """Whether version 3 of records has begun."""
+        row = self.find("records")
+        return row is not None and row.newest >= 3
 
     def demand_active(self, intent):
         row = self.find(intent.contract)

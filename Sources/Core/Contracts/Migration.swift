@@ -14,6 +14,22 @@ enum Migration {
         {
             try VoterSet.found(&state)
         }
+        // A genesis lists its roles itself.
+        if contract == Contracts.Name.records.rawValue,
+            (1..<ContractVersions.officersVersion).contains(old),
+            new >= ContractVersions.officersVersion
+        {
+            try list(.supplyChainOfficer, &state)
+        }
+    }
+
+    /// Adds a role to those that can be granted.
+    private static func list(_ role: Role, _ state: inout StateOverlay) throws {
+        guard var parameters = try state.value(.parameters, as: WireParameters.self),
+            !parameters.roles.contains(role.rawValue)
+        else { return }
+        parameters.roles = (parameters.roles + [role.rawValue]).sorted()
+        state.set(.parameters, parameters)
     }
 }
 

@@ -15,7 +15,9 @@ enum Records {
         guard (1...WireLimit.writesPerIntent).contains(command.writes.count),
             attachment.writes.count == command.writes.count
         else { throw Refusal(.malformed) }
-        guard state.memo.mayWriteRecords(authority) else { throw Refusal(.policyNotMet) }
+        guard try state.memo.mayWriteRecords(authority) || isOfficer(authority, state) else {
+            throw Refusal(.policyNotMet)
+        }
         var written = Set<Identifier>()
         // What is the same in each entry.
         var entry = WireRecordState()
@@ -49,6 +51,17 @@ enum Records {
         }
         try release(attachment.released, authority, context, &state)
         try claim(transaction, command, authority, context, &state)
+    }
+
+    /// Whether an officer writes, as they may in commands of any version once the ledger runs
+    /// version 3. What they may write, their node decides.
+    private static func isOfficer(_ authority: Authority, _ state: StateOverlay) throws -> Bool {
+        let officers = SignaturePolicy.or([.role(.insurerOfficer), .role(.supplyChainOfficer)])
+        return try officers.isMet(by: authority.signers, at: authority.member)
+            && ContractVersions.table(state).contracts.contains {
+                $0.name == Contracts.Name.records.rawValue
+                    && $0.newest >= ContractVersions.officersVersion
+            }
     }
 
     /// Whether the version that a transaction speaks to knows a commitment's scheme.

@@ -174,7 +174,7 @@ private struct PolicyReader {
         case "role":
             try demand(":")
             let start = position
-            guard let role = Role(rawValue: word()) else { throw expected("a role", at: start) }
+            guard let role = Role(original: word()) else { throw expected("a role", at: start) }
             return .role(role, at: try place())
         case "attribute":
             try demand(":")

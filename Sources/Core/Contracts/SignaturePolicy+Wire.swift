@@ -72,7 +72,7 @@ extension SignaturePolicy {
         guard depth <= Limit.depth else { throw .tooDeep }
         switch wire.policy {
         case .role(let holder):
-            guard let role = Role(rawValue: holder.role) else { throw .malformed }
+            guard let role = Role(original: holder.role) else { throw .malformed }
             return .role(role, at: try member([UInt8](holder.member)))
         case .attribute(let holder):
             guard let attribute = Attribute(name: holder.name, value: holder.value) else {

@@ -15,6 +15,15 @@ package enum Role: String, Sendable, CaseIterable, Comparable {
     case privacyOfficer = "privacy-officer"
     case patient
     case guardian
+    /// Came with version 3 of `records`.
+    case supplyChainOfficer = "supply-chain-officer"
+
+    /// One of the thirteen roles that every network has had since its genesis. Only these can stand
+    /// in a signature policy or are barred as a custom role's name, so old blocks replay alike.
+    package init?(original name: String) {
+        guard let role = Role(rawValue: name), role != .supplyChainOfficer else { return nil }
+        self = role
+    }
 
     /// By raw value, as everywhere where roles are listed.
     package static func < (left: Role, right: Role) -> Bool { left.rawValue < right.rawValue }
@@ -51,7 +60,7 @@ extension WireOwnRole {
     /// Whether its name is none of the built-in ones, and it has the permissions of one whose
     /// holders write records.
     package var isGood: Bool {
-        Name.isValid(name) && Role(rawValue: name) == nil
+        Name.isValid(name) && Role(original: name) == nil
             && Role.recordAuthors.contains { $0.rawValue == like }
     }
 }

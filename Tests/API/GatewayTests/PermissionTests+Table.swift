@@ -1,9 +1,10 @@
 extension PermissionTests {
     /// Who may: `*` anyone, `+` any known person, `k` any known person by their own key, `h` any
     /// role at its member, else initials of roles, with `k` by their own key: a administrator, c
-    /// registration clerk, p the other five who treat, u auditor, o privacy officer, r patient,
-    /// guardian, researcher and insurer, who read what the decision lets them. Capitals name fewer:
-    /// see `capitals`. Patients in the console, who may see their own record, are looked at apart.
+    /// registration clerk, p the other five who treat, u auditor, o privacy officer, s supply chain
+    /// officer, r patient, guardian, researcher and insurer, who read what the decision lets them.
+    /// Capitals name fewer: see `capitals`. Patients in the console, who may see their own record,
+    /// are looked at apart.
     static let expected = listedRoutes + careRoutes
 
     private static let listedRoutes: [(route: String, who: String)] = [
@@ -70,7 +71,7 @@ extension PermissionTests {
         ("POST /orders/{id}/cancel", "D"),
         ("POST /orders/{id}/acknowledge", "DN"),
         ("GET /worklist", "L"),
-        ("GET /escalations", "aucpoE"),
+        ("GET /escalations", "aucposEI"),
         ("GET /cds-services", "*"),
         ("POST /cds-services/{id}", "p"),
         ("GET /network", "+"),

@@ -10,12 +10,13 @@ import Testing
         .administrator: "a", .auditor: "u", .registrationClerk: "c", .practitioner: "p",
         .nurse: "p", .laboratoryTechnician: "p", .radiographer: "p", .pharmacist: "p",
         .privacyOfficer: "o", .patient: "r", .guardian: "r", .researcher: "r", .insurerOfficer: "r",
+        .supplyChainOfficer: "s",
     ]
 
     /// For routes that tell apart roles with the same initial.
     static let capitals: [Role: Character] = [
         .practitioner: "D", .nurse: "N", .laboratoryTechnician: "L", .radiographer: "L",
-        .researcher: "E", .insurerOfficer: "E", .patient: "G", .guardian: "G",
+        .pharmacist: "P", .researcher: "E", .insurerOfficer: "I", .patient: "G", .guardian: "G",
     ]
 
     static func isPermitted(_ who: String, _ role: Role, tier: Tier) -> Bool {
@@ -38,7 +39,7 @@ import Testing
         let routes = RouteTable.standard.routes.map { "\($0.method.rawValue) \($0.pattern)" }
         #expect(routes.sorted() == Self.expected.map(\.route).sorted())
         #expect(Self.rows.count == routes.count)
-        #expect(Role.allCases.count == 13)
+        #expect(Role.allCases.count == 14)
     }
 
     @Test func everyRoleOnEveryRouteUnderEveryCredential() {

@@ -114,6 +114,6 @@ import Testing
         #expect(caller.roles.map(\.rawValue) == ["auditor", "insurer-officer", "patient"])
         #expect(caller.holds(.auditor) && !caller.holds(.nurse))
         #expect(Tier.bearer < Tier.ownKey)
-        #expect(Role.allCases.count == 13 && Role(rawValue: "doctor") == nil)
+        #expect(Role.allCases.count == 14 && Role(rawValue: "doctor") == nil)
     }
 }

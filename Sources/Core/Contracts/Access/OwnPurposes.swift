@@ -11,7 +11,7 @@ extension PurposeOfUse {
         ([.patient, .guardian], [.patrqt]),
         ([.researcher], [.hresch]),
         ([.insurerOfficer], [.hpaymt]),
-        ([.administrator, .auditor, .privacyOfficer], [.hoperat]),
+        ([.administrator, .auditor, .privacyOfficer, .supplyChainOfficer], [.hoperat]),
     ]
 
     /// What somebody who holds these roles may want records for.
