@@ -320,9 +320,11 @@ extension Handlers {
                     var part = [Timeline.Point]()
                     let rows = Array(rows[first..<min(first + size, rows.count)])
                     await reader.bring(rows)
+                    var shares = Set<Digest>()
                     for row in rows {
                         do {
-                            let stored = try await reader.opened(row)
+                            let stored = try await reader.opened(row, inForce: shares)
+                            if let share = stored.sidecar.origin?.share { shares.insert(share) }
                             let resource = try JSONDocument(parsing: stored.served()).root
                             if Timeline.isPaperwork(row, resource) { continue }
                             let custodian = stored.sidecar.origin?.custodian

@@ -2,6 +2,7 @@ package import AccessAudit
 package import Contracts
 import FHIR
 import Identity
+package import LedgerCore
 import NodeSupport
 package import RecordStore
 package import Vault
@@ -155,9 +156,12 @@ package struct RecordReader: Sendable {
     }
 
     /// Opens a version that this reader gave.
-    package func opened(_ row: VersionRow) async throws -> StoredVersion {
+    ///
+    /// - Parameter inForce: shares that the versions opened just before it came by.
+    package func opened(_ row: VersionRow, inForce: Set<Digest> = []) async throws -> StoredVersion
+    {
         _ = try await records.fitting([row], room)
-        let stored = try await records.open(row, isDecided: true, room: room)
+        let stored = try await records.open(row, isDecided: true, room: room, inForce: inForce)
         guard let name = try await medicine(of: stored) else { return stored }
         var sidecar = stored.sidecar
         sidecar.edits = Medicine.naming(

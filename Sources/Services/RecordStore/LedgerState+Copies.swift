@@ -1,12 +1,17 @@
 import Contracts
+package import LedgerCore
 package import LedgerRuntime
 import NodeSupport
 
 extension LedgerState {
     /// Refuses to read a copy whose share is over, or whose record was erased.
-    package func requireShared(_ sidecar: Sidecar, nowMs: UInt64) throws {
+    ///
+    /// - Parameter inForce: shares that were in force a moment ago, and are not looked up again.
+    package func requireShared(_ sidecar: Sidecar, nowMs: UInt64, inForce: Set<Digest> = []) throws
+    {
         guard let origin = sidecar.origin else { return }
         if let erasure = try erasure(of: sidecar.record) { throw NodeError(erased: erasure) }
+        if inForce.contains(origin.share) { return }
         guard let share = try share(origin.share), !share.isOver(atMs: nowMs) else {
             throw NodeError(
                 .gone, "member \(origin.custodian) no longer shares this record",

@@ -1,5 +1,6 @@
 package import FHIR
 package import FHIRSearch
+package import LedgerCore
 package import LedgerRuntime
 package import NodeSupport
 package import Replication
@@ -154,8 +155,10 @@ package final class Records: Sendable {
     ///   - isDecided: whether it was decided that a copy may be read, also where no other member
     ///     was heard.
     ///   - room: of the answer that it is for.
+    ///   - inForce: shares that were in force a moment ago.
     package func open(
-        _ row: VersionRow, isDecided: Bool = false, room: ResponseMemoryBudget? = nil
+        _ row: VersionRow, isDecided: Bool = false, room: ResponseMemoryBudget? = nil,
+        inForce: Set<Digest> = []
     ) async throws -> StoredVersion {
         do {
             if row.type == "Binary" {
@@ -167,7 +170,7 @@ package final class Records: Sendable {
             }
             let opened = try await content(of: row, room)
             let sidecar = try Sidecar(bytes: opened.sidecar)
-            try requireShared(sidecar, isDecided: isDecided)
+            try requireShared(sidecar, isDecided: isDecided, inForce: inForce)
             return StoredVersion(row: row, sidecar: sidecar, content: opened.content)
         } catch {
             // Its keys go a moment before its row.
@@ -189,8 +192,10 @@ package final class Records: Sendable {
     }
 
     /// Refuses to read a copy that is not shared any more, as far as this node can know.
-    package func requireShared(_ sidecar: Sidecar, isDecided: Bool) throws {
-        try state.requireShared(sidecar, nowMs: clock())
+    package func requireShared(_ sidecar: Sidecar, isDecided: Bool, inForce: Set<Digest> = [])
+        throws
+    {
+        try state.requireShared(sidecar, nowMs: clock(), inForce: inForce)
         // An emergency is not kept waiting for the others.
         if !isDecided, let origin = sidecar.origin, let silence = hearing.silence,
             try state.share(origin.share)?.isByEmergency != true
