@@ -16,6 +16,8 @@ final class HandClock: Sendable {
 
     func set(_ ms: Int64) { ahead.withLock { $0 = ms } }
 
+    func pass(_ ms: Int64) { ahead.withLock { $0 += ms } }
+
     func now() -> UInt64 {
         UInt64(Int64(TestNode.clock()) + ahead.withLock { $0 })
     }

@@ -1,0 +1,164 @@
+import Contracts
+import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+@testable import Replication
+
+/// Members in one process, wired as `cairn serve` wires them: each has its HTTP server and listens
+/// for the others over mutual TLS. The first one orders.
+struct TestNetwork: Sendable {
+    private(set) var members: [TestMember] = []
+    private let folder: TestFolder
+    private let clock = HandClock()
+
+    /// Long enough for a machine that runs all other tests meanwhile.
+    static let patience = Duration.seconds(60)
+
+    /// Runs `body` against a network of members with these names.
+    ///
+    /// - Parameter configure: changes what each node is told.
+    static func with(
+        _ names: [String], configure: (inout NodeConfiguration) -> Void = { _ in },
+        _ body: (TestNetwork) async throws -> Void
+    ) async throws {
+        var network = TestNetwork(folder: try TestFolder())
+        defer { withExtendedLifetime(network.folder) {} }
+        do {
+            for name in names { try await network.add(name, configure) }
+            try await network.connect()
+            try await body(network)
+        } catch {
+            try? await network.stopAll()
+            throw error
+        }
+        try await network.stopAll()
+    }
+
+    private init(folder: TestFolder) { self.folder = folder }
+
+    subscript(position: Int) -> TestMember { members[position] }
+
+    private var running: [TestMember] { members.filter(\.isRunning) }
+
+    private mutating func add(_ name: String, _ configure: (inout NodeConfiguration) -> Void)
+        async throws
+    {
+        let directory = DataDirectory(folder.path + "/\(members.count)")
+        var configuration = NodeConfiguration(directory: directory)
+        configuration.founding.member = name
+        configure(&configuration)
+        if let first = members.first {
+            let joining = try Joining.begin(
+                directory, url: first.peerURL, invitation: try first.node.invitations.make(),
+                member: name, passphrase: nil, nowMs: nowMs)
+            _ = try TwoNodes.knock(first.node, try joining.knock(), joining.keys)
+            var command = WireMembersCommand()
+            command.admit = joining.membership.admit
+            try await first.administrator.stamp(
+                "members", Wire.encode(command),
+                approvedBy: members.dropFirst().map(\.administrator))
+            try joining.finish(genesis: first.node.identity.genesis.bytes)
+        }
+        members.append(try await TestMember(name, configuration, clock))
+    }
+
+    /// Tells each node where the others listen, and waits until all can write and read copies.
+    private func connect() async throws {
+        let addresses = members.map { (node: $0.node.identity.node, url: $0.peerURL) }
+        if self[0].isRunning { try await agree() }
+        for member in running { member.node.consortium.peers.learn(addresses) }
+        if running.count == members.count { try await settle(heardSinceMs: 0) }
+    }
+
+    private func settle(heardSinceMs: UInt64) async throws {
+        try await eventually("all nodes hear each other") {
+            running.allSatisfy { member in
+                let status = member.node.follower?.status
+                return member.node.records.hearing.silence == nil
+                    && status.map { $0.isConnected && $0.heardMs >= heardSinceMs } != false
+            }
+        }
+    }
+
+    // MARK: Time
+
+    /// The time of all nodes, in milliseconds since 1970.
+    var nowMs: UInt64 { clock.now() }
+
+    /// Moves the clock forward, and waits until the nodes have heard of each other since.
+    func pass(days: Int64 = 0, ms: Int64 = 0) async throws {
+        clock.pass(days * 86_400_000 + ms)
+        if running.count == members.count { try await settle(heardSinceMs: nowMs) }
+    }
+
+    // MARK: Stopping and starting
+
+    /// Stops a member's node in good order.
+    func stop(_ member: TestMember) async throws { try await member.stop() }
+
+    /// Starts it again on its data, at new ports. The first member's followers restart with it,
+    /// since that is how they learn its address.
+    func start(_ member: TestMember) async throws {
+        let followers = member === self[0] ? running : []
+        for follower in followers { try await follower.stop() }
+        for one in [member] + followers {
+            if one !== self[0] {
+                var membership = try Membership.read(one.directory)
+                membership.url = self[0].peerURL
+                try membership.write(one.directory)
+            }
+            try await one.start()
+        }
+        try await connect()
+    }
+
+    func restart(_ member: TestMember) async throws {
+        try await stop(member)
+        try await start(member)
+    }
+
+    private func stopAll() async throws {
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            for member in running { group.addTask { try await member.stop() } }
+            try await group.waitForAll()
+        }
+    }
+
+    // MARK: Waiting
+
+    /// Waits until every running node has the newest block that any has now.
+    func agree() async throws {
+        let height = running.map(\.node.engine.head.tip.height).max() ?? 0
+        try await eventually("the nodes agree") {
+            running.allSatisfy { $0.node.engine.head.tip.height >= height }
+        }
+    }
+
+    /// Waits until a condition holds.
+    func eventually(_ what: String, _ condition: () async throws -> Bool) async throws {
+        _ = try await TestNetwork.value(what) { try await condition() ? true : nil }
+    }
+
+    /// Waits until there is a value.
+    func value<Value>(_ what: String, _ look: () async throws -> Value?) async throws -> Value {
+        try await TestNetwork.value(what, look)
+    }
+
+    /// - Parameter what: is put into words only once the time is over.
+    static func value<Value>(_ what: @autoclosure () -> String, _ look: () async throws -> Value?)
+        async throws -> Value
+    {
+        let end = ContinuousClock.now + patience
+        var pause = Duration.milliseconds(5)
+        while true {
+            if let value = try await look() { return value }
+            guard ContinuousClock.now < end else { throw TwoNodes.Late(what: what()) }
+            try await Task.sleep(for: pause)
+            pause = min(pause * 2, .milliseconds(50))
+        }
+    }
+}
