@@ -71,10 +71,11 @@ struct TestNetwork: Sendable {
         let addresses = members.map { (node: $0.node.identity.node, url: $0.peerURL) }
         if self[0].isRunning { try await agree() }
         for member in running { member.node.consortium.peers.learn(addresses) }
-        if running.count == members.count { try await settle(heardSinceMs: 0) }
+        try await settle(heardSinceMs: 0)
     }
 
     private func settle(heardSinceMs: UInt64) async throws {
+        guard members.count > 1, running.count == members.count else { return }
         try await eventually("all nodes hear each other") {
             running.allSatisfy { member in
                 let status = member.node.follower?.status
@@ -92,7 +93,7 @@ struct TestNetwork: Sendable {
     /// Moves the clock forward, and waits until the nodes have heard of each other since.
     func pass(days: Int64 = 0, ms: Int64 = 0) async throws {
         clock.pass(days * 86_400_000 + ms)
-        if running.count == members.count { try await settle(heardSinceMs: nowMs) }
+        try await settle(heardSinceMs: nowMs)
     }
 
     // MARK: Stopping and starting
