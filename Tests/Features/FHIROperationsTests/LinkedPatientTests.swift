@@ -15,6 +15,7 @@ import Testing
 /// What searches, operations and the console show of a person with several Patients.
 @Suite("Linked patients")
 struct LinkedPatientTests {
+    private static let members = ["Hospital", "Clinic"]
     private static let penicillin = #","code":{"text":"Penicillin <b>"}"#
 
     private static func allergy(_ patient: String, _ more: String) -> String {
@@ -22,38 +23,38 @@ struct LinkedPatientTests {
     }
 
     @Test func aDoctorSeesEachRecordOfBothMembersOnce() async throws {
-        let nodes = try await TwoNodes()
-        let (holder, home) = try await nodes.parties()
-        let names = try home.node.peers.members().map(\.name)
-        try await home.register("m")
-        try await home.register("other", "Ottilie")
-        try await home.weigh("own", "m", 70, in: 2020)
-        try await home.weigh("imported", "m", 71, in: 2021, identifier: "same")
-        try await home.weigh("outdated", "m", 72, in: 2022, identifier: "amended")
-        try await home.weigh("strangers", "other", 71, in: 2021, identifier: "same")
-        try await home.put("AllergyIntolerance", "a", Self.allergy("m", #","criticality":"high""#))
-        let copy = "\(try await holder.register("far"))"
-        let same = try await holder.weigh("1", "far", 71, in: 2021, identifier: "same")
-        let amended = try await holder.weigh("2", "far", 73, in: 2022, identifier: "amended")
-        let latest = try await holder.weigh("3", "far", 74, in: 2023)
-        let mistake = try await holder.weigh("4", "far", 7, in: 2024, status: "entered-in-error")
-        let metformin = try await holder.prescribe("metformin", "far")
-        let refuted = try await holder.put(
-            "AllergyIntolerance", "a",
-            Self.allergy(
-                "far",
-                #","verificationStatus":{"coding":[{"system":"http://terminology.hl7.org/"#
-                    + #"CodeSystem/allergyintolerance-verification","code":"refuted"}]}"#))
-        let copies = [same, amended, latest, mistake]
-        let others = [copy, metformin, "\(refuted)"]
-        try await holder.send("far", to: home, awaiting: copies + others)
-        let weights = copies + ["own", "outdated"]
-        let (doctor, clerk) = (
-            try await Speaking(.practitioner, at: home),
-            try await Speaking(.registrationClerk, at: home)
-        )
-        try await home.serving { port in
-            let (doctor, clerk) = (try Visitor(doctor, port: port), try Visitor(clerk, port: port))
+        try await TestNetwork.with(Self.members) { network in
+            let (holder, home) = (network[0], network[1])
+            let names = try home.node.peers.members().map(\.name)
+            try await home.register("m")
+            try await home.register("other", "Ottilie")
+            try await home.weigh("own", "m", 70, in: 2020)
+            try await home.weigh("imported", "m", 71, in: 2021, identifier: "same")
+            try await home.weigh("outdated", "m", 72, in: 2022, identifier: "amended")
+            try await home.weigh("strangers", "other", 71, in: 2021, identifier: "same")
+            try await home.put(
+                "AllergyIntolerance", "a", Self.allergy("m", #","criticality":"high""#))
+            let copy = "\(try await holder.register("far"))"
+            let same = try await holder.weigh("1", "far", 71, in: 2021, identifier: "same")
+            let amended = try await holder.weigh("2", "far", 73, in: 2022, identifier: "amended")
+            let latest = try await holder.weigh("3", "far", 74, in: 2023)
+            let mistake = try await holder.weigh(
+                "4", "far", 7, in: 2024, status: "entered-in-error")
+            let metformin = try await holder.prescribe("metformin", "far")
+            let refuted = try await holder.put(
+                "AllergyIntolerance", "a",
+                Self.allergy(
+                    "far",
+                    #","verificationStatus":{"coding":[{"system":"http://terminology.hl7.org/"#
+                        + #"CodeSystem/allergyintolerance-verification","code":"refuted"}]}"#))
+            let copies = [same, amended, latest, mistake]
+            let others = [copy, metformin, "\(refuted)"]
+            try await holder.send("far", to: home, awaiting: copies + others)
+            let weights = copies + ["own", "outdated"]
+            let (doctor, clerk) = (
+                try await home.enrol(.practitioner),
+                try await home.enrol(.registrationClerk)
+            )
             let searches: [(String, [String])] = [
                 ("Observation?patient=m", weights), ("Observation?patient=\(copy)", weights),
                 ("Observation?subject=Patient/m&_count=2&_sort=-date", weights),
@@ -79,16 +80,16 @@ struct LinkedPatientTests {
             #expect(
                 try await clerk.ids("Observation?patient=m") == ["imported", "outdated", "own"])
             #expect(try await clerk.ids("Observation?patient=\(copy)").isEmpty)
-            #expect(try await !clerk.text("/patients/m").contains(names[0] + "<"))
+            #expect(try await !clerk.page("/patients/m").contains(names[0] + "<"))
             try await Self.checkSummary(doctor, copy: copy, names: names)
             try await Self.checkConsole(doctor, metformin: metformin, names: names)
         }
-        try await nodes.stop()
     }
 
-    private static func checkSummary(_ doctor: Visitor, copy: String, names: [String]) async throws
+    private static func checkSummary(_ doctor: TestPerson, copy: String, names: [String])
+        async throws
     {
-        let summary = try await doctor.text("/fhir/Patient/m/$summary")
+        let summary = try await doctor.page("/fhir/Patient/m/$summary")
         #expect(summary.contains("metformin") && !summary.contains(copy))
         let allergies = try await doctor.section("Allergies and Intolerances", of: "m")
         let narrative = try #require(allergies["text"]?["div"]?.string)
@@ -97,10 +98,10 @@ struct LinkedPatientTests {
     }
 
     private static func checkConsole(
-        _ doctor: Visitor, metformin: String, names: [String]
+        _ doctor: TestPerson, metformin: String, names: [String]
     ) async throws {
-        #expect(try await doctor.text("/patients?q=maren").contains("1 found."))
-        let page = try await doctor.text("/patients/m")
+        #expect(try await doctor.page("/patients?q=maren").contains("1 found."))
+        let page = try await doctor.page("/patients/m")
         for words in [
             "MedicationRequest/\(metformin)", "statements disagree", "high risk", "refuted",
             "Penicillin &lt;b&gt;", #"<span class="source">\#(names[0])</span>"#,
@@ -120,18 +121,16 @@ struct LinkedPatientTests {
     }
 
     @Test func aMissingMemberIsNamedAndNeverShownAsNone() async throws {
-        let nodes = try await TwoNodes()
-        let (holder, home) = try await nodes.parties()
-        let name = try home.node.peers.members()[0].name
-        try await home.register("m")
-        let copy = "\(try await holder.register("far"))"
-        let weight = try await holder.weigh("1", "far", 70, in: 2020)
-        let metformin = try await holder.prescribe("metformin", "far")
-        try await holder.send(
-            "far", ["Patient/far", "Observation/1"], to: home, awaiting: [copy, weight])
-        let person = try await Speaking(.practitioner, at: home)
-        try await home.serving { port in
-            let doctor = try Visitor(person, port: port)
+        try await TestNetwork.with(Self.members) { network in
+            let (holder, home) = (network[0], network[1])
+            let name = try home.node.peers.members()[0].name
+            try await home.register("m")
+            let copy = "\(try await holder.register("far"))"
+            let weight = try await holder.weigh("1", "far", 70, in: 2020)
+            let metformin = try await holder.prescribe("metformin", "far")
+            try await holder.send(
+                "far", ["Patient/far", "Observation/1"], to: home, awaiting: [copy, weight])
+            let doctor = try await home.enrol(.practitioner)
             func check(_ sentence: String, offersRequest: Bool) async throws {
                 for search in [
                     "MedicationRequest?patient=m", "Patient/m/$everything",
@@ -141,140 +140,122 @@ struct LinkedPatientTests {
                 #expect(
                     section["emptyReason"]?.items("coding").first?["code"]?.string == "unavailable")
                 #expect(section["entry"] == nil)
-                let page = try await doctor.text("/patients/m")
+                let page = try await doctor.page("/patients/m")
                 #expect(page.contains(sentence) && !page.contains("No current medication"))
                 #expect(
-                    page.contains("/patients/m/access-request?member=\(holder.member)")
+                    page.contains("/patients/m/access-request?member=\(holder.id)")
                         == offersRequest)
             }
             try await check(
                 "\(name) has shared only part of its records with you.", offersRequest: true)
             try await holder.send("far", to: home, awaiting: [metformin])
             #expect(try await doctor.warnings("MedicationRequest?patient=m").isEmpty)
-            // The gateway keeps its own clock, so the token outlasts the silence.
-            nodes.link.isUp = false
-            nodes.clocks.set(firstMs: 7_200_000, secondMs: 7_200_000)
+            try await network.stop(holder)
+            try await network.pass(ms: 7_200_000)
             try await check(
                 "\(name) cannot be reached. Its records may be missing or out of date.",
                 offersRequest: false)
         }
-        try await nodes.stop()
     }
 
     @Test func neitherAnotherDoseNorAMergedDuplicateGoesUnnoticed() async throws {
-        let nodes = try await TwoNodes()
-        let (holder, home) = try await nodes.parties()
-        func dose(_ number: Int, _ text: String) -> String {
-            #","identifier":[{"system":"urn:rx","value":"\#(number)"}],"#
-                + #""dosageInstruction":[{"text":"\#(text)"}]"#
-        }
-        try await home.register("m")
-        try await home.prescribe("aspirin", "m", dose(1, "100 mg"))
-        try await home.prescribe("metformin", "m", dose(2, "500 mg"))
-        try await holder.register("duplicate")
-        let copy = try await holder.register(
-            "far", "Maren",
-            #","link":[{"type":"replaces","other":{"reference":"Patient/duplicate"}}]"#)
-        let copies = [
-            try await holder.prescribe("aspirin", "far", dose(1, "100 mg")),
-            try await holder.prescribe("metformin", "far", dose(2, "1000 mg")),
-        ]
-        try await holder.send("far", to: home, awaiting: copies + ["\(copy)"])
-        let person = try await Speaking(.practitioner, at: home)
-        try await home.serving { port in
-            let (doctor, search) = (try Visitor(person, port: port), "MedicationRequest?patient=m")
+        try await TestNetwork.with(Self.members) { network in
+            let (holder, home) = (network[0], network[1])
+            func dose(_ number: Int, _ text: String) -> String {
+                #","identifier":[{"system":"urn:rx","value":"\#(number)"}],"#
+                    + #""dosageInstruction":[{"text":"\#(text)"}]"#
+            }
+            try await home.register("m")
+            try await home.prescribe("aspirin", "m", dose(1, "100 mg"))
+            try await home.prescribe("metformin", "m", dose(2, "500 mg"))
+            try await holder.register("duplicate")
+            let copy = try await holder.register(
+                "far", "Maren",
+                #","link":[{"type":"replaces","other":{"reference":"Patient/duplicate"}}]"#)
+            let copies = [
+                try await holder.prescribe("aspirin", "far", dose(1, "100 mg")),
+                try await holder.prescribe("metformin", "far", dose(2, "1000 mg")),
+            ]
+            try await holder.send("far", to: home, awaiting: copies + ["\(copy)"])
+            let doctor = try await home.enrol(.practitioner)
+            let search = "MedicationRequest?patient=m"
             #expect(try await doctor.ids(search) == (copies + ["metformin"]).sorted())
             #expect(try await doctor.warnings(search).map { $0.contains("only part") } == [true])
         }
-        try await nodes.stop()
     }
 
     @Test func anEmptyListNamesAMemberThatCouldNotBeAsked() async throws {
-        let nodes = try await TwoNodes()
-        let (hospital, _) = try await nodes.parties()
-        nodes.link.isUp = false
-        try await hospital.register("m")
-        let people = [
-            try await Speaking(.practitioner, at: hospital),
-            try await Speaking(.registrationClerk, at: hospital),
-        ]
-        try await hospital.serving { port in
-            let (doctor, clerk) = (
-                try Visitor(people[0], port: port), try Visitor(people[1], port: port)
-            )
+        try await TestNetwork.with(Self.members) { network in
+            let hospital = network[0]
+            try await network.stop(network[1])
+            try await hospital.register("m")
+            let doctor = try await hospital.enrol(.practitioner)
+            let clerk = try await hospital.enrol(.registrationClerk)
             let warnings = try await doctor.warnings("AllergyIntolerance?patient=m")
             #expect(warnings.map { $0.hasPrefix("Clinic cannot be reached") } == [true])
             #expect(try await doctor.warnings("Observation?patient=m").isEmpty)
             #expect(try await doctor.warnings("AllergyIntolerance?patient=nobody").isEmpty)
             #expect(try await clerk.warnings("AllergyIntolerance?patient=m").isEmpty)
         }
-        try await nodes.stop()
     }
 
     @Test func aPatientSeesCopiesThatStaffCannotKnowOf() async throws {
-        let nodes = try await TwoNodes()
-        let (holder, home) = try await nodes.parties()
-        let (here, there) = (
-            try await Speaking(.patient, at: home), try await Speaking(.patient, at: holder)
-        )
-        let person = try await Speaking(.practitioner, at: home)
-        let local = try await home.register("m", as: here)
-        try await home.prescribe("aspirin", "m")
-        let copy = "\(try await holder.register("far", as: there))"
-        let metformin = try await holder.prescribe("metformin", "far")
-        try await nodes.agree()
-        let token = PortalConsent.token(
-            subject: try #require(try home.records.index.subject(of: local)), person: here.person)
-        try await there.say(
-            PortalConsent.draft(home: home.member, person: here.person, token: token), of: "far")
-        try await home.expect([copy, metformin])
-        try await home.serving { port in
-            let (patient, doctor) = (try Visitor(here, port: port), try Visitor(person, port: port))
+        // Under the other models, staff could ask the hospital whether it has the patient.
+        let optIn = { (node: inout NodeConfiguration) in node.founding.sharing = .optIn }
+        try await TestNetwork.with(Self.members, configure: optIn) { network in
+            let (holder, home) = (network[0], network[1])
+            let (here, there) = (
+                try await home.enrol(.patient), try await holder.enrol(.patient)
+            )
+            let doctor = try await home.enrol(.practitioner)
+            let local = try await home.register("m", as: here)
+            try await home.prescribe("aspirin", "m")
+            let copy = "\(try await holder.register("far", as: there))"
+            let metformin = try await holder.prescribe("metformin", "far")
+            try await network.agree()
+            let token = PortalConsent.token(
+                subject: try #require(try home.node.records.index.subject(of: local)),
+                person: here.id)
+            try await there.say(
+                PortalConsent.draft(home: home.id, person: here.id, token: token), of: "far")
+            try await home.expect([copy, metformin])
             #expect(try await doctor.ids("MedicationRequest?patient=m") == ["aspirin"])
             #expect(try await doctor.warnings("MedicationRequest?patient=m").isEmpty)
-            #expect(try await !doctor.text("/patients/m").contains("linked records"))
+            #expect(try await !doctor.page("/patients/m").contains("linked records"))
             // Her objection to everybody does not bind her.
             var objection = ConsentDraft()
             objection.forbids = true
             try await here.say(objection, of: "m")
             #expect(try await doctor.ids("MedicationRequest?patient=m").isEmpty)
-            #expect(try await patient.ids("MedicationRequest") == [metformin, "aspirin"].sorted())
-            #expect(try await patient.ids("Patient") == ["m"])
-            #expect(try await patient.warnings("MedicationRequest").isEmpty)
-            let page = try await patient.text("/patients/m")
+            #expect(try await here.ids("MedicationRequest") == [metformin, "aspirin"].sorted())
+            #expect(try await here.ids("Patient") == ["m"])
+            #expect(try await here.warnings("MedicationRequest").isEmpty)
+            let page = try await here.page("/patients/m")
             #expect(page.contains("MedicationRequest/\(metformin)") && page.contains("aspirin"))
-            _ = try await patient.text("/patients/m/records/MedicationRequest/\(metformin)")
+            _ = try await here.page("/patients/m/records/MedicationRequest/\(metformin)")
         }
-        try await nodes.stop()
     }
 
     @Test func anObjectionSurvivesAMergeAndAConsentDoesNotSpread() async throws {
-        let folder = try TestFolder()
-        let test = try await TestNode(folder.path)
-        let desk = try SharingParty(test.node, test.caller)
-        let maren = try await Speaking(.patient, at: desk)
-        let people = [
-            try await Speaking(.practitioner, at: desk),
-            try await Speaking(.practitioner, at: desk),
-        ]
-        try await desk.register("duplicate", as: maren)
-        try await desk.register("kept")
-        try await desk.weigh("old", "duplicate", 70, in: 2020)
-        try await desk.weigh("new", "kept", 71, in: 2021)
-        try await desk.weigh("private", "kept", 72, in: 2022)
-        var objection = ConsentDraft()
-        objection.forbids = true
-        objection.provision.person = people[0].person.bytes.field
-        try await maren.say(objection, of: "duplicate")
-        objection.provision.person = people[1].person.bytes.field
-        (objection.provision.dataFromMs, objection.provision.dataUntilMs) = (
-            1_630_000_000_000, 1_700_000_000_000
-        )
-        try await maren.say(objection, of: "duplicate")
-        try await desk.serving { port in
-            let (barred, limited) = (
-                try Visitor(people[0], port: port), try Visitor(people[1], port: port)
+        try await TestNetwork.with(["Hospital"]) { network in
+            let desk = network[0]
+            let maren = try await desk.enrol(.patient)
+            let barred = try await desk.enrol(.practitioner)
+            let limited = try await desk.enrol(.practitioner)
+            try await desk.register("duplicate", as: maren)
+            try await desk.register("kept")
+            try await desk.weigh("old", "duplicate", 70, in: 2020)
+            try await desk.weigh("new", "kept", 71, in: 2021)
+            try await desk.weigh("private", "kept", 72, in: 2022)
+            var objection = ConsentDraft()
+            objection.forbids = true
+            objection.provision.person = barred.id.bytes.field
+            try await maren.say(objection, of: "duplicate")
+            objection.provision.person = limited.id.bytes.field
+            (objection.provision.dataFromMs, objection.provision.dataUntilMs) = (
+                1_630_000_000_000, 1_700_000_000_000
             )
+            try await maren.say(objection, of: "duplicate")
             let all = "Observation?patient=kept"
             #expect(try await barred.ids(all) == ["new", "private"])
             try await desk.register(
@@ -286,11 +267,10 @@ struct LinkedPatientTests {
             #expect(try await barred.get("/fhir/Observation/new").status == 404)
             #expect(try await limited.ids(all) == ["new", "old"])
             #expect(try await limited.ids("Patient") == ["kept"])
-            #expect(try await Visitor(maren, port: port).ids("Observation") == ["old"])
+            #expect(try await maren.ids("Observation") == ["old"])
             try await desk.register("duplicate", as: maren)
             #expect(try await barred.ids(all) == ["new", "private"])
         }
-        try await test.stop()
     }
 
     @Test(arguments: [

@@ -1,64 +1,30 @@
 import AccessPolicy
-import AsyncHTTPClient
 import CairnClient
 import Consent
 import FHIR
 import FHIRAPI
 import FeatureKit
-import Gateway
-import HTTPKit
 import Identity
 import LedgerCore
 import LedgerRuntime
-import Logging
-import NIOCore
-import NIOHTTP1
 import NodeSupport
 @testable import NodeTestSupport
 import RecordStore
-import ServiceLifecycle
 import Testing
 
-/// Somebody who reads at a member over HTTP.
-struct Visitor: Sendable {
-    let port: Int
-    let token: String
-
-    init(_ person: Speaking, port: Int) throws {
-        let node = person.party.node
-        self.port = port
-        token = try node.secrets.issuer.issue(
-            person: person.person, member: person.party.member,
-            audience: "cairn/node/\(node.identity.node)", nowMs: Int64(TestNode.clock()))
-    }
-
-    func get(_ path: String) async throws -> (status: UInt, text: String) {
-        let url = path.hasPrefix("http") ? path : "http://127.0.0.1:\(port)\(path)"
-        var request = HTTPClientRequest(url: url)
-        request.headers = ["authorization": "Bearer \(token)", "connection": "close"]
-        let response = try await HTTPClient.shared.execute(request, timeout: .seconds(120))
-        let body = try await response.body.collect(upTo: 8 << 20)
-        return (response.status.code, String(buffer: body))
-    }
-
-    func text(_ path: String) async throws -> String {
-        let answer = try await get(path)
-        try #require(answer.status == 200, "\(path): \(answer.text)")
-        return answer.text
-    }
-
+extension TestPerson {
     func json(_ path: String) async throws -> JSONView {
-        try JSONDocument(parsing: Array(try await text(path).utf8)).root
+        try JSONDocument(parsing: try await page(path)).root
     }
 
     /// The ids on all pages of a search, sorted. Each page's total must be their number.
     func ids(_ search: String) async throws -> [String] {
         var (ids, totals, next) = ([String](), Set<String>(), Optional("/fhir/" + search))
         while let path = next {
-            let page = try await json(path)
-            ids += page.resources.compactMap { $0["id"]?.string }
-            if let total = page["total"]?.numberText { totals.insert(total) }
-            next = page.items("link").first { $0["relation"]?.string == "next" }?["url"]?.string
+            let bundle = try await json(path)
+            ids += bundle.resources.compactMap { $0["id"]?.string }
+            if let total = bundle["total"]?.numberText { totals.insert(total) }
+            next = bundle.items("link").first { $0["relation"]?.string == "next" }?["url"]?.string
         }
         #expect(search.contains("include") || totals.isSubset(of: ["\(ids.count)"]), "\(search)")
         return ids.sorted()
@@ -81,30 +47,14 @@ extension JSONView {
     var resources: [JSONView] { items("entry").compactMap { $0["resource"] } }
 }
 
-extension SharingParty {
-    /// Runs `body` while the node answers HTTP at a port.
-    func serving(_ body: (_ port: Int) async throws -> Void) async throws {
-        let (ports, found) = AsyncStream<Int>.makeStream()
-        var logger = Logger(label: "test")
-        logger.logLevel = .error
-        let server = GatewayServer(
-            node: node, configuration: GatewayConfiguration(port: 0, version: "0"), logger: logger,
-            clock: { TestNode.clock() }, onReady: { found.yield($0) })
-        let group = ServiceGroup(configuration: .init(services: [server], logger: logger))
-        async let running: Void = group.run()
-        var ready = ports.makeAsyncIterator()
-        try await body(try #require(await ready.next()))
-        await group.triggerGracefulShutdown()
-        try await running
-    }
-
+extension TestMember {
     /// Registers a Patient. Those with one national number and given name are linked across
     /// members.
     @discardableResult
     func register(
-        _ id: String, _ given: String = "Maren", as person: Speaking? = nil, _ more: String = ""
+        _ id: String, _ given: String = "Maren", as person: TestPerson? = nil, _ more: String = ""
     ) async throws -> Identifier {
-        let own = person.map { #"{"system":"urn:cairn:person","value":"\#($0.person)"},"# } ?? ""
+        let own = person.map { #"{"system":"urn:cairn:person","value":"\#($0.id)"},"# } ?? ""
         return try await put(
             "Patient", id,
             #","name":[{"family":"Castellanos","given":["\#(given)"]}],"birthDate":"1961-04-12","#
@@ -141,28 +91,28 @@ extension SharingParty {
     /// Shares a patient's records, or some, and waits until those that are awaited have come.
     @discardableResult
     func send(
-        _ patient: String, _ only: [String] = [], to other: SharingParty, awaiting ids: [String]
+        _ patient: String, _ only: [String] = [], to other: TestMember, awaiting ids: [String]
     ) async throws -> LedgerCore.Digest {
-        let id = try await share(patient, only, with: other.member)
+        let id = try await party.share(patient, only, with: other.id)
         try await other.expect(ids)
         return id
     }
 
     func expect(_ ids: [String]) async throws {
         try await TwoNodes.eventually("the copies have come") {
-            try reader.withheldCopies == nil
+            try party.reader.withheldCopies == nil
                 && ids.allSatisfy {
-                    try records.index.found(record: try required(Identifier(hex: $0))) != nil
+                    try node.records.index.found(record: try required(Identifier(hex: $0))) != nil
                 }
         }
     }
 }
 
-extension Speaking {
+extension TestPerson {
     /// Gives a consent or an objection.
     @discardableResult
     func say(_ draft: ConsentDraft, of patient: String) async throws -> LedgerCore.Digest {
-        let prepared = try await party.node.access.consents.prepare(draft, of: patient, by: person)
-        return try await give(.open(prepared.command))
+        let prepared = try await member.node.access.consents.prepare(draft, of: patient, by: id)
+        return try await stamp("basis", ConsentAct.open(prepared.command).bytes)
     }
 }

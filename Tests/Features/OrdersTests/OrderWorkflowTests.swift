@@ -4,7 +4,6 @@ import Contracts
 import FeatureKit
 import Foundation
 import LedgerCore
-import NIOHTTP1
 import NodeSupport
 @testable import NodeTestSupport
 @testable import Notifications
@@ -59,7 +58,7 @@ import Testing
             #expect(try await technician.report(order, values).status == 204)
             try await stage.arrival(of: order, versions: 2, parts: 3)
             let seen = ["seen": try first.value("seen")]
-            #expect(try await doctor.post(order + "/acknowledge", seen).status == 409)
+            #expect(try await doctor.post(order + "/acknowledge", form: seen).status == 409)
             let second = try await doctor.wait(order, for: "Final result")
             try await doctor.save(order + "/acknowledge", ["seen": try second.value("seen")])
             #expect(try await doctor.get(order).shows("Acknowledged by Dr. Solberg", "Completed"))
@@ -74,18 +73,23 @@ import Testing
             // A corrected value needs another acknowledgement.
             let patch = #"[{"op":"replace","path":"/status","value":"corrected"}]"#
             let patched = try await technician.send(
-                .PATCH, "/fhir/Observation?code=2951-2", patch, type: "application/json-patch+json")
+                "PATCH", "/fhir/Observation?code=2951-2", body: Array(patch.utf8),
+                type: "application/json-patch+json")
             #expect(patched.status == 200, "\(patched.text)")
             try await doctor.wait("/home", for: order)
             try await technician.wait(order, for: "needs another acknowledgement")
 
-            let lipids = try #require(try await doctor.order("24331-1", at: stage.clinic).location)
-            try await technician.wait("/worklist", for: lipids)
-            #expect(try await doctor.post(lipids + "/cancel").status == 422)
-            try await doctor.save(lipids + "/cancel", ["reason": markup])
-            #expect(try await doctor.get(lipids).shows("Cancelled: &lt;img"))
-            try await technician.wait("/worklist", for: "No orders are waiting")
+            try await cancel(doctor, technician)
         }
+    }
+
+    private func cancel(_ doctor: TestPerson, _ technician: TestPerson) async throws {
+        let lipids = try #require(try await doctor.order("24331-1", at: technician.member).location)
+        try await technician.wait("/worklist", for: lipids)
+        #expect(try await doctor.post(lipids + "/cancel").status == 422)
+        try await doctor.save(lipids + "/cancel", ["reason": markup])
+        #expect(try await doctor.get(lipids).shows("Cancelled: &lt;img"))
+        try await technician.wait("/worklist", for: "No orders are waiting")
     }
 
     @Test func anUnacknowledgedCriticalResultEscalates() async throws {
@@ -100,42 +104,42 @@ import Testing
                 (supervisor, "office", "supervisor"), (head, "office", "head"),
             ] {
                 let grant = PeopleCommand.grantAttribute(
-                    person: staff.person, name: name, value: value)
-                _ = try await site.party.stamp("people", grant.bytes, version: 2)
+                    person: staff.id, name: name, value: value)
+                try await site.administrator.stamp("people", grant.bytes, version: 2)
             }
             let order = try #require(try await doctor.order("24725-4", at: site).location)
             var report = ["status": "preliminary", "taken": stage.now, "critical": "yes"]
             #expect(try await radiographer.report(order, report).status == 422)
             report.merge(["findings": markup, "conclusion": "Subdural hematoma"]) { $1 }
             #expect(try await radiographer.report(order, report).status == 204)
-            let node = site.party.node
+            let node = site.node
             func mailed() async throws -> Set<Identifier> {
                 try await node.resultNotices.takeUrgentRecipients(atMs: node.access.clock())
             }
-            #expect(try await mailed() == [doctor.person])
+            #expect(try await mailed() == [doctor.id])
 
             // Making it final postpones nothing.
-            stage.nodes.clocks.pass(20 * 60_000)
+            try await stage.network.pass(ms: 20 * 60_000)
             report["status"] = "final"
             #expect(try await radiographer.report(order, report).status == 204)
             #expect(try await !supervisor.get("/home").shows("Escalated"))
             let place = try node.access.newestPlace()
-            stage.nodes.clocks.pass(12 * 60_000)
+            try await stage.network.pass(ms: 12 * 60_000)
             #expect(try await supervisor.get("/home").shows("Escalated", order, "Dr. Solberg"))
             #expect(try await head.get("/escalations").shows("Nothing is escalated"))
-            #expect(try await mailed() == [supervisor.person])
-            let listener = try #require(try node.access.listener(supervisor.person, .treat))
+            #expect(try await mailed() == [supervisor.id])
+            let listener = try #require(try node.access.listener(supervisor.id, .treat))
             let news = try await node.access.news(after: place, for: listener).news
             #expect(news.map(\.notice.kind) == [.resultEscalated])
 
-            stage.nodes.clocks.pass(30 * 60_000)
+            try await stage.network.pass(ms: 30 * 60_000)
             let told = try await head.get("/escalations")
             #expect(told.shows("Ordered by Dr. Solberg") && !told.shows("Ada") && !told.shows("CT"))
             #expect(try await head.get("/inbox").shows("/escalations"))
             var progress = Subscriptions.PeopleProgress()
             try await node.subscriptions.writeAboutPeople(&progress)
             let queued = node.subscriptions.ids.map { node.subscriptions.entry($0)?.kept.endpoint }
-            #expect(queued == ["mailto:\(head.person)@home.example"])
+            #expect(queued == ["mailto:\(head.id)@home.example"])
 
             let page = try await supervisor.get(order)
             #expect(page.shows("Subdural hematoma", "Findings"))
@@ -173,9 +177,11 @@ import Testing
                 ("plan", #""status":"active","intent":"plan","# + sugar, false, false),
             ]
             let subject = #""subject":{"reference":"Patient/41"},"#
-            func put(_ type: String, _ id: String, _ json: String, as staff: Staff) async throws {
+            func put(_ type: String, _ id: String, _ json: String, as staff: TestPerson)
+                async throws
+            {
                 let body = #"{"resourceType":"\#(type)","id":"\#(id)",\#(subject)\#(json)}"#
-                let answer = try await staff.send(.PUT, "/fhir/\(type)/\(id)", body)
+                let answer = try await staff.put("/fhir/\(type)/\(id)", json: body)
                 #expect(answer.status == 201, "\(answer.text)")
             }
             for one in cases { try await put("ServiceRequest", one.id, one.json, as: doctor) }
@@ -188,7 +194,7 @@ import Testing
             #expect(laboratory.text.components(separatedBy: "/orders/")[1].hasPrefix("stat/"))
 
             // An order in a shared record is not an order for that member.
-            _ = try await site.party.share("41", with: stage.clinic.party.member)
+            try await site.share(patient: "41", with: stage.clinic)
             try await remote.wait("/fhir/ServiceRequest", for: #""plan""#)
             #expect(try await remote.get("/worklist").shows("No orders are waiting"))
 
@@ -240,9 +246,9 @@ import Testing
 extension OrderStage {
     /// Waits until the hospital has a version of each part of an order's result.
     fileprivate func arrival(of order: String, versions: UInt32, parts: Int) async throws {
-        let index = hospital.party.records.index
+        let index = hospital.node.records.index
         let based = IndexClause.basedOn([String(order.dropFirst("/orders/".count))])
-        try await TwoNodes.eventually("the result arrives") {
+        try await network.eventually("the result arrives") {
             try ResultPart.types.flatMap {
                 try index.rows(IndexQuery(type: $0, clauses: [based]), in: .whole)
             }.count { $0.row.version == versions } == parts

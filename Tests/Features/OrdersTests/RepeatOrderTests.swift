@@ -1,7 +1,6 @@
 import Foundation
 import LedgerCore
 @testable import NodeTestSupport
-import NIOHTTP1
 import Testing
 
 /// The check for needless repeats, in the order form and as a CDS Hooks service.
@@ -23,10 +22,11 @@ import Testing
             + #""entry":[\#(drafts.joined(separator: ","))]}}}"#
     }
 
-    private func cards(_ code: String, as staff: Staff) async throws -> [[String: Any]] {
-        let answer = try await staff.send(.POST, Self.service, Self.call([code]))
+    private func cards(_ code: String, as staff: TestPerson) async throws -> [[String: Any]] {
+        let answer = try await staff.post(Self.service, json: Self.call([code]))
         let object = try JSONSerialization.jsonObject(with: Data(answer.text.utf8))
-        return try #require((object as? [String: Any])?["cards"] as? [[String: Any]], "\(answer)")
+        return try #require(
+            (object as? [String: Any])?["cards"] as? [[String: Any]], "\(answer.text)")
     }
 
     @Test func whatWasDoneOrOrderedIsShownFirst() async throws {
@@ -37,7 +37,7 @@ import Testing
                 ("recent", "4548-4", Int64(20), "final"), ("old", "3016-3", 50, "final"),
                 ("wrong", "2276-4", 1, "entered-in-error"),
             ] {
-                try await site.party.put(
+                try await site.put(
                     "Observation", id,
                     #","status":"\#(status)","code":\#(Self.loinc(code)),"#
                         + #""subject":{"reference":"Patient/41"},"#
@@ -51,7 +51,7 @@ import Testing
         }
     }
 
-    private func form(_ stage: OrderStage, _ doctor: Staff) async throws {
+    private func form(_ stage: OrderStage, _ doctor: TestPerson) async throws {
         let site = stage.hospital
         let asked = try await doctor.order("4548-4", at: site, ["indication": "Diabetes"])
         #expect(asked.status == 200 && asked.shows("was done recently", "7.9", "20 days ago"))
@@ -69,13 +69,13 @@ import Testing
         #expect(included.shows("already ordered", "Basic metabolic panel", "Dr. Solberg"))
         let unnamed = try await doctor.order("laboratory", at: site, ["indication": "Fatigue"])
         #expect(try unnamed.status == 422 && unnamed.value("indication") == "Fatigue")
-        for (name, status) in [("B12, total|x", UInt(204)), ("b12, TOTAL|x", 200), ("B12", 204)] {
+        for (name, status) in [("B12, total|x", 204), ("b12, TOTAL|x", 200), ("B12", 204)] {
             let answer = try await doctor.order("laboratory", at: site, ["other": name])
             #expect(answer.status == status, "\(name)")
         }
     }
 
-    private func service(_ doctor: Staff) async throws {
+    private func service(_ doctor: TestPerson) async throws {
         #expect(
             try await doctor.get("/cds-services").shows(#""hook":"order-sign""#, "repeat-orders"))
         let card = try #require(try await cards(Self.loinc("4548-4"), as: doctor).first)
@@ -89,7 +89,7 @@ import Testing
         let good = Self.call([Self.loinc("4548-4")])
         let many = Self.call(Array(repeating: Self.loinc("4548-4"), count: 101))
         for (body, status, words) in [
-            ("{", UInt(400), "not valid JSON"), ("[]", 400, "a JSON object"),
+            ("{", 400, "not valid JSON"), ("[]", 400, "a JSON object"),
             (good.replacing("order-sign", with: "patient-view"), 400, "hook must be"),
             (good.replacing("hookInstance", with: "x"), 400, "hookInstance"),
             (good.replacing("userId", with: "x"), 400, "context.userId"),
@@ -98,22 +98,24 @@ import Testing
             (good.replacing("Patient/41", with: "Patient/42"), 400, "entry[0].resource.subject"),
             (many, 400, "at most 100"), (Self.call([], patient: "42"), 412, "no Patient"),
         ] {
-            let answer = try await doctor.send(.POST, Self.service, body)
-            #expect(answer.status == status && answer.shows(words), "\(words): \(answer)")
+            let answer = try await doctor.post(Self.service, json: body)
+            #expect(answer.status == status && answer.shows(words), "\(words): \(answer.text)")
         }
-        #expect(try await doctor.send(.POST, "/cds-services/other", good).status == 404)
-        #expect(try await doctor.send(.POST, Self.service, good, type: "text/plain").status == 415)
+        #expect(try await doctor.post("/cds-services/other", json: good).status == 404)
+        #expect(
+            try await doctor.send("POST", Self.service, body: Array(good.utf8), type: "text/plain")
+                .status == 415)
     }
 
     /// So does one that is filed with the other member's own Patient.
-    private func linkedPatient(_ stage: OrderStage, _ doctor: Staff) async throws {
+    private func linkedPatient(_ stage: OrderStage, _ doctor: TestPerson) async throws {
         let person =
             #","name":[{"family":"Castellanos","given":["Maren"]}],"birthDate":"1970-01-02","#
             + #""gender":"female","identifier":[{"system":"https://registry.example","value":"#
             + #""7001021234","type":{"coding":[{"code":"NI","#
             + #""system":"http://terminology.hl7.org/CodeSystem/v2-0203"}]}}]"#
         let clinic = stage.clinic.party
-        try await stage.hospital.party.put("Patient", "41", person)
+        try await stage.hospital.put("Patient", "41", person)
         try await clinic.put("Patient", "7", person)
         let report = try await clinic.put(
             "DiagnosticReport", "lipids",
@@ -121,7 +123,7 @@ import Testing
                 + #""subject":{"reference":"Patient/7"},"effectiveDateTime":"\#(stage.daysAgo(9))""#
         )
         let shared = ["Patient/7", "DiagnosticReport/lipids"]
-        _ = try await clinic.share("7", shared, with: stage.hospital.party.member)
+        _ = try await clinic.share("7", shared, with: stage.hospital.id)
         try await doctor.wait("/fhir/DiagnosticReport?patient=41", for: "\(report)")
         let asked = try await doctor.order("24331-1", at: stage.hospital)
         #expect(asked.shows("LDL raised", ", Clinic", "9 days ago", "shared only part"))
@@ -130,7 +132,7 @@ import Testing
     }
 
     /// A result from another member counts for whoever may read it.
-    private func otherMember(_ stage: OrderStage, _ doctor: Staff) async throws {
+    private func otherMember(_ stage: OrderStage, _ doctor: TestPerson) async throws {
         let colleague = try await stage.hospital.staff(.practitioner, "Dr. Okafor")
         let radiographer = try await stage.clinic.staff(.radiographer, "Tamura")
         let order = try #require(try await doctor.order("30745-4", at: stage.clinic).location)
