@@ -100,26 +100,33 @@ extension Handlers {
         Reading(resource: try JSONDocument(parsing: try stored.served()).root).title
     }
 
-    /// The Patient goes last, as retention is counted from its dates.
     private func requests(for rows: [VersionRow]) throws -> [SignatureRequest.Command] {
         guard try rows.allSatisfy({ try records.state.recordGuard($0.record).asked.isEmpty }) else {
             throw FormError(
                 nil, "A request for some of these records is already waiting for a decision.")
         }
-        // A patient may name a file only together with the records that refer to it.
-        let last: Set = ["Binary", "DiagnosticReport", "DocumentReference", "Media", "Patient"]
-        let ordered =
-            rows.filter { last.contains($0.type) } + rows.filter { !last.contains($0.type) }
-        return stride(from: 0, to: ordered.count, by: ErasureAct.recordsMax).reversed().map {
-            let part = ordered.dropFirst($0).prefix(ErasureAct.recordsMax).map(\.record)
-            return .erasure(
-                .request(records: part, ground: ErasureGround.patientRequest.rawValue, reason: nil))
-        }
+        return SignatureRequest.Command.erasures(
+            of: rows, ground: ErasureGround.patientRequest.rawValue, reason: nil)
     }
 }
 
 extension SignatureRequest.Command {
     static func erasure(_ act: ErasureAct) -> Self {
         Self(Contracts.Name.erasure.rawValue, act.bytes)
+    }
+
+    /// Requests for any number of records. The Patient goes last, as retention is counted from its
+    /// dates.
+    ///
+    /// - Parameter reason: of a privacy officer who decides at once.
+    static func erasures(of rows: [VersionRow], ground: String, reason: String?) -> [Self] {
+        // A patient may name a file only together with the records that refer to it.
+        let last: Set = ["Binary", "DiagnosticReport", "DocumentReference", "Media", "Patient"]
+        let ordered =
+            rows.filter { last.contains($0.type) } + rows.filter { !last.contains($0.type) }
+        return stride(from: 0, to: ordered.count, by: ErasureAct.recordsMax).reversed().map {
+            let part = ordered.dropFirst($0).prefix(ErasureAct.recordsMax).map(\.record)
+            return .erasure(.request(records: part, ground: ground, reason: reason))
+        }
     }
 }

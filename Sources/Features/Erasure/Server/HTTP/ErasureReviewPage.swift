@@ -22,8 +22,13 @@ extension Handlers {
         else { throw NodeError(.notFound, "you have no erasure request with this id") }
         let rows = try records.rows(erasure.records)
         let decides = Handlers.decides(caller, erasure)
-        let facts = try await facts(id, erasure, decides ? rows : [], call)
-        if decides { return try await decide(id, erasure, rows, facts, call) }
+        let shown = decides ? rows : []
+        let duplicates = try await MergedDuplicates(
+            besides: shown, ground: erasure.ground, try reader(call), node)
+        let facts = try await facts(id, erasure, shown, duplicates, call)
+        if decides {
+            return try await decide(id, erasure, rows, duplicates.erasable, facts, call)
+        }
         if erasure.standing == .refused, erasure.appeal.isEmpty,
             Identifier(erasure.asker) == caller.person
         {
@@ -58,17 +63,25 @@ extension Handlers {
 
     /// - Parameter rows: the records to describe, with their patients. That is audited.
     private func facts(
-        _ id: Digest, _ erasure: WireErasureState, _ rows: [VersionRow], _ call: Call
+        _ id: Digest, _ erasure: WireErasureState, _ rows: [VersionRow],
+        _ duplicates: MergedDuplicates, _ call: Call
     ) async throws -> PageSection {
-        let subjects = Set(try rows.compactMap { try records.index.subject(of: $0.record) })
-        let patients = try subjects.sorted().compactMap {
-            try records.index.records(ofSubject: $0, type: "Patient").first
+        let merged = try await names(in: duplicates.rows, call)
+        let stays = duplicates.obstacle.map {
+            "The merged duplicate \(merged). " + ConsolePage.sentence(Handlers.words($0))
         }
-        let names = patients.isEmpty ? [] : try await tracedPatients(patients, call).map(\.name)
+        let others = duplicates.others.map {
+            "A linked registration that was not merged into this one: Patient/\($0)."
+        }
         let lines = [
-            ("Patient", names.joined(separator: ", ")),
+            ("Patient", try await names(in: rows, call)),
             ("Records", ErasureWords.types(rows)),
-            ("Not included", try duplicates(besides: rows)),
+            (
+                "Merged duplicate",
+                duplicates.erasable.isEmpty
+                    ? "" : "\(merged): \(ErasureWords.types(duplicates.erasable))"
+            ),
+            ("Not included", ([stays].compactMap(\.self) + others).joined(separator: " ")),
             ("Requested by", try await person(erasure.asker, call)),
             ("Ground", ErasureWords.ground(erasure.ground)),
             ("Decided by", try await person(erasure.officer, call)),
@@ -103,22 +116,19 @@ extension Handlers {
         }
     }
 
-    /// Names the local Patients of the same people that a request leaves out; empty for none.
-    private func duplicates(besides rows: [VersionRow]) throws -> String {
-        var others: Set<Identifier> = []
-        for source in node.services.all((any PatientLinkSource).self) {
-            for row in rows where row.type == "Patient" {
-                let local = try source.linked(to: row.record).filter {
-                    $0.member == node.identity.member
-                }
-                others.formUnion(local.map(\.record))
-            }
+    /// The names of the patients whom some records are about.
+    private func names(in rows: [VersionRow], _ call: Call) async throws -> String {
+        let subjects = Set(try rows.compactMap { try records.index.subject(of: $0.record) })
+        let patients = try subjects.sorted().compactMap {
+            try records.index.records(ofSubject: $0, type: "Patient").first
         }
-        let ids = try others.subtracting(rows.map(\.record)).sorted().compactMap {
-            try records.index.current(record: $0)?.fhirID
-        }
-        return ids.map { "A duplicate registration. Erase it with: cairn erase --subject \($0)" }
-            .joined(separator: ". ")
+        guard !patients.isEmpty else { return "" }
+        return try await tracedPatients(patients, call).map(\.name).joined(separator: ", ")
+    }
+
+    /// An obstacle without its code.
+    private static func words(_ obstacle: NodeError) -> String {
+        String(obstacle.message.trimmingPrefix(/[a-z-]+:\s/))
     }
 
     /// Somebody by the name under which they work here, or else by their roles.
@@ -130,15 +140,16 @@ extension Handlers {
         return roles.isEmpty ? "A former account" : "The " + roles.replacing("-", with: " ")
     }
 
+    /// - Parameter merged: the records of merged duplicates, which an approval takes along.
     private func decide(
-        _ id: Digest, _ erasure: WireErasureState, _ rows: [VersionRow],
+        _ id: Digest, _ erasure: WireErasureState, _ rows: [VersionRow], _ merged: [VersionRow],
         _ facts: @escaping PageSection, _ call: Call
     ) async throws -> Response {
         var obstacle: String?
         do {
             try await records.requireApprovable(rows, id, ground: erasure.ground)
         } catch let error as NodeError where error.code == .conflict {
-            obstacle = String(error.message.trimmingPrefix(/[a-z-]+:\s/))
+            obstacle = Handlers.words(error)
         }
         let approval =
             obstacle == nil ? [(ErasureWords.approved, "Approve: erase permanently")] : []
@@ -161,17 +172,27 @@ extension Handlers {
             let reason = values["decision"] ?? ""
             let isApproved = reason == ErasureWords.approved
             let count = ErasureWords.count(erasure.records.count)
+            // An administrator who hears an appeal can only ask for more.
+            let isOfficer = call.caller?.holds(.privacyOfficer) == true
+            let more =
+                (isOfficer ? " I also erase" : " I ask a privacy officer to erase")
+                + " the merged duplicate (\(ErasureWords.count(merged.count)))."
+            // These go first: afterwards nothing would lead to them.
+            let along = SignatureRequest.Command.erasures(
+                of: isApproved ? merged : [], ground: erasure.ground,
+                reason: isOfficer ? reason : nil)
             return try await signaturePage(
                 call,
                 SignatureRequest(
                     title: isApproved ? "Approve erasure" : "Refuse erasure",
                     sentence: isApproved
                         ? "I approve the permanent erasure of \(count) and all copies."
+                            + (merged.isEmpty ? "" : more)
                         : "I refuse the erasure of \(count). \(ErasureWords.reason(reason)).",
                     detail: isApproved
                         ? "This cannot be undone. Afterwards, have data and keys backed up and "
                             + "older key backups destroyed." : "The requester can appeal once.",
-                    commands: [.erasure(.decide(id, approved: isApproved, reason: reason))],
+                    commands: along + [.erasure(.decide(id, approved: isApproved, reason: reason))],
                     next: call.path))
         }
     }

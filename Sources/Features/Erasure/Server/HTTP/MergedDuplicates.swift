@@ -1,0 +1,87 @@
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// The other registrations, at this member, of the patients whom an erasure request names.
+///
+/// A patient cannot name a duplicate's records, so the approval erases them beside the request.
+struct MergedDuplicates {
+    /// The records of the Patients that were merged into one whose whole record is to go.
+    private(set) var rows: [VersionRow] = []
+    /// Why they must stay; `nil` if nothing stands in the way.
+    private(set) var obstacle: NodeError?
+    /// The FHIR ids of linked Patients that were not merged into those.
+    private(set) var others: [String] = []
+
+    /// What an approval erases besides the request's records.
+    var erasable: [VersionRow] { obstacle == nil ? rows : [] }
+
+    init(besides asked: [VersionRow], ground: String, _ reader: RecordReader, _ node: CairnNode)
+        async throws
+    {
+        let records = node.records
+        func isUnclaimed(_ row: VersionRow) throws -> Bool {
+            try records.state.erasure(of: row.record) == nil
+                && records.state.recordGuard(row.record).asked.isEmpty
+        }
+        var linked = try MergedDuplicates.linked(to: asked, node).filter(isUnclaimed)
+        guard !linked.isEmpty else { return }
+        var survivors: [VersionRow] = []
+        for patient in asked where patient.type == "Patient" {
+            let whole = try await reader.erasureScope(.subject(patient.fhirID))
+            if try !whole.contains(where: isUnclaimed) { survivors.append(patient) }
+        }
+        var found: Set<VersionRow> = []
+        while let survivor = survivors.popLast() {
+            for patient in linked {
+                let resource = try JSONDocument(parsing: try await records.open(patient).served())
+                guard resource.root.isReplaced(by: survivor.fhirID) else { continue }
+                linked.removeAll { $0 == patient }
+                survivors.append(patient)
+                found.formUnion(try await reader.erasureScope(.subject(patient.fhirID)))
+            }
+        }
+        others = linked.map(\.fhirID)
+        guard !found.isEmpty else { return }
+        // A file that both registrations name belongs to neither's scope.
+        found.formUnion(try await records.files(of: asked + found))
+        rows = try found.filter(isUnclaimed).sorted { $0.record < $1.record }
+        do {
+            try await records.requireErasable(rows, ground: ground)
+        } catch let error as NodeError where error.code == .conflict {
+            obstacle = error
+        }
+    }
+
+    /// This member's Patients that are linked to those among some records.
+    private static func linked(to rows: [VersionRow], _ node: CairnNode) throws -> [VersionRow] {
+        var found: Set<Identifier> = []
+        for source in node.services.all((any PatientLinkSource).self) {
+            for row in rows where row.type == "Patient" {
+                let local = try source.linked(to: row.record).filter {
+                    $0.member == node.identity.member
+                }
+                found.formUnion(local.map(\.record))
+            }
+        }
+        return try found.sorted().compactMap { try node.records.index.current(record: $0) }
+    }
+}
+
+extension JSONView {
+    /// Whether this Patient says that another has replaced it.
+    fileprivate func isReplaced(by id: String) -> Bool {
+        items("link").contains { link in
+            guard link["type"]?.string == "replaced-by",
+                let text = link["other"]?["reference"]?.string,
+                case .relative("Patient", id, _) = ReferenceTarget(text)
+            else { return false }
+            return true
+        }
+    }
+}

@@ -1,0 +1,56 @@
+import CairnClient
+import FeatureKit
+import LedgerCore
+@testable import NodeTestSupport
+import RecordStore
+import Testing
+
+/// What the console's approval of an erasure does about the patient's other registrations.
+@Suite struct MergedDuplicateTests {
+    private static func merged(_ name: String, into survivor: String) -> String {
+        #","name":[{"family":"\#(name)"}],"#
+            + #""link":[{"type":"replaced-by","other":{"reference":"Patient/\#(survivor)"}}]"#
+    }
+
+    @Test func theyGoWithTheSurvivorUnlessHeldAndNeverTakeIt() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let hospital = network[0]
+            let officer = try await hospital.enrol(.privacyOfficer)
+            let ada = try await hospital.enrolPatient("ada")
+            let ben = try await hospital.enrolPatient("ben")
+            let cy = try await hospital.enrolPatient("cy-old", Self.merged("Cyr", into: "cy"))
+            try await hospital.put("Patient", "cy")
+            try await hospital.put("Patient", "ada-old", Self.merged("Quil", into: "ada"))
+            try await hospital.put("Patient", "ada-older", Self.merged("Qill", into: "ada-old"))
+            try await hospital.put(
+                "Condition", "c", #","subject":{"reference":"Patient/ada-older"}"#)
+            let held = try await hospital.put("Patient", "ben-old", Self.merged("Mos", into: "ben"))
+            let hold = ErasureAct.hold(records: [held], patients: true, reason: "lawsuit")
+            try await officer.stamp("erasure", hold.bytes)
+
+            for (patient, id, words, commands) in [
+                (
+                    ada, "ada", ["Merged duplicate", "Quil", "Qill", "Condition (1), Patient (2)"],
+                    2
+                ),
+                (ben, "ben", ["Not included", "Mos", "is under a legal hold"], 1),
+                (cy, "cy-old", ["Not included", "Patient/cy."], 1),
+            ] {
+                let asked = try await patient.sign(
+                    try await patient.post("/patients/\(id)/erasure", form: ["understood": "yes"]))
+                let path = "/erasures/\(try #require(asked.first))"
+                let review = try await officer.page(path)
+                #expect(words.allSatisfy { review.contains($0) }, "\(review)")
+                let approval = try await officer.post(path, form: ["decision": "checked"])
+                let signed = try await officer.sign(approval)
+                #expect(signed.count == commands, "\(id)")
+                for erasure in asked + signed.dropLast() {
+                    try await officer.wait("/erasures/\(erasure)", for: "Download the certificate")
+                }
+            }
+            let left = try await hospital.administrator.find("Patient").compactMap { $0.at("id") }
+            #expect(left.sorted() == ["ben-old", "cy"])
+            #expect(try await hospital.administrator.find("Condition").isEmpty)
+        }
+    }
+}
