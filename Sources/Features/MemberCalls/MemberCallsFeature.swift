@@ -1,12 +1,13 @@
 package import FeatureKit
 import NodeSupport
+import RecordStore
 
 /// Requests and replies between members, for other features, also where only one of two listens.
 package enum MemberCallsFeature: NodeFeature {
     package static func open(_ context: NodeContext) {
         let calls = MemberCalls(context)
         context.services.add(calls)
-        context.services.add(CallPoller(calls: calls))
+        context.services.add(CallPoller(calls: calls, engine: context.records.committer.engine))
     }
 }
 

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import Contracts
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -9,6 +10,7 @@ import LedgerRuntime
 import MemberCalls
 import NodeSupport
 import Notifications
+import Ordering
 import RecordStore
 import SearchIndex
 import Synchronization
@@ -69,16 +71,12 @@ final class CorrectionLog: Sendable {
 
     private let access: AccessControl
     private let state = Mutex(State())
+    /// The nodes that have written records since the worker's last round.
+    private let writers = Watched<Set<Identifier>>([])
     private let thread = SerialThread("cairn.correct")
 
     /// As far back as an inbox goes.
     static let keptMs: UInt64 = 30 * 86_400_000
-    /// Between two rounds of the worker, and so the longest that a local correction goes unseen.
-    private static let pauseMs: UInt64 = 2_000
-    /// Versions become visible, and reads are reported, this much later than their time says.
-    private static let overlapMs: UInt64 = 60_000
-    /// A member is asked for everything this often, in case reads were reported later than that.
-    private static let fullQuestionMs: UInt64 = 10 * 60_000
     /// By default a node that hears nothing stops serving its copies after this long.
     private static let staleMs: UInt64 = 3_600_000
     /// Of one search or answer; a call carries 4 MiB.
@@ -127,7 +125,7 @@ final class CorrectionLog: Sendable {
         let last = state.withLock { $0.searched }
         if let last, last.height == height { return }
         let oldest = now - min(now, CorrectionLog.keptMs)
-        let since = last.map { $0.atMs - min($0.atMs, CorrectionLog.overlapMs) } ?? oldest
+        let since = last.map { $0.atMs - min($0.atMs, QuestionSchedule.overlapMs) } ?? oldest
         func changed(_ type: String, _ clause: IndexClause) throws -> [VersionRow] {
             let query = IndexQuery(
                 type: type, clauses: [clause, .changed(sinceMs: since), CopyMark.absent],
@@ -181,7 +179,7 @@ final class CorrectionLog: Sendable {
                 patient: "\(patient.record)", atMs: atMs),
             record: row.record, custodian: access.member, subject: subject,
             author: stored.sidecar.author, noticedMs: atMs,
-            cutoffMs: min(nowMs, atMs + CorrectionLog.pauseMs))
+            cutoffMs: min(nowMs, atMs + QuestionSchedule.pauseMs))
     }
 
     // MARK: Readers
@@ -272,33 +270,64 @@ extension CorrectionLog: MemberCallHandler {
     }
 }
 
+extension CorrectionLog: BlockObserver {
+    func note(_ blocks: [ExecutedBlock]) {
+        var nodes: Set<Identifier> = []
+        for outcome in blocks.lazy.flatMap(\.outcomes)
+        where outcome.transaction.intent.contract == Contracts.Name.records.rawValue {
+            nodes.insert(outcome.node)
+        }
+        if !nodes.isEmpty { writers.change { $0.formUnion(nodes) } }
+    }
+}
+
 extension CorrectionLog: BackgroundWorker {
     func run(_ environment: WorkerEnvironment) async {
-        var asked: [Identifier: (lastMs: UInt64, fullMs: UInt64)] = [:]
-        while (try? await Task.sleep(for: .milliseconds(CorrectionLog.pauseMs))) != nil {
+        var schedules: [Identifier: QuestionSchedule] = [:]
+        while (try? await Task.sleep(for: .milliseconds(QuestionSchedule.pauseMs))) != nil {
             guard environment.servesRecords() else { continue }
+            let nodes = writers.withLock { exchange(&$0, with: []) }
+            for node in nodes.compactMap({ try? PeerDirectory(state: access.state).node($0) }) {
+                schedules[node.member]?.noteWrite()
+            }
             let now = access.clock()
             let oldest = now - min(now, CorrectionLog.keptMs)
             state.withLock { $0.events = $0.events.filter { $0.value.entry.atMs >= oldest } }
             try? await discover()
-            let partners = ((try? access.state.members()) ?? []).filter {
-                $0 != access.member && access.shares.isPartner($0)
+            await askPartners(&schedules, at: now, oldestMs: oldest)
+            let isOpen = { (event: Event) in event.scanned == nil || event.isStale }
+            await scan(where: isOpen)
+            // A copy is replaced without a block.
+            guard !state.withLock({ $0.events.values.contains(where: isOpen) }) else { continue }
+            let dueMs = schedules.values.map(\.dueMs).min() ?? .max
+            let restMs = min(dueMs - min(dueMs, now), QuestionSchedule.fullQuestionMs)
+            await writers.wait(
+                atMost: .milliseconds(restMs - min(restMs, QuestionSchedule.pauseMs))
+            ) {
+                $0.isEmpty
             }
-            await withTaskGroup(of: (Identifier, UInt64)?.self) { group in
-                for member in partners {
-                    let last = asked[member] ?? (0, 0)
-                    let isFull = last.fullMs + CorrectionLog.fullQuestionMs <= now
-                    let sinceMs = isFull ? oldest : last.lastMs - CorrectionLog.overlapMs
-                    group.addTask {
-                        guard (try? await self.ask(member, sinceMs: sinceMs)) != nil else {
-                            return nil
-                        }
-                        return (member, isFull ? now : last.fullMs)
-                    }
-                }
-                for await case (let member, let fullMs)? in group { asked[member] = (now, fullMs) }
+        }
+    }
+
+    /// Asks the members that are due.
+    private func askPartners(
+        _ schedules: inout [Identifier: QuestionSchedule], at nowMs: UInt64, oldestMs: UInt64
+    ) async {
+        let partners = ((try? access.state.members()) ?? []).filter {
+            $0 != access.member && access.shares.isPartner($0)
+        }
+        schedules = schedules.filter { partners.contains($0.key) }
+        await withTaskGroup(of: (Identifier, Bool).self) { group in
+            for member in partners {
+                let schedule = schedules[member] ?? QuestionSchedule()
+                guard schedule.dueMs <= nowMs else { continue }
+                let sinceMs = schedule.sinceMs(at: nowMs) ?? oldestMs
+                group.addTask { (member, (try? await self.ask(member, sinceMs: sinceMs)) != nil) }
             }
-            await scan { $0.scanned == nil || $0.isStale }
+            for await (member, isAnswered) in group {
+                schedules[member, default: QuestionSchedule()]
+                    .noteQuestion(at: nowMs, isAnswered: isAnswered)
+            }
         }
     }
 }

@@ -1,13 +1,17 @@
 import FeatureKit
 import LedgerCore
 import LedgerRuntime
+import NodeSupport
 import Replication
 
 /// Fetches and answers the requests of nodes that cannot call this one.
 struct CallPoller: PrimaryWorker {
     let calls: MemberCalls
+    let engine: LedgerEngine
 
-    /// Between two looks for new nodes, and after a failure.
+    /// A new node comes with a block. This only bounds the wait for one.
+    private static let idleMs = 60_000
+    /// The least time between two looks for new nodes, and after a failure.
     private static let retry = Duration.milliseconds(500)
     /// Between two polls of a node that calls this one itself.
     private static let rest = Duration.seconds(30)
@@ -30,6 +34,7 @@ struct CallPoller: PrimaryWorker {
             }
             var polled = Set<Identifier>()
             while !Task.isCancelled {
+                let height = engine.heads.height
                 for node in environment.peers.nodes() where polled.insert(node).inserted {
                     group.addTask {
                         await poll(MemberCalls.route(to: node, environment.peers)) {
@@ -37,8 +42,20 @@ struct CallPoller: PrimaryWorker {
                         }
                     }
                 }
+                let awaitsAddress = environment.consortium.isOrdering && hasNode(besides: polled)
                 try? await Task.sleep(for: CallPoller.retry)
+                guard !awaitsAddress else { continue }
+                _ = await engine.heads.wait(above: height, atMostMs: CallPoller.idleMs)
             }
+        }
+    }
+
+    /// Whether another member has a further node. Its address would come through etcd, without a
+    /// block.
+    private func hasNode(besides known: Set<Identifier>) -> Bool {
+        guard let nodes = try? PeerDirectory(state: engine.state).nodes() else { return true }
+        return nodes.contains {
+            !known.contains($0.id) && (try? calls.otherMember(of: $0.id)) != nil
         }
     }
 

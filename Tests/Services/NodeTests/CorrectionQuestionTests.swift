@@ -1,0 +1,36 @@
+@testable import Corrections
+import LedgerCore
+@testable import NodeTestSupport
+import Testing
+
+/// When members ask each other for corrections.
+@Suite struct CorrectionQuestionTests {
+    @Test func questionsThinOutAfterAWriteAndGoOnWhileUnanswered() {
+        var (schedule, nowMs) = (QuestionSchedule(), UInt64(1_800_000_000_000))
+        func seconds(_ count: Int, isAnswered: Bool = true) -> [UInt64] {
+            (0..<count).map { _ in
+                schedule.noteQuestion(at: nowMs, isAnswered: isAnswered)
+                return (schedule.dueMs - exchange(&nowMs, with: schedule.dueMs)) / 1_000
+            }
+        }
+        #expect(seconds(7) == [2, 4, 8, 16, 32, 538, 600])
+        #expect(schedule.sinceMs(at: nowMs) == nil)
+        #expect(seconds(2, isAnswered: false) == [60, 60])
+        schedule.noteWrite()
+        #expect(schedule.dueMs <= nowMs && seconds(2) == [2, 4])
+        #expect(schedule.sinceMs(at: nowMs) == nowMs - 4_000 - QuestionSchedule.overlapMs)
+    }
+
+    @Test func aReaderAtAnotherMemberIsTold() async throws {
+        try await TestNetwork.with(["Hospital", "Clinic"]) { network in
+            let (doctor, clinic) = (network[0].administrator, network[1])
+            let result = #","code":{"text":"Potassium"},"subject":{"reference":"Patient/41"}"#
+            try await clinic.put("Patient", "41")
+            let record = try await clinic.put("Observation", "k", result + #","status":"final""#)
+            try await clinic.share(patient: "41", with: network[0])
+            try await doctor.wait("/fhir/Observation/\(record)", for: "Potassium")
+            try await clinic.put("Observation", "k", result + #","status":"corrected""#)
+            try await doctor.wait("/api/v1/inbox", for: #""corrected""#)
+        }
+    }
+}
