@@ -5,6 +5,7 @@ import Foundation
 import LedgerCore
 import StandardContracts
 import SwiftProtobuf
+import Testing
 import struct LedgerCore.Digest
 
 /// Proofs of ledgers on which contract versions began, were paused or went on.
@@ -12,6 +13,7 @@ enum VersionVectors {
     static func all() throws -> [ProofVector] {
         var list = ProofVectorList()
         try begun(&list)
+        try officers(&list)
         try forged(&list)
         try unknown(&list)
         return list.vectors
@@ -130,6 +132,37 @@ enum VersionVectors {
         try ledger.append(try members(cancel, on: ledger, by: 2))
         try ledger.append(try ledger.entry())
         try list.add("activation-taken-back", nil, on: ledger)
+    }
+
+    /// Records by officers, on a ledger that was founded with version 2 of records.
+    private static func officers(_ list: inout ProofVectorList) throws {
+        for (name, role, isActive, reason) in [
+            ("insurer-officer-writes", Role.insurerOfficer, true, ProofRefusal.Reason?.none),
+            ("supply-chain-officer-writes", .supplyChainOfficer, true, nil),
+            ("officer-writes-too-early", .insurerOfficer, false, .subjectRefused),
+            ("officer-enrolled-too-early", .supplyChainOfficer, false, .membershipInvalid),
+        ] {
+            let contracts = ContractRegistry.standard.versions.map {
+                $0.contract == "records" ? version("records", 2, oldest: 1) : $0
+            }
+            let ledger = try ProofLedger(memberCount: 2, contracts: contracts) {
+                $0.parameters.roles.removeAll { $0 == Role.supplyChainOfficer.rawValue }
+            }
+            let (officer, key) = (Fresh.identifier(), SigningKey.ed25519(.init()))
+            let enrolment = try ledger.people(
+                .enrol(
+                    person: officer, member: ledger.home.id, keys: [try key.publicKey()],
+                    roles: [role.rawValue]))
+            let entry = try ledger.entry(by: officer, key: key)
+            if isActive {
+                try ledger.append(try activate([version("records", 3)], at: 2, on: ledger, by: 2))
+                for transaction in [enrolment, entry] { try ledger.append(transaction) }
+                try #require(ledger.placed.last?.transaction.id == entry.id)
+            } else {
+                for transaction in [enrolment, entry] { try ledger.force(transaction) }
+            }
+            try list.add(name, reason, on: ledger)
+        }
     }
 
     /// What the rules refuse, in a log that a quorum signed all the same.

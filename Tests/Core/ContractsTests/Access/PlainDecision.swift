@@ -171,7 +171,7 @@ struct PlainDecision {
                 .pharmacist:
                 return true
             case .administrator, .insurerOfficer, .researcher, .auditor, .privacyOfficer, .patient,
-                .guardian:
+                .guardian, .supplyChainOfficer:
                 break
             }
         }
