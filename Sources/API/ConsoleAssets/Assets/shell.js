@@ -177,9 +177,27 @@ document.addEventListener("keydown", (event) => {
   }
 });
 
-for (const one of document.querySelectorAll("time")) {
-  const at = new Date(Number(one.dataset.ms));
-  one.textContent = `${at.toLocaleDateString("en-GB", { dateStyle: "long" })}, ${at.toLocaleTimeString("en-GB", { timeStyle: "short" })}`;
+const inWords = (at) =>
+  `${at.toLocaleDateString("en-GB", { dateStyle: "long" })}, ${at.toLocaleTimeString("en-GB", { timeStyle: "short" })}`;
+
+/** The node has no time zone: it writes "3 March 2021, 14:02 UTC", and this shows the reader's time. */
+function showLocalTimes(main) {
+  for (const one of main.querySelectorAll("time[data-ms]")) one.textContent = inWords(new Date(Number(one.dataset.ms)));
+  const texts = document.createTreeWalker(main, NodeFilter.SHOW_TEXT);
+  while (texts.nextNode()) {
+    const node = texts.currentNode;
+    if (!node.data.includes(" UTC") || node.parentElement.matches("textarea, script")) continue;
+    node.data = node.data.replace(/\b(\d\d? [A-Z][a-z]+ \d{4}), (\d\d:\d\d) UTC\b/g, (written, day, time) => {
+      const at = new Date(`${day} ${time} UTC`);
+      return Number.isNaN(at.getTime()) ? written : inWords(at);
+    });
+  }
+}
+
+for (const main of document.querySelectorAll("main")) {
+  showLocalTimes(main);
+  // A form that comes back replaces the page's content.
+  new MutationObserver(() => showLocalTimes(main)).observe(main, { childList: true });
 }
 const known = document.querySelector("#blocks tbody")?.dataset.blocks;
 if (known) for (const one of JSON.parse(known)) block(one);

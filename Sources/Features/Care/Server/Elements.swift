@@ -81,9 +81,13 @@ struct LocalTime {
             + parts.map { $0 < 10 ? "0\($0)" : "\($0)" }.joined(separator: ":")
     }
 
-    /// As it was written, for a list.
+    /// A day as it was written, or a moment in the form that the page's script shows in the
+    /// reader's time zone.
     static func words(_ text: String?) -> String? {
-        text.map { FHIRTime.words($0) + ($0.hasSuffix("Z") ? " UTC" : "") }
+        guard let text, text.contains("T"), let time = LocalTime(text) else {
+            return text.map(FHIRTime.words)
+        }
+        return FHIRTime.minute(time.ms)
     }
 }
 

@@ -19,7 +19,11 @@ struct RecordHeading {
             try reader.records.index.patient(ofSubject: stored.sidecar.patient)?.record)
         title = stored.row.type == "Patient" ? "Personal details" : reading.title
         patient = try await reader.name(ofPatient: owner)
-        detail = RecordHeading.line([reading.finding, reading.time.start.map(FHIRTime.words)])
+        let when = reading.time.start.map { text in
+            let ms = text.contains("T") ? FHIRTime.range(text)?.lowMs : nil
+            return ms.map(FHIRTime.minute) ?? FHIRTime.words(text)
+        }
+        detail = RecordHeading.line([reading.finding, when])
         path = owner.map { RecordHeading.path(stored.row, $0.row) } ?? "/corrections"
     }
 

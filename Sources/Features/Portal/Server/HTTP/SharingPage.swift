@@ -161,7 +161,7 @@ extension HTML {
         element("details") { html in
             html.element("summary", action)
             html.element("p", question)
-            html.element("button", [("type", "button"), target], button)
+            html.element("button", [("type", "button"), ("class", "first"), target], button)
         }
     }
 
