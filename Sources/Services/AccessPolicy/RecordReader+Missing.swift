@@ -35,7 +35,7 @@ package struct MissingMember: Sendable, Hashable {
     /// What is missing and why.
     package var sentence: String {
         switch reason {
-        case .notShared: "\(name) holds records that are not shared with you."
+        case .notShared: "\(name) may hold records that are not shared with you."
         case .partlyShared: "\(name) has shared only part of its records with you."
         case .unreachable: "\(name) cannot be reached. Its records may be missing or out of date."
         }
