@@ -1,0 +1,185 @@
+import Contracts
+import LedgerCore
+
+/// One step of a member in progress. Every pack is written through `write`, which keeps the
+/// counters of holdings and shipments in step with it.
+struct PackChange {
+    let member: Identifier
+    let timeMs: UInt64
+    /// Packs and containers that were read or written.
+    var cost = 1
+    private var holdings: [Holding: WireLotHolding] = [:]
+    private var shipments: [Identifier: WireShipmentState] = [:]
+
+    private struct Holding: Hashable {
+        let lot, member: Identifier
+    }
+
+    /// Former holders and containers that a pack remembers, for its journey.
+    private static let historyMax = 16
+
+    init(member: Identifier, timeMs: UInt64) { (self.member, self.timeMs) = (member, timeMs) }
+
+    mutating func apply(
+        _ step: WirePackStep.OneOf_Step, id: Identifier, _ state: inout StateOverlay
+    ) throws {
+        switch step {
+        case .register(let product):
+            let facts = try token(product.facts).bytes
+            try claim(.product(token(product.product)), facts: facts, &state)
+        case .claimLocation(let location): try claim(.location(token(location)), &state)
+        case .commission(let packs): try commission(packs, &state)
+        case .recall(let lot): try recall(token(lot), &state)
+        case .aggregate(let packing): try aggregate(packing, &state)
+        case .disaggregate(let unpacking): try disaggregate(unpacking, &state)
+        case .ship(let shipping): try ship(shipping, id: id, &state)
+        case .receive(let units): try receive(tokens(units), &state)
+        case .cancelShipping(let units): try cancelShipping(tokens(units), &state)
+        case .dispense(let packs):
+            for pack in try tokens(packs) { try dispense(pack, fill: [], &state) }
+        case .undoDispense(let packs):
+            for pack in try tokens(packs) { try undoDispense(pack, fill: [], &state) }
+        case .destroy(let units): try destroy(tokens(units), &state)
+        case .breakColdChain(let excursion): try breakColdChain(excursion, &state)
+        }
+    }
+
+    func token(_ field: some Sequence<UInt8>) throws -> Identifier {
+        guard let token = Identifier(field) else { throw PackRefusal(.malformed) }
+        return token
+    }
+
+    func tokens(_ field: some Sequence<UInt8>) throws -> [Identifier] {
+        let field = [UInt8](field)
+        guard !field.isEmpty, field.count % Identifier.size == 0 else {
+            throw PackRefusal(.malformed)
+        }
+        return [Identifier](packed: field)
+    }
+
+    /// A history with `entry` as its newest.
+    func remember(_ entry: some Sequence<UInt8>, in history: some Sequence<UInt8>) -> [UInt8] {
+        let others = [Identifier](packed: history).filter { $0 != Identifier(entry) }
+        return Array(others.suffix(PackChange.historyMax - 1)).packed + entry
+    }
+
+    mutating func spend(_ units: Int) throws {
+        cost += units
+        guard cost <= Packs.unitsMax else { throw PackRefusal(.packsTooMany) }
+    }
+
+    mutating func write(
+        _ token: Identifier, _ unit: WirePackState, was old: WirePackState?,
+        _ state: inout StateOverlay
+    ) throws {
+        try spend(1)
+        if let old { try count(old, -1, state) }
+        try count(unit, 1, state)
+        state.set(.pack(token), unit)
+    }
+
+    /// Adds `packs` like `unit` to the counters. None can overflow: each counts state entries.
+    mutating func count(_ unit: WirePackState, _ packs: Int64, _ state: StateOverlay) throws {
+        let lot = Identifier(unit.lot)
+        if let id = Identifier(unit.shipment) {
+            var shipment = try shipments[id] ?? state.shipment(id) ?? WireShipmentState()
+            shipment.units += packs
+            if lot != nil { shipment.packs += packs }
+            shipments[id] = shipment
+        }
+        guard let lot, let holder = Identifier(unit.holder) else { return }
+        if let recipient = Identifier(unit.recipient) {
+            try add(packs, \.incoming, Holding(lot: lot, member: recipient), state)
+        }
+        let counter: WritableKeyPath<WireLotHolding, Int64> =
+            switch unit.status {
+            case .dispensed: \.dispensed
+            case .destroyed: \.destroyed
+            case _ where !unit.recipient.isEmpty: \.outgoing
+            case _ where unit.coldChainBroken: \.coldChainBroken
+            default: \.available
+            }
+        try add(packs, counter, Holding(lot: lot, member: holder), state)
+    }
+
+    private mutating func add(
+        _ packs: Int64, _ counter: WritableKeyPath<WireLotHolding, Int64>, _ key: Holding,
+        _ state: StateOverlay
+    ) throws {
+        var holding =
+            try holdings[key] ?? state.holding(key.lot, of: key.member) ?? WireLotHolding()
+        holding[keyPath: counter] += packs
+        holdings[key] = holding
+    }
+
+    /// Writes the counters. Each has its own key, so their order does not matter.
+    func finish(_ state: inout StateOverlay) throws {
+        for (key, holding) in holdings { state.set(.holding(key.lot, of: key.member), holding) }
+        for (id, shipment) in shipments {
+            if shipment.units == 0 {
+                state.remove(.shipment(id))
+            } else {
+                state.set(.shipment(id), shipment)
+            }
+        }
+    }
+
+    // MARK: What owners do
+
+    /// Registers a product or a location. The first member to do so keeps it.
+    private func claim(_ key: StateKey, facts: [UInt8] = [], _ state: inout StateOverlay) throws {
+        var owner = WirePackOwner()
+        (owner.member, owner.facts) = (member.bytes.field, facts.field)
+        if let known = try state.value(key, as: WirePackOwner.self), known.member != owner.member {
+            throw PackRefusal(.notOwner)
+        }
+        state.set(key, owner)
+    }
+
+    private func requireOwner(of product: Identifier, _ state: StateOverlay) throws {
+        guard let owner = try state.product(product) else { throw PackRefusal(.productUnknown) }
+        guard Identifier(owner.member) == member else { throw PackRefusal(.notOwner) }
+    }
+
+    /// Serials that the lot has already are left as they are.
+    private mutating func commission(_ packs: WireCommissionPacks, _ state: inout StateOverlay)
+        throws
+    {
+        let (product, serials) = (try token(packs.product), try tokens(packs.serials))
+        try requireOwner(of: product, state)
+        try spend(serials.count)
+        let lotToken = PackToken.lot(product, try token(packs.lot))
+        var unit = WirePackState()
+        (unit.lot, unit.holder) = (lotToken.bytes.field, member.bytes.field)
+        if let lot = try state.lot(unit.lot) {
+            guard lot.expiryDay == packs.expiryDay else { throw PackRefusal(.lotExpiryDiffers) }
+            guard lot.recalledMs == 0 else { throw PackRefusal(.packRecalled) }
+        } else {
+            var lot = WireLotState()
+            (lot.product, lot.expiryDay) = (packs.product, packs.expiryDay)
+            state.set(.lot(lotToken), lot)
+        }
+        var added: Int64 = 0
+        for serial in serials {
+            let token = PackToken.pack(product, serial)
+            if let known = try state.pack(token) {
+                guard known.lot == unit.lot else { throw PackRefusal(.serialTaken, token) }
+            } else {
+                state.set(.pack(token), unit)
+                added += 1
+            }
+        }
+        try count(unit, added, state)
+    }
+
+    private func recall(_ lotToken: Identifier, _ state: inout StateOverlay) throws {
+        var recall = WireLotRecall()
+        (recall.lot, recall.atMs) = (lotToken.bytes.field, timeMs)
+        guard var lot = try state.lot(recall.lot) else { throw PackRefusal(.lotUnknown) }
+        try requireOwner(of: token(lot.product), state)
+        guard lot.recalledMs == 0 else { return }
+        lot.recalledMs = timeMs
+        state.set(.lot(lotToken), lot)
+        state.set(.recall(Packs.recallID(lot: lotToken)), recall)
+    }
+}

@@ -1,0 +1,155 @@
+package import Contracts
+import LedgerCore
+
+/// The answer to a scan. Of several that apply, the first in this order is given.
+package enum PackVerdict: String, Sendable, CaseIterable {
+    case scannerFault = "scanner-fault"
+    case unknownSerial = "unknown-serial"
+    case mismatch = "lot-or-expiry-mismatch"
+    case recalled
+    case alreadyDispensed = "already-dispensed"
+    case destroyed
+    case expired
+    case coldChainBroken = "cold-chain-broken"
+    case genuine
+
+    /// Of a pack that the ledger knows.
+    package init(_ pack: WirePackState, _ lot: WireLotState, nowMs: UInt64) {
+        if lot.recalledMs != 0 {
+            self = .recalled
+        } else if pack.status != .active {
+            self = pack.status == .dispensed ? .alreadyDispensed : .destroyed
+        } else if ExpiryDate(day: lot.expiryDay).daysLeft(atMs: nowMs) < 0 {
+            self = .expired
+        } else {
+            self = pack.coldChainBroken ? .coldChainBroken : .genuine
+        }
+    }
+
+    /// Why the contract does not dispense such a pack; `nil` for a genuine one.
+    package var refusal: RefusalReason? {
+        switch self {
+        case .scannerFault, .unknownSerial, .mismatch: .packUnknown
+        case .recalled: .packRecalled
+        case .alreadyDispensed: .packDispensed
+        case .destroyed: .packDestroyed
+        case .expired: .packExpired
+        case .coldChainBroken: .packColdChain
+        case .genuine: nil
+        }
+    }
+
+    /// In plain words, such as "unknown serial".
+    package var words: String { String(rawValue.map { $0 == "-" ? " " : $0 }) }
+}
+
+/// How a scanner has garbled a code.
+package enum ScannerFault: String, Sendable {
+    case missingSeparator = "missing-separator"
+    case capsLock = "caps-lock"
+    case keyboardLayout = "keyboard-layout"
+
+    var advice: String {
+        switch self {
+        case .missingSeparator: "the GS separator is missing; set the scanner to send it"
+        case .capsLock: "upper and lower case are swapped; turn caps lock off"
+        case .keyboardLayout: "Y and Z are swapped; match the scanner's keyboard layout"
+        }
+    }
+}
+
+/// A scan, compared with the ledger's state. A genuine pack takes two lookups.
+package struct PackCheck: Sendable {
+    package private(set) var verdict: PackVerdict
+    /// After a scanner fault, what the code most likely was.
+    package let code: PackCode
+    /// `nil` unless serial number, lot and expiry are the ledger's.
+    package private(set) var pack: WirePackState?
+    package private(set) var lot: WireLotState?
+    package private(set) var faults: [ScannerFault] = []
+
+    /// - Throws: `PackCodeError` for a text that is no pack's code, even with a scanner fault.
+    package init(scan text: String, _ state: StateOverlay, nowMs: UInt64) throws {
+        let scan = try Scan(text)
+        let written = Result { () throws(PackCodeError) in try PackCode(scan.elements()) }
+        let plain = try? written.get()
+        let direct = try plain.map { try PackCheck($0, state, nowMs: nowMs) }
+        if let direct, direct.pack != nil {
+            self = direct
+            return
+        }
+        let repaired = scan.repaired().compactMap { try? PackCode($0) }.filter { $0 != plain }
+        for code in (plain.map { [$0] } ?? []) + repaired {
+            let separator: [ScannerFault] = code == plain ? [] : [.missingSeparator]
+            for (faults, retyped) in PackCheck.retypings(of: code) where retyped != plain {
+                guard try PackCheck(retyped, state, nowMs: nowMs).pack != nil else { continue }
+                self.init(retyped, faults: separator + faults)
+                return
+            }
+        }
+        // The ledger has no such pack, but the text itself shows that it was not read properly.
+        if let whole = repaired.first(where: { $0.lot != nil && $0.expiry != nil }),
+            plain?.lot == nil || plain?.expiry == nil
+        {
+            self.init(whole, faults: [.missingSeparator])
+        } else if let plain, scan.hasInvertedIdentifier {
+            self.init(plain, faults: [.capsLock])
+        } else {
+            self = try direct ?? PackCheck(written.get(), state, nowMs: nowMs)
+        }
+    }
+
+    private init(_ code: PackCode, faults: [ScannerFault]) {
+        (verdict, self.code, self.faults) = (.scannerFault, code, faults)
+    }
+
+    /// Compares a code as it is. A lot or an expiry that it does not have is not compared.
+    package init(_ code: PackCode, _ state: StateOverlay, nowMs: UInt64) throws {
+        (verdict, self.code) = (.unknownSerial, code)
+        guard let pack = try state.pack(code.token), let lot = try state.lot(pack.lot) else {
+            return
+        }
+        verdict = .mismatch
+        if let number = code.lot, PackToken.lot(code.gtin, number) != Identifier(pack.lot) {
+            return
+        }
+        if let expiry = code.expiry, expiry.day != lot.expiryDay { return }
+        (verdict, self.pack, self.lot) = (PackVerdict(pack, lot, nowMs: nowMs), pack, lot)
+    }
+
+    /// The code, and what it would be without each fault of a keyboard.
+    private static func retypings(of code: PackCode) -> [([ScannerFault], PackCode)] {
+        func retyped(_ change: (UInt8) -> UInt8) -> PackCode {
+            func text(_ text: String) -> String {
+                let bytes = text.utf8.map { (97...122).contains($0 | 0x20) ? change($0) : $0 }
+                return String(decoding: bytes, as: UTF8.self)
+            }
+            var copy = code
+            (copy.serial, copy.lot) = (text(code.serial), code.lot.map(text))
+            return copy
+        }
+        let changed: [([ScannerFault], PackCode)] = [
+            ([.capsLock], retyped { $0 ^ 0x20 }),
+            ([.keyboardLayout], retyped { $0 | 0x20 >= UInt8(ascii: "y") ? $0 ^ 3 : $0 }),
+        ]
+        return [([], code)] + changed.filter { $0.1 != code }
+    }
+
+    /// The verdict and what to do, in lower case and without a full stop.
+    package var sentence: String { "\(verdict.words): \(advice)" }
+
+    /// What the verdict means for whoever holds the pack.
+    package var advice: String {
+        switch verdict {
+        case .genuine: "the pack is registered and in date"
+        case .scannerFault: faults.map(\.advice).joined(separator: "; ") + ", and scan again"
+        case .unknownSerial: "no such pack was commissioned; set it aside as a suspected counterfeit"
+        case .mismatch: "the serial number belongs to another lot or expiry; set the pack aside"
+        case .recalled: "the manufacturer has recalled this lot; do not dispense the pack"
+        case .alreadyDispensed: "a pack with this serial number was handed out; set this one aside"
+        case .destroyed: "a pack with this serial number was written off; set this one aside"
+        case .expired: "the pack is past its expiry date; do not dispense it"
+        case .coldChainBroken: "the pack was outside its storage range; do not dispense it"
+        }
+    }
+}

@@ -1,0 +1,65 @@
+package import Contracts
+package import LedgerCore
+
+/// A refusal with the pack or container that caused it. Blocks keep only the reason.
+package struct PackRefusal: Error, Hashable, Sendable {
+    package let reason: RefusalReason
+    package let unit: Identifier?
+
+    init(_ reason: RefusalReason, _ unit: Identifier? = nil) {
+        (self.reason, self.unit) = (reason, unit)
+    }
+}
+
+extension RefusalReason {
+    package static let productUnknown = RefusalReason("product-unknown")
+    package static let notOwner = RefusalReason("not-owner")
+    package static let lotUnknown = RefusalReason("lot-unknown")
+    package static let lotExpiryDiffers = RefusalReason("lot-expiry-differs")
+    package static let serialTaken = RefusalReason("serial-taken")
+    package static let packUnknown = RefusalReason("pack-unknown")
+    package static let packRecalled = RefusalReason("pack-recalled")
+    package static let packDispensed = RefusalReason("pack-dispensed")
+    package static let packDestroyed = RefusalReason("pack-destroyed")
+    package static let packExpired = RefusalReason("pack-expired")
+    package static let packColdChain = RefusalReason("pack-cold-chain")
+    package static let packNotHeld = RefusalReason("pack-not-held")
+    package static let packInTransit = RefusalReason("pack-in-transit")
+    package static let packNotShipped = RefusalReason("pack-not-shipped")
+    package static let packNotDispensed = RefusalReason("pack-not-dispensed")
+    package static let packOtherFill = RefusalReason("pack-other-fill")
+    package static let packUndoExpired = RefusalReason("pack-undo-expired")
+    package static let packIsContainer = RefusalReason("pack-is-container")
+    package static let packInItself = RefusalReason("pack-in-itself")
+    package static let packsTooMany = RefusalReason("packs-too-many")
+    package static let containerFull = RefusalReason("container-full")
+}
+
+extension Packs {
+    /// One of this contract's reasons in words; `nil` for any other.
+    package static func explain(_ reason: RefusalReason) -> String? { explanations[reason] }
+
+    private static let explanations: [RefusalReason: String] = [
+        .productUnknown: "the GTIN is not registered",
+        .notOwner: "another member has registered this GTIN or GLN",
+        .lotUnknown: "no pack of this lot was commissioned",
+        .lotExpiryDiffers: "the lot was commissioned with another expiry date",
+        .serialTaken: "the serial number was already commissioned in another lot",
+        .packUnknown: "no such pack or container is registered",
+        .packRecalled: "the lot was recalled",
+        .packDispensed: "the pack was already dispensed",
+        .packDestroyed: "the pack was destroyed",
+        .packExpired: "the pack has expired",
+        .packColdChain: "the pack's cold chain was broken",
+        .packNotHeld: "another member holds it; it must be shipped to you and received first",
+        .packInTransit: "it is in transit; the shipment must be received or cancelled first",
+        .packNotShipped: "its holder has not shipped it to you",
+        .packNotDispensed: "the pack is not dispensed",
+        .packOtherFill: "the pack was dispensed on a prescription or otherwise; undo it there",
+        .packUndoExpired: "the pack was dispensed more than 10 days ago",
+        .packIsContainer: "it is a container; dispense its packs one by one",
+        .packInItself: "a container cannot be packed into itself or its contents",
+        .packsTooMany: "one step can move at most \(unitsMax) packs and containers",
+        .containerFull: "a container holds at most \(childrenMax) packs or cases directly",
+    ]
+}
