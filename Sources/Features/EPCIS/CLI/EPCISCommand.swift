@@ -1,0 +1,101 @@
+package import ArgumentParser
+package import CLIKit
+import CairnClient
+import FHIR
+import HTTPKit
+
+extension EPCISFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .clinicians: [EPCISCommand.self]
+    ]
+}
+
+/// `cairn epcis`
+struct EPCISCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "epcis", abstract: "Capture and query GS1 EPCIS 2.0 events.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn epcis capture shipment.jsonld
+                  cairn epcis events EQ_bizStep=shipping
+                """), subcommands: [CaptureCommand.self, EventsCommand.self])
+}
+
+/// `cairn epcis capture`
+struct CaptureCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "capture", abstract: "Store the events of EPCIS 2.0 JSON documents.",
+        discussion: """
+            Each file is one capture job. A refused file does not stop the others. Sending a file \
+            again stores no event twice.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn epcis capture shipment.jsonld
+                          cairn epcis capture --proceed events/*.jsonld
+                        """))
+
+    @Argument(help: "The documents.", completion: .file())
+    var files: [String]
+
+    @Flag(help: "Store a document's other events when some are refused.")
+    var proceed = false
+
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
+
+    func run() async throws {
+        let behaviour: CaptureErrorBehaviour = proceed ? .proceed : .rollback
+        let headers = [
+            ("content-type", "application/ld+json"),
+            ("gs1-capture-error-behaviour", behaviour.rawValue),
+        ]
+        let status = try await server.withClient { client, _ in
+            var status = CommandStatus.done
+            for file in files {
+                let failure: CommandFailure
+                do {
+                    let bytes = try FileWriting.read(file, bytesMax: GatewayLimits.jsonBodyBytesMax)
+                    let response = try await client.send(
+                        ClientRequest(
+                            .post, "/epcis/capture", headers: headers,
+                            body: .bytes(bytes, digest: nil)))
+                    if try !report(response.body, of: file) { status = .refused }
+                    continue
+                } catch ClientError.refused(let code, let answer) where code == 400 || code == 413 {
+                    failure = CommandFailure(
+                        .refused, answer.code, "\(file): \(answer.message)", hint: answer.hint)
+                } catch let unreadable as CommandFailure {
+                    failure = unreadable
+                }
+                Output.error(failure.text(asJSON: output.json))
+                status = failure.exit
+            }
+            return status
+        }
+        if status != .done { throw QuietExit(status: status) }
+    }
+
+    /// Prints a job, and returns whether it succeeded.
+    private func report(_ json: [UInt8], of file: String) throws -> Bool {
+        let job = try JSONDocument(parsing: json).root
+        let succeeded = job["success"]?.bool == true
+        guard !output.json else {
+            Output.json(json)
+            return succeeded
+        }
+        func count(_ name: String) -> Int { job[name]?.numberText.flatMap { Int($0) } ?? 0 }
+        let others = [
+            (count("duplicateEvents"), "already there"), (count("refusedEvents"), "refused"),
+        ]
+        Output.line(
+            "\(file): stored \(Counted.text(count("storedEvents"), "event"))"
+                + others.filter { $0.0 > 0 }.map { ", \($0.0) \($0.1)" }.joined())
+        for detail in job.values(at: ["errors", "detail"]).compactMap(\.string) {
+            Output.error("error: \(TerminalText.escaped("\(file): \(detail)"))\n")
+        }
+        return succeeded
+    }
+}

@@ -1,0 +1,25 @@
+package import FHIR
+package import FeatureKit
+package import LedgerCore
+import NodeSupport
+package import RecordStore
+package import SearchIndex
+
+/// A repository of GS1 EPCIS 2.0 events at each member.
+package enum EPCISFeature: NodeFeature {
+    /// Who captures and queries, at their own member.
+    package static let roles: Set<Role> = [.administrator, .supplyChainOfficer, .pharmacist]
+
+    package static func open(_ context: NodeContext) {
+        context.services.add(EventRepository(records: context.records, services: context.services))
+    }
+}
+
+extension EPCISFeature: IndexContributor {
+    package static func indexEntries(of resource: JSONView?, _ row: VersionRow, isCopy: Bool)
+        -> [SearchEntry]
+    {
+        guard row.type == RepositoryRecord.eventsType, let resource else { return [] }
+        return (try? EventBatch(RepositoryRecord.unwrap(resource)))?.indexEntries ?? []
+    }
+}

@@ -1,0 +1,105 @@
+package import FHIR
+
+/// A valid EPCIS event. Each property reads the JSON anew.
+package struct EPCISEvent: Sendable {
+    /// The event as it is stored, without `recordTime`.
+    package let json: JSONView
+    /// When the repository stored it, in ms since 1970; 0 until then.
+    package let recordTimeMs: Int64
+
+    /// `ObjectEvent`, `AggregationEvent` and so on.
+    package var type: String { json["type"]?.string ?? "" }
+    /// `ADD`, `OBSERVE` or `DELETE`; a transformation has none.
+    package var action: String? { json["action"]?.string }
+    /// Not unique: an error declaration repeats it, and senders reuse it.
+    package var eventID: String? { json["eventID"]?.string }
+    /// A hash of its content, in hexadecimal: the same whenever its document is sent again.
+    package var fingerprint: String { CaptureDocument.identity(of: json, in: LinkedDataContext()) }
+    /// When it happened, in ms since 1970.
+    package var eventTimeMs: Int64 { json["eventTime"]?.timeMs ?? 0 }
+    /// The CBV short name, such as `shipping`, or a URI of the sender's own.
+    package var bizStep: String? { json["bizStep"]?.string.map(Vocabulary.bizStep.shortName) }
+    /// The CBV short name, such as `in_transit`, or a URI of the sender's own.
+    package var disposition: String? {
+        json["disposition"]?.string.map(Vocabulary.disposition.shortName)
+    }
+    /// Where it happened.
+    package var readPoint: String? { json["readPoint"]?["id"]?.string }
+    /// Where the objects are afterwards.
+    package var bizLocation: String? { json["bizLocation"]?["id"]?.string }
+    /// The container of an aggregation, association or transaction.
+    package var parent: EPC? { json["parentID"]?.string.map(EPC.init) }
+    /// `epcList` or `childEPCs`.
+    package var epcs: [EPC] { EPCISEvent.epcs(json["epcList"] ?? json["childEPCs"]) }
+    /// What a transformation made.
+    package var outputEPCs: [EPC] { EPCISEvent.epcs(json["outputEPCList"]) }
+    /// Where a transfer began; `type` is a short name such as `owning_party`.
+    package var sources: [(type: String, id: String)] { parties("source") }
+    /// Where a transfer ends.
+    package var destinations: [(type: String, id: String)] { parties("destination") }
+    /// Whether it retracts an earlier event with the same content.
+    package var isErrorDeclaration: Bool { json["errorDeclaration"] != nil }
+
+    /// A text of the instance or lot master data by its name without a namespace: `lotNumber`.
+    package func ilmd(_ name: String) -> String? {
+        let member = json["ilmd"]?.members.first { key, _ in
+            key.string?.split(whereSeparator: ":/#".contains).last == name[...]
+        }
+        return member?.value.scalarText
+    }
+
+    /// All sensor reports.
+    package var readings: [SensorReading] {
+        json.values(at: ["sensorElementList"]).flatMap { element in
+            let metadata = element["sensorMetadata"]
+            return element.values(at: ["sensorReport"]).map { report in
+                let time = report["time"] ?? metadata?["time"] ?? metadata?["endTime"]
+                return SensorReading(
+                    type: Vocabulary.measurement.shortName(report["type"]?.string ?? ""),
+                    uom: report["uom"]?.string, timeMs: time?.timeMs ?? eventTimeMs,
+                    values: ["value", "minValue", "maxValue"].compactMap { report[$0]?.numberText },
+                    isAlarm: report["exception"]?.string.map(Vocabulary.alert.shortName)
+                        == "ALARM_CONDITION")
+            }
+        }
+    }
+
+    private static func epcs(_ list: JSONView?) -> [EPC] {
+        list?.elements.compactMap { $0.string.map(EPC.init) } ?? []
+    }
+
+    private func parties(_ role: String) -> [(type: String, id: String)] {
+        json.values(at: [role + "List"]).map {
+            (Vocabulary.partyType.shortName($0["type"]?.string ?? ""), $0[role]?.string ?? "")
+        }
+    }
+}
+
+/// One report of a sensor.
+package struct SensorReading: Sendable, Hashable {
+    /// What was measured, such as `Temperature`.
+    package let type: String
+    /// A UN/ECE unit code, such as `CEL`.
+    package let uom: String?
+    /// The report's own time, else its element's, else the event's.
+    package let timeMs: Int64
+    /// Those of `value`, `minValue` and `maxValue` that it has, digit for digit.
+    package let values: [String]
+    /// Whether the device itself raised an alarm.
+    package let isAlarm: Bool
+}
+
+extension JSONView {
+    var timeMs: Int64? { string.flatMap(Instant.parse) }
+
+    /// A string, or a number or boolean as it was written.
+    var scalarText: String? { string ?? numberText ?? bool.map(String.init) }
+
+    /// The values below a path of keys, with each element in the place of an array.
+    func values(at path: [String]) -> [JSONView] {
+        guard let first = path.first, let top = self[first] else { return [] }
+        return path.dropFirst().reduce(Array(top.elementsOrSelf)) { views, key in
+            views.flatMap { $0[key].map { Array($0.elementsOrSelf) } ?? [] }
+        }
+    }
+}
