@@ -118,7 +118,9 @@ extension PackChange {
                 throw PackRefusal(.packNotShipped, token)
             }
             unit.formerHolders = change.remember(unit.holder, in: unit.formerHolders).field
-            (unit.holder, unit.shipment, unit.recipient) = (unit.recipient, [UInt8]().field, [UInt8]().field)
+            (unit.holder, unit.shipment, unit.recipient) = (
+                unit.recipient, [UInt8]().field, [UInt8]().field
+            )
         }
     }
 

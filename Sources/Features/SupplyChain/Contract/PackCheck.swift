@@ -143,7 +143,8 @@ package struct PackCheck: Sendable {
         switch verdict {
         case .genuine: "the pack is registered and in date"
         case .scannerFault: faults.map(\.advice).joined(separator: "; ") + ", and scan again"
-        case .unknownSerial: "no such pack was commissioned; set it aside as a suspected counterfeit"
+        case .unknownSerial:
+            "no such pack was commissioned; set it aside as a suspected counterfeit"
         case .mismatch: "the serial number belongs to another lot or expiry; set the pack aside"
         case .recalled: "the manufacturer has recalled this lot; do not dispense the pack"
         case .alreadyDispensed: "a pack with this serial number was handed out; set this one aside"

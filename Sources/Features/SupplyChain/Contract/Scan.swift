@@ -44,7 +44,8 @@ struct Scan {
         let hasIdentifier = rest.first == UInt8(ascii: "]") && rest.count > 3
         hasInvertedIdentifier = hasIdentifier && "DcqEj".utf8.contains(rest[rest.startIndex + 1])
         if hasIdentifier { rest = rest.dropFirst(3) }
-        isLink = rest.first.map { $0 == UInt8(ascii: "/") || (97...122).contains($0 | 0x20) } == true
+        isLink =
+            rest.first.map { $0 == UInt8(ascii: "/") || (97...122).contains($0 | 0x20) } == true
         guard !isLink else {
             bytes = Array(rest)
             return

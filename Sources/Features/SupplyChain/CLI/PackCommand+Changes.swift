@@ -1,0 +1,230 @@
+import ArgumentParser
+import CLIKit
+import LedgerCore
+import SupplyChainContract
+
+extension PackCommand {
+    struct Register: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "register", PackAction.register.summary,
+            example: "09521234543213 --name Insulin --min 2 --max 8")
+
+        @Argument(help: "The GTIN of the product.") var gtin: String
+        @Option(help: "The name of the product.") var name: String
+        @Option(parsing: .unconditional, help: "Lowest storage temperature, in °C.")
+        var min: Temperature?
+        @Option(parsing: .unconditional, help: "Highest storage temperature, in °C.")
+        var max: Temperature?
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.register) {
+                ($0.gtin, $0.name, $0.minCelsius, $0.maxCelsius) = (gtin, name, min, max)
+            }
+        }
+    }
+
+    struct Location: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "location", PackAction.location.summary, example: "9521234000013")
+
+        @Argument(help: "A Global Location Number of this member.") var gln: String
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.location) {
+                $0.gln = gln
+            }
+        }
+    }
+
+    struct Commission: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "commission", PackAction.commission.summary,
+            example: "09521234543213 --lot L7 --expiry 2030-06 --count 50")
+
+        @Argument(help: "The GTIN of the product.") var gtin: String
+        @Option(help: "The lot number.") var lot: String
+        @Option(help: "YYYY-MM-DD, or YYYY-MM for the last day of a month.") var expiry: String
+        @Option(help: "Number of packs that get random serial numbers.") var count: Int?
+        @OptionGroup var serials: Codes
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.commission) {
+                ($0.gtin, $0.lot, $0.expiry, $0.count) = (gtin, lot, expiry, count)
+                let given = try serials.all()
+                $0.serials = given.isEmpty ? nil : given
+            }
+        }
+    }
+
+    struct Aggregate: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "aggregate", PackAction.aggregate.summary,
+            example: "095212340000000013 --file codes.txt")
+
+        @Argument(help: "The SSCC of the container.") var container: String
+        @OptionGroup var codes: Codes
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.aggregate) {
+                ($0.container, $0.codes) = (container, try codes.all())
+            }
+        }
+    }
+
+    struct Unpack: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "unpack", PackAction.unpack.summary, example: "095212340000000013")
+
+        @Argument(help: "The SSCC of the container.") var container: String
+        @OptionGroup var codes: Codes
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.unpack) {
+                ($0.container, $0.codes) = (container, try codes.all())
+            }
+        }
+    }
+
+    struct Ship: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "ship", PackAction.ship.summary, example: "095212340000000013 --to linden-pharmacy")
+
+        @OptionGroup var codes: Codes
+        @Option(help: "The name, id or registered GLN of the recipient.") var to: String
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.ship) {
+                ($0.codes, $0.to) = (try codes.all(), to)
+            }
+        }
+    }
+
+    struct Receive: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "receive", PackAction.receive.summary, example: "095212340000000013")
+
+        @OptionGroup var codes: Codes
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.receive) {
+                $0.setShipmentOrCodes(try codes.all())
+            }
+        }
+    }
+
+    struct Cancel: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "cancel", PackAction.cancel.summary, example: "095212340000000013")
+
+        @OptionGroup var codes: Codes
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.cancel) {
+                $0.setShipmentOrCodes(try codes.all())
+            }
+        }
+    }
+
+    struct Measure: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "temperature", PackAction.temperature.summary,
+            example: "095212340000000013 --celsius 5.5")
+
+        @OptionGroup var codes: Codes
+        @Option(parsing: .unconditional, help: "The temperature, in °C.")
+        var celsius: Temperature
+        @Option(help: "When it was measured, such as 2027-03-01T14:00:00Z. (default: now)")
+        var time: String?
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.temperature) {
+                $0.codes = try codes.all()
+                $0.readings = [PackRequest.Reading(time: time, celsius: celsius)]
+            }
+        }
+    }
+
+    struct Dispense: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "dispense", PackAction.dispense.summary, example: "'(01)09521234543213(21)S1'")
+
+        @OptionGroup var codes: Codes
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.dispense) {
+                $0.codes = try codes.all()
+            }
+        }
+    }
+
+    struct Undo: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "undo", PackAction.undo.summary, example: "'(01)09521234543213(21)S1'")
+
+        @OptionGroup var codes: Codes
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.undo) {
+                $0.codes = try codes.all()
+            }
+        }
+    }
+
+    struct Destroy: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "destroy", PackAction.destroy.summary, example: "'(01)09521234543213(21)S1'")
+
+        @OptionGroup var codes: Codes
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.destroy) {
+                $0.codes = try codes.all()
+            }
+        }
+    }
+
+    struct Recall: AsyncParsableCommand {
+        static let configuration = PackCommand.configuration(
+            "recall", PackAction.recall.summary,
+            example: "09521234543213 --lot L7 --reason 'Glass particles'")
+
+        @Argument(help: "The GTIN of the product.") var gtin: String
+        @Option(help: "The lot number.") var lot: String
+        @Option(help: "Why; every holder sees it.") var reason: String?
+        @OptionGroup var change: Change
+
+        func run() async throws {
+            try await change.perform(.recall) {
+                ($0.gtin, $0.lot, $0.reason) = (gtin, lot, reason)
+            }
+        }
+    }
+}
+
+extension PackRequest {
+    /// A shipment's id has 32 hexadecimal digits; so may an element string, which begins with 01
+    /// and a GTIN.
+    fileprivate mutating func setShipmentOrCodes(_ given: [String]) {
+        if given.count == 1, Identifier(hex: given[0]) != nil, (try? TradeUnit(given[0])) == nil {
+            shipment = given[0]
+        } else {
+            codes = given
+        }
+    }
+}
+
+extension Temperature: ExpressibleByArgument {
+    package init?(argument: String) { self.init(argument) }
+}

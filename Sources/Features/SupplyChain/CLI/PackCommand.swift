@@ -1,0 +1,132 @@
+package import ArgumentParser
+package import CLIKit
+import CairnClient
+import FHIR
+import Identity
+import LedgerCore
+import NodeSupport
+
+extension SupplyChainFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .clinicians: [PackCommand.self]
+    ]
+}
+
+/// `cairn pack`
+struct PackCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "pack",
+        abstract: "Verify, trace, ship and recall packs of medicines.",
+        discussion: """
+            A CODE is a GS1 DataMatrix string, its bracketed form, a Digital Link, or a \
+            container's SSCC. See docs/guides/supply-chain.md.
+
+            """
+                + CommandStatus.discussion(
+                    examples: """
+                          cairn pack verify '(01)09521234543213(21)S1(10)L7(17)300600'
+                          cairn pack stock
+                        """),
+        subcommands: [
+            Verify.self, Trace.self, Stock.self, Shipments.self, Register.self, Location.self,
+            Commission.self, Aggregate.self, Unpack.self, Ship.self, Receive.self, Cancel.self,
+            Measure.self, Dispense.self, Undo.self, Destroy.self, Recall.self,
+        ])
+
+    static func configuration(_ name: String, _ abstract: String, example: String)
+        -> CommandConfiguration
+    {
+        CommandConfiguration(
+            commandName: name, abstract: abstract,
+            discussion: CommandStatus.discussion(examples: "  cairn pack \(name) \(example)"))
+    }
+
+    /// What every subcommand takes.
+    struct Connection: ParsableArguments {
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        /// Sends a request, and prints the answer if JSON was asked for.
+        func ask<Answer: Decodable>(_ path: String, _ body: PackRequest? = nil, key: String? = nil)
+            async throws -> Answer
+        {
+            let target = "/api/v1/packs/\(path)"
+            let headers = [
+                (name: "Content-Type", value: "application/json"),
+                (name: "Idempotency-Key", value: key ?? "\(Fresh.identifier())"),
+            ]
+            let request = try body.map {
+                ClientRequest(
+                    .post, target, headers: headers,
+                    body: .bytes(try PackJSON.encode($0), digest: nil))
+            }
+            let bytes = try await server.withClient { client, _ in
+                try await client.send(request ?? ClientRequest(.get, target)).body
+            }
+            guard let answer: Answer = try? PackJSON.decode(bytes) else {
+                throw ClientError.unexpected(what: "the answer is not in the expected format")
+            }
+            if output.json { Output.json(bytes) }
+            return answer
+        }
+
+        func show(_ lines: [String], orElse nothing: String = "") {
+            guard !output.json else { return }
+            if lines.isEmpty { Output.error(nothing + "\n") }
+            for line in lines { Output.line(line) }
+        }
+    }
+
+    /// What every subcommand takes that changes something.
+    struct Change: ParsableArguments {
+        @Option(help: "Repeating the command with the same key changes nothing more.")
+        var idempotencyKey: String?
+
+        @OptionGroup var connection: Connection
+
+        func perform(_ action: PackAction, _ fill: (inout PackRequest) throws -> Void) async throws
+        {
+            var request = PackRequest()
+            try fill(&request)
+            let outcome: PackOutcome = try await connection.ask(
+                action.rawValue, request, key: idempotencyKey)
+            // Codes alone go to standard output, so that it can be a printer's or a later input.
+            if outcome.codes != nil, !connection.output.json {
+                Output.error(TerminalText.escaped(outcome.summary) + "\n")
+            }
+            connection.show(outcome.codes ?? [outcome.summary])
+        }
+    }
+
+    /// Codes or serial numbers from the command line and from a file.
+    struct Codes: ParsableArguments {
+        @Argument(
+            help: "Codes; for commission, serial numbers; for receive and cancel, or a shipment.")
+        var codes: [String] = []
+
+        @Option(help: "Read more of them from this file, one on each line.")
+        var file: String?
+
+        /// `PackRequest.packsMax` Digital Links.
+        private static let fileBytesMax = 4 << 20
+
+        func all() throws -> [String] {
+            guard let file else { return codes }
+            let bytes: [UInt8]
+            do { bytes = try FileSystem.read(file, limitBytes: Codes.fileBytesMax) } catch {
+                throw CommandFailure.usage(
+                    "cannot read \(file)", hint: "give a text file of at most 4 MiB")
+            }
+            let plain = bytes.starts(with: [0xef, 0xbb, 0xbf]) ? bytes.dropFirst(3) : bytes[...]
+            guard !plain.contains(0), let text = String(validating: plain, as: UTF8.self) else {
+                throw CommandFailure.usage(
+                    "\(file) is not UTF-8 text; it may be UTF-16", hint: "save it as UTF-8")
+            }
+            return codes
+                + text.split(whereSeparator: \.isNewline).compactMap { line in
+                    let words = line.split(whereSeparator: \.isWhitespace)
+                    return words.isEmpty ? nil : words.joined(separator: " ")
+                }
+        }
+    }
+}

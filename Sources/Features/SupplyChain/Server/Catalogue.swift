@@ -1,0 +1,201 @@
+import Contracts
+import FHIR
+import FHIRAPI
+import FeatureKit
+import FoundationEssentials
+import Identity
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+import RecordStore
+import SupplyChainContract
+import Synchronization
+
+/// Finds the content behind tokens: in this member's records, else at the member that wrote it.
+///
+/// Any author can change those records through /fhir, and another member can answer anything, so a
+/// product or a lot counts only if it hashes to what the ledger has. Copies are kept, so that stock
+/// pages and sensor events work while a manufacturer's node is down.
+package final class Catalogue: Sendable {
+    private let records: Records
+    private let member: Identifier
+    private unowned let services: FeatureServices
+    private let copies: SealedFolder
+    private let known = Mutex<[Identifier: any CatalogueEntry]>([:])
+
+    /// Entries in memory: a large wholesaler's lots, in a few megabytes.
+    private static let knownMax = 20_000
+    /// Entries in one question.
+    private static let askedMax = 1_000
+
+    init(_ context: NodeContext) {
+        (records, member, services) = (context.records, context.identity.member, context.services)
+        copies = SealedFolder(
+            "\(context.configuration.directory.path)/pack-catalogue", context.identity)
+    }
+
+    /// A registered product; `nil` also if its owner is needed and cannot be reached.
+    package func product(gtin: String) async -> Product? {
+        try? await product(PackToken.product(gtin))
+    }
+
+    /// - Parameter asks: whether to ask the owner if there is no copy.
+    func product(_ token: Identifier, asks: Bool = true) async throws -> Product? {
+        guard let entry = try records.state.overlay.product(token),
+            let id = Identifier(entry.facts), let owner = Identifier(entry.member)
+        else { return nil }
+        let found: [Product] = try await entries([id], "packs.products", of: owner, asks: asks)
+        return found.first { PackToken.product($0.gtin) == token }
+    }
+
+    /// Those of the lots that are known here or whose owners answer.
+    func lots(_ tokens: [Identifier]) async throws -> [Identifier: Lot] {
+        let state = records.state.overlay
+        var (byOwner, recalled) = ([Identifier: [Identifier]](), Set<Identifier>())
+        for token in tokens {
+            guard let lot = try state.lot(token.bytes),
+                let product = try Identifier(lot.product).flatMap(state.product),
+                let owner = Identifier(product.member)
+            else { continue }
+            byOwner[owner, default: []].append(token)
+            if lot.recalledMs != 0 { recalled.insert(token) }
+        }
+        var found: [Identifier: Lot] = [:]
+        for (owner, tokens) in byOwner {
+            for lot: Lot in try await entries(tokens, "packs.lots", of: owner, asks: false) {
+                found[lot.id] = lot
+            }
+            let missing = tokens.filter {
+                found[$0] == nil || recalled.contains($0) && found[$0]?.recallReason == nil
+            }
+            guard owner != member else { continue }
+            for lot: Lot in (try? await ask(owner, "packs.lots", missing)) ?? [] {
+                found[lot.id] = lot
+            }
+        }
+        return found
+    }
+
+    /// Copies lots and their products while their owners can be reached.
+    func prefetch(lots tokens: Set<Identifier>) async {
+        let lots = (try? await lots(Array(tokens))) ?? [:]
+        for gtin in Set(lots.values.map(\.gtin)) { _ = await product(gtin: gtin) }
+    }
+
+    /// A shipment's manifest, from its sender if there is none here.
+    func manifest(_ shipment: Identifier, from sender: Identifier?) async throws -> Manifest? {
+        if let own: Manifest = try await read(shipment) { return own }
+        guard let sender, sender != member else { return nil }
+        let found: [Manifest] = try await services[MemberCalls.self]
+            .ask(sender, "packs.manifests", ["\(shipment)"])
+        return found.first { $0.id == shipment }
+    }
+
+    private func entries<Entry: CatalogueEntry>(
+        _ ids: [Identifier], _ name: String, of owner: Identifier, asks: Bool
+    ) async throws -> [Entry] {
+        var (found, missing) = ([Entry](), [Identifier]())
+        for id in ids {
+            if let entry = known.withLock({ $0[id] }) as? Entry {
+                found.append(entry)
+            } else if let entry: Entry = owner == member ? try await read(id) : copy(id) {
+                // A recall at another of this member's nodes changes its own lots.
+                if owner != member || entry is Product { remember(entry) }
+                found.append(entry)
+            } else {
+                missing.append(id)
+            }
+        }
+        return asks && owner != member ? try await found + ask(owner, name, missing) : found
+    }
+
+    private func ask<Entry: CatalogueEntry>(
+        _ owner: Identifier, _ name: String, _ ids: [Identifier]
+    )
+        async throws -> [Entry]
+    {
+        var found: [Entry] = []
+        for start in stride(from: 0, to: ids.count, by: Catalogue.askedMax) {
+            let asked = Set(ids[start...].prefix(Catalogue.askedMax))
+            let answer: [Entry] = try await services[MemberCalls.self]
+                .ask(owner, name, asked.map(\.description))
+            for entry in answer.prefix(asked.count) where asked.contains(entry.id) {
+                // Without the file, the owner is asked again after a restart.
+                try? copies.write([UInt8](try JSONEncoder().encode(entry)), as: entry.id)
+                remember(entry)
+                found.append(entry)
+            }
+        }
+        return found
+    }
+
+    private func copy<Entry: CatalogueEntry>(_ id: Identifier) -> Entry? {
+        copies.read(id).flatMap { try? JSONDecoder().decode(Entry.self, from: Data($0)) }
+    }
+
+    private func remember(_ entry: some CatalogueEntry) {
+        let id = entry.id
+        known.withLock { known in
+            if known.count >= Catalogue.knownMax { known = [:] }
+            known[id] = entry
+        }
+    }
+
+    // MARK: This member's records
+
+    /// The newest version, or the first if somebody has spoilt or deleted that.
+    private func read<Entry: CatalogueEntry>(_ id: Identifier) async throws -> Entry? {
+        guard let newest = try records.index.current(type: Entry.resourceType, fhirID: "gs1-\(id)")
+        else { return nil }
+        let first = try records.index.version(record: newest.record, 1)
+        for case let row? in [newest, first] where !row.deleted {
+            let resource = try JSONDocument(parsing: try await records.open(row).content).root
+            if let entry = Entry(resource: resource, id: id), entry.id == id { return entry }
+        }
+        return nil
+    }
+
+    /// Writes an entry unless it is there.
+    func write<Entry: CatalogueEntry>(_ entry: Entry, by caller: Caller) async throws {
+        if let stored: Entry = try await read(entry.id) {
+            if stored == entry { return }
+            // Commissioning a lot again does not take back why it was recalled.
+            if let lot = entry as? Lot, lot.recallReason == nil { return }
+        }
+        let id = "gs1-\(entry.id)"
+        var resource = JSONObject(["resourceType": Entry.resourceType, "id": id])
+        resource.add(contentsOf: entry.elements)
+        _ = try await records.update(
+            type: Entry.resourceType, id: id, body: resource.bytes, WriteRequest(caller: caller))
+    }
+
+    /// Any member gets products. Lots go to their holders, and manifests to their recipients.
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        func entries<Entry: CatalogueEntry>(
+            _ type: Entry.Type, if mayRead: (Identifier) throws -> Bool
+        ) async throws -> [Entry] {
+            var found: [Entry] = []
+            for text in try call.question(as: [String].self).prefix(Catalogue.askedMax) {
+                guard let id = Identifier(hex: text), try mayRead(id),
+                    let entry: Entry = try await read(id)
+                else { continue }
+                found.append(entry)
+            }
+            return found
+        }
+        let state = records.state
+        switch call.name {
+        case "packs.products": return try await entries(Product.self) { _ in true }
+        case "packs.lots":
+            return try await entries(Lot.self) {
+                try state.overlay.holding($0, of: call.member) != nil
+            }
+        case "packs.manifests":
+            return try await entries(Manifest.self) {
+                try state.overlay.shipment($0).flatMap { Identifier($0.recipient) } == call.member
+            }
+        default: return nil
+        }
+    }
+}

@@ -1,0 +1,143 @@
+import ConsoleKit
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+
+extension PackAction {
+    var path: String { "/packs/\(rawValue)" }
+
+    var title: String {
+        switch self {
+        case .register: "Register a product"
+        case .location: "Register a GLN"
+        case .commission: "Commission packs"
+        case .aggregate: "Pack a container"
+        case .unpack: "Unpack a container"
+        case .ship: "Ship"
+        case .receive: "Receive"
+        case .cancel: "Cancel shipping"
+        case .temperature: "Record a temperature"
+        case .dispense: "Dispense without a prescription"
+        case .undo: "Undo dispense"
+        case .destroy: "Write off as destroyed"
+        case .recall: "Recall a lot"
+        }
+    }
+
+    fileprivate func fields(partners: [Field.Option]) -> [Field] {
+        func codes(isRequired: Bool = true, hint: String = "") -> Field {
+            Field(
+                "codes", "Codes", .lines, isRequired: isRequired,
+                hint: "Scan one pack or container on each line." + hint)
+        }
+        let gtin = Field("gtin", "GTIN", isRequired: true, hint: "8, 12, 13 or 14 digits.")
+        let lot = Field("lot", "Lot number", isRequired: true)
+        let container = Field("container", "Container", isRequired: true, hint: "Its SSCC.")
+        let degrees = Field.Kind.number(-200...200, unit: "°C")
+        switch self {
+        case .register:
+            return [
+                gtin, Field("name", "Name", isRequired: true),
+                Field("min", "Lowest storage temperature", degrees),
+                Field("max", "Highest storage temperature", degrees),
+            ]
+        case .location: return [Field("gln", "GLN", isRequired: true, hint: "13 digits.")]
+        case .commission:
+            return [
+                gtin, lot, Field("expiry", "Expiry date", .date, isRequired: true),
+                Field(
+                    "count", "Number of packs", .integer(1...PackRequest.packsMax),
+                    isRequired: true,
+                    hint: "Each gets a random serial number."),
+            ]
+        case .aggregate: return [container, codes()]
+        case .unpack: return [container, codes(isRequired: false, hint: " Leave empty for all.")]
+        case .ship: return [Field("to", "Recipient", .select(partners), isRequired: true), codes()]
+        case .receive, .cancel: return [Field("shipment", "", .hidden), codes(isRequired: false)]
+        case .temperature:
+            return [codes(), Field("celsius", "Temperature", degrees, isRequired: true)]
+        case .dispense, .undo, .destroy: return [codes()]
+        case .recall:
+            return [
+                gtin, lot,
+                Field(
+                    "reason", "Reason", isRequired: true,
+                    hint: "Every holder sees it. Dispensing stops at once; this cannot be undone."),
+            ]
+        }
+    }
+}
+
+extension PackRequest {
+    fileprivate init(_ values: FormValues) {
+        func degrees(_ name: String) -> Temperature? {
+            values.number(name).flatMap { Temperature($0.text) }
+        }
+        self.init()
+        (gtin, gln, name, lot) = (values["gtin"], values["gln"], values["name"], values["lot"])
+        (expiry, container, to) = (values["expiry"], values["container"], values["to"])
+        (shipment, reason) = (values["shipment"], values["reason"])
+        (minCelsius, maxCelsius) = (degrees("min"), degrees("max"))
+        count = values["count"].flatMap { Int($0) }
+        codes = values["codes"]?.split(separator: "\n").map(String.init)
+            .filter { !$0.allSatisfy(\.isWhitespace) }
+        readings = degrees("celsius").map { [Reading(celsius: $0)] }
+    }
+}
+
+extension Handlers {
+    /// GET and POST /packs/{action}
+    func packForm(_ call: Call) async throws -> Response {
+        let (service, caller) = (node.supplyChain, try call.requireCaller())
+        guard let action = PackAction(rawValue: call.argument(0)) else {
+            throw NodeError(.notFound, "there is no such page")
+        }
+        guard !action.roles.isDisjoint(with: caller.roles) else {
+            let names = action.roles.sorted().map(\.rawValue).joined(separator: " or ")
+            throw NodeError(.forbidden, "this needs the role \(names)")
+        }
+        let given = try call.parameters()
+        let partners = try service.partners().map { (value: "\($0.id)", label: $0.name) }
+        let fields = action.fields(partners: partners).map { field in
+            var field = field
+            field.initial = given.first { $0.name == field.name }?.value ?? ""
+            return field
+        }
+        let form = Form(
+            action.title, action: action.path, fields: fields, button: action.title,
+            cancel: "/packs/stock")
+        return try await answer(call, form: form) { values in
+            let outcome: PackOutcome
+            do {
+                outcome = try await service.perform(
+                    action, PackRequest(values), by: caller, key: values.idempotencyKey)
+            } catch let error as NodeError
+                where [.badRequest, .conflict, .notFound, .forbidden].contains(error.code)
+            {
+                throw FormError(nil, ConsolePage.sentence(error.message))
+            }
+            return await page(call, title: action.title) { $0.outcome(outcome, of: action) }
+        }
+    }
+}
+
+extension HTML {
+    fileprivate mutating func outcome(_ outcome: PackOutcome, of action: PackAction) {
+        styleSheet("packs.css")
+        element(
+            "p", [("class", "lead"), ("role", "status")], ConsolePage.sentence(outcome.summary))
+        element("p", [("class", "buttons")]) { html in
+            html.linkButton("Stock", "/packs/stock", isPrimary: true)
+            html.linkButton("Enter another", action.path)
+        }
+        guard let codes = outcome.codes else { return }
+        section("Codes to print", id: "codes") {
+            $0.element(
+                "pre", [("class", "codes"), ("tabindex", "0")], codes.joined(separator: "\n"))
+        }
+    }
+}

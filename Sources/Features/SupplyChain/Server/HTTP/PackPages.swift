@@ -1,0 +1,126 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import SupplyChainContract
+
+extension Handlers {
+    /// GET /packs
+    func verifyPackPage(_ call: Call) async throws -> Response {
+        let caller = try call.requireCaller()
+        var (answer, problem) = (Verification?.none, String?.none)
+        if let code = try call.packCode() {
+            do { answer = try await node.supplyChain.verify(code) } catch let error as NodeError
+                where error.code == .badRequest
+            {
+                problem = error.message
+            }
+        }
+        return await page(call, title: "Verify a pack") { html in
+            html.styleSheet("packs.css")
+            html.element("form", [("class", "scan"), ("method", "get"), ("action", "/packs")]) {
+                html in
+                html.element("label", [("for", "code")], "DataMatrix code or Digital Link")
+                html.void(
+                    "input",
+                    [
+                        ("id", "code"), ("name", "code"), ("autofocus", ""),
+                        ("autocomplete", "off"),
+                        ("spellcheck", "false"), ("placeholder", "(01)…(21)…(10)…(17)…"),
+                    ])
+                html.element("button", [("class", "first")], "Verify")
+            }
+            if let problem {
+                html.element(
+                    "p", [("class", "alert"), ("role", "alert")], ConsolePage.sentence(problem))
+            }
+            guard let answer else { return }
+            html.verification(answer)
+            html.actions(on: answer, for: caller)
+        }
+    }
+
+    /// GET /packs/journey
+    func packJourneyPage(_ call: Call) async throws -> Response {
+        guard let code = try call.packCode() else { return .redirect("/packs") }
+        let journey = try await node.supplyChain.journey(code)
+        return await page(call, title: journey.product?.name ?? "Pack journey") { html in
+            html.styleSheet("packs.css")
+            html.verification(journey.pack)
+            for name in journey.unreachable {
+                html.element(
+                    "p", [("class", "alert")],
+                    "\(name) cannot be reached, so its events are missing.")
+            }
+            html.section("Temperature", id: "temperature") { html in
+                html.temperaturePlot(journey.temperatures, of: journey.product)
+            }
+            html.section("Journey", id: "journey") { html in
+                html.element("p", [("class", "quiet")], journey.holders.joined(separator: " → "))
+                html.element("ol", [("class", "journey")]) { html in
+                    for step in journey.steps { html.step(step) }
+                }
+            }
+        }
+    }
+}
+
+extension HTML {
+    fileprivate mutating func verification(_ pack: Verification) {
+        let verdict = pack.verdict
+        let style = verdict == .genuine ? "good" : verdict == .scannerFault ? "fault" : "stop"
+        element("div", [("class", "result \(style)"), ("id", "result"), ("role", "status")]) {
+            html in
+            html.element("strong", verdict.words.prefix(1).uppercased() + verdict.words.dropFirst())
+            let advice = String(pack.message.dropFirst(verdict.words.count + 2))
+            html.element("p", ConsolePage.sentence(advice))
+        }
+        let holder = pack.holder.map { $0 + (pack.shippedTo.map { ", in transit to \($0)" } ?? "") }
+        let facts = [
+            ("Product", pack.product), ("GTIN", pack.gtin), ("Serial number", pack.serial),
+            ("Lot", pack.lot), ("Expiry", pack.expiry.map(FHIRTime.words)), ("Holder", holder),
+        ]
+        element("dl", [("class", "facts pack-facts")]) { html in
+            for case (let name, let value?) in facts {
+                html.element("dt", name)
+                html.element("dd", value)
+            }
+        }
+    }
+
+    fileprivate mutating func actions(on pack: Verification, for caller: Caller) {
+        func may(_ action: PackAction) -> Bool { !action.roles.isDisjoint(with: caller.roles) }
+        guard pack.holder != nil, may(.ship) else { return }
+        let code = SearchLinks.encoded(pack.code)
+        element("div", [("class", "buttons")]) { html in
+            html.linkButton("Journey", "/packs/journey?code=\(code)")
+            if pack.isInStock, pack.verdict == .genuine, may(.dispense) {
+                html.postButton(
+                    PackAction.dispense.title, action: PackAction.dispense.path,
+                    values: ["codes": pack.code])
+            }
+            if pack.undoUntil != nil, may(.undo) {
+                html.postButton(
+                    PackAction.undo.title, action: PackAction.undo.path,
+                    values: ["codes": pack.code])
+            }
+            for action in pack.isInStock ? [PackAction.ship, .destroy] : [] {
+                html.linkButton(action.title, "\(action.path)?codes=\(code)")
+            }
+        }
+    }
+
+    fileprivate mutating func step(_ step: Journey.Step) {
+        element("li") { html in
+            html.time(ms: Instant.parse(step.time) ?? 0)
+            html.element("strong", step.member)
+            html.element("span", step.words.prefix(1).uppercased() + step.words.dropFirst())
+        }
+    }
+}

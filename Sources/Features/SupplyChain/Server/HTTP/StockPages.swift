@@ -1,0 +1,183 @@
+package import ConsoleAssets
+package import ConsoleKit
+import FHIR
+import FeatureKit
+package import HTTPKit
+import Hummingbird
+package import Identity
+import LedgerCore
+import NodeSupport
+import SupplyChainContract
+
+extension SupplyChainFeature: PageContributor {
+    package static let assets = [
+        "packs.css": Asset.File(PackageResources.packs_css, "text/css; charset=utf-8")
+    ]
+
+    /// Administrators may use the pages too, but are not led to them.
+    private static func worksHere(_ caller: Caller) -> Bool {
+        caller.holds(.supplyChainOfficer) || caller.holds(.pharmacist)
+    }
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        guard worksHere(caller) else { return [] }
+        return [PageLink("Verify a pack", "/packs"), PageLink("Stock", "/packs/stock")]
+            + (caller.holds(.supplyChainOfficer)
+                ? [PageLink("Recall", PackAction.recall.path)] : [])
+    }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        guard case .home = slot, let caller = call.caller, worksHere(caller),
+            caller.member == handlers.node.identity.member
+        else { return nil }
+        let (service, nowMs) = (handlers.node.supplyChain, handlers.clock())
+        let shipments = try service.shipments()
+        let recalls = try await service.stock { lot, holding in
+            lot.recalledMs != 0
+                && (holding.available + holding.coldChainBroken + holding.incoming > 0
+                    || nowMs < lot.recalledMs + recallShownMs)
+        }
+        return { html in
+            html.styleSheet("packs.css")
+            if !recalls.isEmpty { html.recalls(recalls) }
+            html.shipments(shipments)
+            if caller.holds(.supplyChainOfficer) { html.packActions(for: caller) }
+        }
+    }
+
+    /// How long a recall stays on the home page of a member that has none of its packs left.
+    private static let recallShownMs = 30 * ExpiryDate.dayMs
+}
+
+extension Handlers {
+    /// GET /packs/stock
+    func packStockPage(_ call: Call) async throws -> Response {
+        let caller = try call.requireCaller()
+        let lots = try await node.supplyChain.stock()
+        let shipments = try node.supplyChain.shipments()
+        return await page(call, title: "Stock") { html in
+            html.styleSheet("packs.css")
+            html.packActions(for: caller)
+            let recalled = lots.filter { $0.status == .recalled }
+            if !recalled.isEmpty { html.recalls(recalled) }
+            if !shipments.isEmpty { html.shipments(shipments) }
+            html.section("Expires within \(SupplyChain.soonDays) days", id: "expiring") { html in
+                html.lots(
+                    lots.filter { $0.status == .expiresSoon && $0.available > 0 },
+                    [("Available", \.available)], empty: "Nothing in stock expires that soon.")
+            }
+            html.section("In stock", id: "stock") { html in
+                html.lots(
+                    lots.filter { $0.available + $0.incoming + $0.outgoing + $0.dispensed > 0 },
+                    [
+                        ("Available", \.available), ("Incoming", \.incoming),
+                        ("Outgoing", \.outgoing),
+                        ("Dispensed", \.dispensed),
+                    ], empty: "Packs appear here once they are commissioned or shipped to you.")
+            }
+            html.section("Wasted", id: "wasted") { html in
+                html.lots(
+                    lots.filter { $0.wasted > 0 },
+                    [
+                        ("Unusable", \.blocked), ("Of these, cold chain broken", \.coldChainBroken),
+                        ("Destroyed", \.destroyed),
+                    ], empty: "No pack has expired, been recalled, spoilt or destroyed here.")
+            }
+        }
+    }
+}
+
+extension HTML {
+    fileprivate mutating func packActions(for caller: Caller) {
+        let shown: [PackAction] = [
+            .register, .commission, .aggregate, .unpack, .ship, .receive, .temperature, .destroy,
+        ]
+        element("p", [("class", "buttons pack-actions")]) { html in
+            for action in shown where !action.roles.isDisjoint(with: caller.roles) {
+                html.linkButton(action.title, action.path)
+            }
+        }
+    }
+
+    fileprivate mutating func recalls(_ lots: [StockLine]) {
+        let items = lots.map { lot in
+            WorkItem(
+                lot.title, path: "/packs/stock#wasted",
+                detail: [lot.recallReason, lot.dispensed > 0 ? "\(lot.dispensed) dispensed" : nil]
+                    .compactMap { $0 }.joined(separator: " · "),
+                badge: lot.blocked > 0 ? "\(lot.blocked) to set aside" : "None in stock",
+                isUrgent: lot.blocked > 0)
+        }
+        section("Recalls", id: "recalls") { $0.worklist(items, empty: "") }
+    }
+
+    fileprivate mutating func shipments(_ shipments: [ShipmentLine]) {
+        section("Shipments", id: "shipments") { html in
+            guard !shipments.isEmpty else {
+                return html.element(
+                    "p", [("class", "quiet")], "Nothing is on its way to or from you.")
+            }
+            html.element("ul", [("class", "shipments")]) { html in
+                for shipment in shipments { html.element("li") { $0.shipment(shipment) } }
+            }
+        }
+    }
+
+    private mutating func shipment(_ shipment: ShipmentLine) {
+        let packs = "\(shipment.packs) pack\(shipment.packs == 1 ? "" : "s")"
+        element("div") { html in
+            html.element(
+                "strong",
+                shipment.isIncoming
+                    ? "\(packs) from \(shipment.from)" : "\(packs) to \(shipment.to)")
+            html.element("span", [("class", "quiet")]) { html in
+                html.text("Shipped ")
+                html.time(ms: Instant.parse(shipment.shippedAt) ?? 0)
+            }
+        }
+        if shipment.isIncoming {
+            postButton(
+                "Receive", action: PackAction.receive.path, values: ["shipment": shipment.id],
+                isPrimary: true)
+        }
+        postButton(
+            shipment.isIncoming ? "Refuse" : "Take back", action: PackAction.cancel.path,
+            values: ["shipment": shipment.id])
+    }
+
+    fileprivate mutating func lots(
+        _ lots: [StockLine], _ columns: [(String, KeyPath<StockLine, Int64>)], empty: String
+    ) {
+        guard !lots.isEmpty else { return element("p", [("class", "quiet")], empty) }
+        element("table", [("class", "lots")]) { html in
+            html.element("thead") { html in
+                html.element("tr") { html in
+                    for name in ["Product and lot", "Expiry"] + columns.map(\.0) {
+                        html.element("th", [("scope", "col")], name)
+                    }
+                }
+            }
+            html.element("tbody") { html in
+                for lot in lots { html.element("tr") { $0.cells(of: lot, columns) } }
+            }
+        }
+    }
+
+    private mutating func cells(of lot: StockLine, _ columns: [(String, KeyPath<StockLine, Int64>)])
+    {
+        element("th", [("scope", "row")]) { html in
+            html.text(lot.title + " ")
+            if lot.status == .recalled || lot.status == .expired {
+                let word = lot.status == .recalled ? "Recalled" : "Expired"
+                html.element("span", [("class", "badge urgent")], word)
+            }
+            html.element("span", [("class", "quiet")], lot.gtin.map { "GTIN \($0)" } ?? "")
+        }
+        element("td", [("data-name", "Expiry")], FHIRTime.words(lot.expiry))
+        for (name, count) in columns {
+            element("td", [("class", "figures"), ("data-name", name)], "\(lot[keyPath: count])")
+        }
+    }
+}

@@ -1,0 +1,204 @@
+import Contracts
+import EPCIS
+import FHIR
+import LedgerCore
+import MemberCalls
+import NodeSupport
+import SupplyChainContract
+
+/// Where a pack has been, from the events of all members that held it.
+struct Journey: Codable, Sendable {
+    struct Step: Codable, Sendable {
+        let time, member, step: String
+        /// The container that the event was about, or that the pack went into or came out of.
+        let container: String?
+    }
+
+    struct Reading: Codable, Sendable {
+        let time: String
+        let celsius: Temperature
+    }
+
+    let pack: Verification
+    let product: Product?
+    /// By the ledger, oldest first.
+    let holders: [String]
+    /// Members whose events are missing.
+    let unreachable: [String]
+    let steps: [Step]
+    let temperatures: [Reading]
+}
+
+/// Asks a member what it knows of a pack, and of the containers that others have named for it.
+struct JourneyQuestion: Codable, Sendable {
+    static let name = "packs.journey"
+
+    let pack: String
+    let containers: [String]
+}
+
+/// What another member learns of an event: no other packs, places or business documents.
+struct JourneyEvent: Codable, Sendable {
+    let timeMs: Int64
+    let step: String
+    /// Those of the pack and its containers that the event lists.
+    let listed: [String]
+    let parent: String?
+    /// Of an aggregation.
+    let action: String?
+    /// Whether an aggregation lists no children, and so means all.
+    let isAboutAll: Bool
+    let readings: [Journey.Reading]
+}
+
+extension SupplyChain {
+    /// Events of one member in a journey: a logger's hourly reports over six weeks.
+    private static let journeyEventsMax = 1_000
+    /// Readings of one member, so that its answer fits a call.
+    private static let journeyReadingsMax = 40_000
+    /// Containers that a pack and its containers were ever in.
+    private static let containersMax = 64
+
+    /// Asks the pack's holders in turn. Only they may see it.
+    func journey(_ text: String) async throws -> Journey {
+        let check = try check(text)
+        guard let pack = check.pack else { throw NodeError(.notFound, check.sentence) }
+        guard pack.members.contains(member) else {
+            throw NodeError(
+                .forbidden, "only members that hold, held or await a pack can see its journey")
+        }
+        let product = await catalogue.product(gtin: check.code.gtin)
+        let uri = EPC.sgtin(gtin: check.code.gtin, serial: check.code.serial).uri
+        var (containers, asked) = (Set<String>(), [Identifier: Int]())
+        var (answers, silent) = ([Identifier: [JourneyEvent]](), [Identifier]())
+        // One member may name a container about which another, asked before, has events.
+        while let next = pack.members.first(where: {
+            !silent.contains($0) && asked[$0] != containers.count
+        }) {
+            let question = JourneyQuestion(pack: uri, containers: containers.sorted())
+            let events: [JourneyEvent]? =
+                next == member
+                ? try await journeyEvents(question, for: member)
+                : try? await services[MemberCalls.self].ask(next, JourneyQuestion.name, question)
+            if events == nil { silent.append(next) }
+            answers[next] = events
+            containers.formUnion(try known((events ?? []).compactMap(\.parent), around: pack))
+            asked[next] = containers.count
+        }
+        var seen = Set<Identifier>()
+        let events = pack.members.filter { seen.insert($0).inserted }.flatMap { holder in
+            (answers[holder] ?? []).map { (name(of: holder), $0) }
+        }
+        var (steps, readings) = SupplyChain.replay(events, pack: uri)
+        // A prescription's dispense is on the ledger alone.
+        if pack.status == .dispensed, !pack.fill.isEmpty {
+            steps.append(
+                Journey.Step(
+                    time: Instant.format(Int64(clamping: pack.statusMs)),
+                    member: name(of: Identifier(pack.holder)), step: "dispensing", container: nil))
+        }
+        return Journey(
+            pack: try await verify(text), product: product,
+            holders: ([Identifier](packed: pack.formerHolders) + [Identifier](packed: pack.holder))
+                .map(name), unreachable: silent.map(name), steps: steps, temperatures: readings)
+    }
+
+    /// Keeps the events about the pack, and about containers while it was inside.
+    private static func replay(_ events: [(member: String, JourneyEvent)], pack: String)
+        -> ([Journey.Step], [Journey.Reading])
+    {
+        var parents: [String: String] = [:]
+        var (steps, readings) = ([Journey.Step](), [Journey.Reading]())
+        func chain() -> [String] {
+            Array(sequence(first: pack) { parents[$0] }.prefix(containersMax))
+        }
+        for (member, event) in events.sorted(by: { $0.1.timeMs < $1.1.timeMs }) {
+            let before = chain()
+            let isPacking = event.action == "ADD" || event.step == "packing"
+            let changesContents = event.action == "DELETE" || event.action != nil && isPacking
+            let subjects =
+                changesContents && !event.isAboutAll
+                ? event.listed : event.listed + (event.parent.map { [$0] } ?? [])
+            if event.action == "DELETE" {
+                parents = parents.filter { child, parent in
+                    parent != event.parent || !(event.isAboutAll || event.listed.contains(child))
+                }
+            } else if changesContents {
+                for child in event.listed { parents[child] = event.parent }
+            }
+            guard let outermost = before.last(where: subjects.contains) else { continue }
+            if !changesContents, ["shipping", "receiving", "dispensing"].contains(event.step) {
+                parents[outermost] = nil
+            }
+            let container = changesContents ? event.parent : outermost == pack ? nil : outermost
+            steps.append(
+                Journey.Step(
+                    time: Instant.format(event.timeMs), member: member, step: event.step,
+                    container: container.map { EPC($0).label }))
+            readings += event.readings.filter { Instant.parse($0.time) != nil }
+        }
+        return (steps, readings.sorted { $0.time < $1.time })
+    }
+
+    /// Those of the URIs that name a container which the ledger has had around a pack.
+    private func known(_ uris: [String], around pack: WirePackState) throws -> Set<String> {
+        let state = overlay
+        var (tokens, open) = (Set<Identifier>(), [Identifier](packed: pack.containers))
+        while tokens.count < SupplyChain.containersMax, let token = open.popLast() {
+            guard tokens.insert(token).inserted, let unit = try state.pack(token) else { continue }
+            open += [Identifier](packed: unit.containers)
+        }
+        return try Set(uris).filter { uri in
+            try EventPlan.Unit(EPC(uri), state).map {
+                tokens.contains($0.token) && $0.epc.uri == uri
+            }
+                == true
+        }
+    }
+
+    /// This member's part of a journey, for a member that has a part in it too.
+    func journeyEvents(_ question: JourneyQuestion, for asker: Identifier) async throws
+        -> [JourneyEvent]
+    {
+        guard let pack = try EventPlan.Unit(EPC(question.pack), overlay),
+            pack.state.members.contains(asker)
+        else { throw NodeError(.forbidden, "the asking member never held this pack") }
+        let named = Array(question.containers.prefix(SupplyChain.containersMax))
+        var uris = try known(named, around: pack.state).union([pack.epc.uri])
+        var (events, count) = ([EPCISEvent](), 0)
+        while count < uris.count {
+            count = uris.count
+            events = try await repository.events(
+                matching: [
+                    ("MATCH_anyEPC", uris.joined(separator: "|")), ("orderBy", "eventTime"),
+                    ("orderDirection", "DESC"),
+                ], limit: SupplyChain.journeyEventsMax)
+            uris.formUnion(try known(events.compactMap { $0.parent?.uri }, around: pack.state))
+        }
+        let wanted = Set(uris.map(EPC.init))
+        var room = SupplyChain.journeyReadingsMax
+        return events.filter { !$0.isErrorDeclaration }.map { event in
+            let listed = event.epcs + event.outputEPCs
+            let readings = event.readings.flatMap { reading in
+                reading.temperatures.map {
+                    Journey.Reading(time: Instant.format(reading.timeMs), celsius: $0)
+                }
+            }.prefix(room)
+            room -= readings.count
+            return JourneyEvent(
+                timeMs: event.eventTimeMs, step: event.bizStep ?? "observed",
+                listed: listed.filter(wanted.contains).map(\.uri),
+                parent: event.parent.flatMap { wanted.contains($0) ? $0.uri : nil },
+                action: event.type == "AggregationEvent" ? event.action : nil,
+                isAboutAll: listed.isEmpty, readings: Array(readings))
+        }.reversed()
+    }
+}
+
+extension Journey.Step {
+    /// Such as "packing, (00)…", in lower case.
+    var words: String {
+        let name = step == EventPlan.undoStep ? "dispense undone" : step.replacing("_", with: " ")
+        return name + (container.map { ", \($0)" } ?? "")
+    }
+}

@@ -1,0 +1,71 @@
+import FHIR
+import LedgerCore
+import NodeSupport
+import SupplyChainContract
+
+/// What a person can do with packs. The raw value names its route, its form and its command.
+enum PackAction: String, Sendable, CaseIterable {
+    case register = "products"
+    case location = "locations"
+    case commission, aggregate, unpack, ship, receive, cancel, temperature, dispense, undo, destroy
+    case recall
+
+    var roles: Set<Role> {
+        switch self {
+        case .register, .location, .commission, .recall: SupplyChainFeature.owners
+        case .dispense, .undo: SupplyChainFeature.dispensers
+        default: SupplyChainFeature.staff
+        }
+    }
+}
+
+/// The arguments of an action. Each reads those that it needs.
+struct PackRequest: Codable, Sendable {
+    struct Reading: Codable, Sendable {
+        /// An instant; now if there is none.
+        var time: String?
+        var celsius: Temperature
+    }
+
+    var gtin, gln, name, lot, expiry, container, to, shipment, reason: String?
+    var minCelsius, maxCelsius: Temperature?
+    var serials, codes: [String]?
+    /// For one code.
+    var code: String?
+    var count: Int?
+    var readings: [Reading]?
+
+    /// Packs in one request: as many as one step of the contract names.
+    static let packsMax = 30_000
+
+    func required(_ path: KeyPath<PackRequest, String?>, _ name: String) throws -> String {
+        guard let value = self[keyPath: path], !value.allSatisfy(\.isWhitespace) else {
+            throw NodeError(.badRequest, "\(name) is required")
+        }
+        guard value.unicodeScalars.count <= EventPlan.reasonCharactersMax,
+            !value.utf8.contains(where: { $0 < 0x20 && $0 != 29 })
+        else {
+            throw NodeError(
+                .badRequest,
+                "\(name) must be one line of at most \(EventPlan.reasonCharactersMax) characters")
+        }
+        return value
+    }
+
+    var allCodes: [String] { (codes ?? []) + (code.map { [$0] } ?? []) }
+}
+
+/// What an action did.
+struct PackOutcome: Codable, Sendable {
+    /// One line for a person.
+    var summary: String
+    /// The EPCIS event that records it.
+    var eventID: String?
+    var shipment: String?
+    /// Of commissioned packs, in the bracketed form.
+    var codes: [String]?
+}
+
+extension PackCodeError {
+    var asBadRequest: NodeError { NodeError(.badRequest, description) }
+}

@@ -1,0 +1,361 @@
+import Contracts
+import EPCIS
+import FHIR
+import FHIRAPI
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import SupplyChainContract
+import SwiftProtobuf
+
+extension SupplyChain {
+    /// Carries out an action: all but registrations by capturing an EPCIS event.
+    ///
+    /// - Parameter key: the same for each attempt at one request.
+    func perform(_ action: PackAction, _ request: PackRequest, by caller: Caller, key: String?)
+        async throws -> PackOutcome
+    {
+        try requireActive()
+        var random = SystemRandomNumberGenerator()
+        // Keyed, so that serial numbers cannot be guessed from a client's key.
+        let secret = key.flatMap {
+            records.reservationKeys.idempotency(author: caller.person, key: "packs " + $0, entry: 0)
+                .taken.first
+        }
+        let seed = "\(secret?.description ?? Identifier(using: &random).description) "
+        let digest = Digest.sha256(try PackJSON.encode(request))
+        let run = ActionRun(
+            service: self, request: request, caller: caller, seed: "\(seed)\(action) \(digest)")
+        do {
+            return try await run.perform(action)
+        } catch let error as PackCodeError {
+            throw error.asBadRequest
+        } catch let refused as EventPlan.Refused {
+            throw NodeError(.conflict, refused.reason)
+        }
+    }
+}
+
+/// One action in progress.
+private struct ActionRun {
+    let service: SupplyChain
+    let request: PackRequest
+    let caller: Caller
+    /// From which the event's id and new serial numbers are derived.
+    let seed: String
+
+    /// Without I, L, O and U, which people misread, and Y and Z, which keyboards swap.
+    private static let serialAlphabet = Array("0123456789ABCDEFGHJKMNPQRSTVWX".utf8)
+    /// About 58 bits.
+    private static let serialLength = 12
+
+    func perform(_ action: PackAction) async throws -> PackOutcome {
+        switch action {
+        case .register: try await register()
+        case .location: try await claimLocation()
+        case .commission: try await commission()
+        case .aggregate, .unpack: try await pack(isAdding: action == .aggregate)
+        case .ship: try await ship()
+        case .receive: try await settle("received", step: "receiving", "in_progress")
+        case .cancel:
+            try await settle("cancelled shipping of", step: "void_shipping", "in_progress")
+        case .temperature: try await measure()
+        case .dispense: try await observe(units(), "dispensed", step: "dispensing", "dispensed")
+        case .undo:
+            try await observe(units(), "returned to stock", step: EventPlan.undoStep, "active")
+        case .destroy:
+            try await observe(
+                units(), "destroyed", step: "destroying", "destroyed", action: "DELETE")
+        case .recall: try await recall()
+        }
+    }
+
+    // MARK: Registrations
+
+    private func register() async throws -> PackOutcome {
+        let product = Product(
+            gtin: try gtin(), name: try request.required(\.name, "name"),
+            minCelsius: request.minCelsius, maxCelsius: request.maxCelsius)
+        if let low = product.minCelsius, let high = product.maxCelsius, low > high {
+            throw NodeError(.badRequest, "the lowest storage temperature is above the highest")
+        }
+        var registration = WireRegisterProduct()
+        registration.product = PackToken.product(product.gtin).bytes.field
+        registration.facts = product.id.bytes.field
+        var plan = EventPlan(service, caller: caller)
+        plan.eventKey = seed
+        try plan.add { $0.register = registration }
+        try await service.catalogue.write(product, by: caller)
+        try await service.submit(plan.steps)
+        let storage = product.range.map { ", stored at \($0)" } ?? ""
+        return PackOutcome(summary: "registered \(product.name) as GTIN \(product.gtin)\(storage)")
+    }
+
+    private func claimLocation() async throws -> PackOutcome {
+        let gln = try GS1.gln(request.required(\.gln, "gln"))
+        var plan = EventPlan(service, caller: caller)
+        plan.eventKey = seed
+        try plan.add { $0.claimLocation = PackToken.location(gln).bytes.field }
+        try await service.submit(plan.steps)
+        return PackOutcome(summary: "registered GLN \(gln) for \(service.name(of: service.member))")
+    }
+
+    private func gtin() throws -> String { try GS1.gtin(request.required(\.gtin, "gtin")) }
+
+    /// A lot of a product that this member owns.
+    private func ownLot() throws -> Lot {
+        let lot = Lot(
+            gtin: try gtin(), number: try GS1.text(request.required(\.lot, "lot"), "lot number"))
+        guard let owner = try service.overlay.product(PackToken.product(lot.gtin)) else {
+            throw NodeError(
+                .notFound, "GTIN \(lot.gtin) is not registered",
+                hint: "its owner registers it with `cairn pack register`")
+        }
+        guard Identifier(owner.member) == service.member else {
+            let name = service.name(of: Identifier(owner.member))
+            throw NodeError(.forbidden, "GTIN \(lot.gtin) belongs to \(name)")
+        }
+        return lot
+    }
+
+    // MARK: Events
+
+    private func commission() async throws -> PackOutcome {
+        let lot = try ownLot()
+        guard let expiry = ExpiryDate(try request.required(\.expiry, "expiry")) else {
+            throw NodeError(
+                .badRequest,
+                "expiry must be a date from 2000 to 2099: YYYY-MM-DD, YYYY-MM or YYMMDD")
+        }
+        let count = request.serials?.count ?? request.count ?? 0
+        guard (1...PackRequest.packsMax).contains(count), request.count ?? count == count else {
+            throw NodeError(
+                .badRequest, "give 1 to \(PackRequest.packsMax) serial numbers, or their count")
+        }
+        var seen = Set<String>()
+        let codes = try (request.serials ?? (0..<count).map(serial)).filter {
+            seen.insert($0).inserted
+        }
+        .map { try PackCode(gtin: lot.gtin, serial: $0, lot: lot.number, expiry: expiry) }
+        let ilmd = JSONObject([
+            "cbvmda:lotNumber": lot.number, "cbvmda:itemExpirationDate": "\(expiry)",
+        ])
+        var outcome = try await capture(
+            "commissioned \(counted(codes.count, "pack")) of lot \(lot.number)", action: "ADD",
+            step: "commissioning", "active",
+            JSONObject(["epcList": codes.map(\.uri), "ilmd": ilmd]))
+        outcome.codes = codes.map(\.description)
+        return outcome
+    }
+
+    private func serial(_ number: Int) -> String {
+        let alphabet = ActionRun.serialAlphabet
+        let bytes = PackToken.hash("new-serial", "\(seed) \(number)").bytes
+        return String(
+            decoding: bytes.prefix(ActionRun.serialLength).map {
+                alphabet[Int($0) % alphabet.count]
+            },
+            as: UTF8.self)
+    }
+
+    private func pack(isAdding: Bool) async throws -> PackOutcome {
+        let text = try request.required(\.container, "container")
+        let isNew = if case .container = try TradeUnit(text) { isAdding } else { false }
+        let parent = isNew ? EPC(try TradeUnit(text).uri) : try unit(text).epc
+        let children = isAdding || !request.allCodes.isEmpty ? try units() : []
+        var fields = JSONObject(["parentID": parent.uri])
+        fields.add("childEPCs", EPCList(uris: children.map(\.epc.uri)))
+        let what = children.isEmpty ? "everything" : counted(children)
+        return try await capture(
+            isAdding
+                ? "packed \(what) into \(parent.label)" : "unpacked \(what) from \(parent.label)",
+            type: "AggregationEvent", action: isAdding ? "ADD" : "DELETE",
+            step: isAdding ? "packing" : "unpacking", "in_progress", fields)
+    }
+
+    private func ship() async throws -> PackOutcome {
+        let units = try units()
+        guard let recipient = try service.partner(request.required(\.to, "to")) else {
+            let names = try service.partners().map(\.name).joined(separator: ", ")
+            throw NodeError(
+                .badRequest, "the recipient is not another member's name, id or registered GLN",
+                hint: names.isEmpty ? "this network has no other member" : "members: \(names)")
+        }
+        func party(_ role: String, _ member: Identifier) -> [JSONObject] {
+            [
+                JSONObject([
+                    "type": "possessing_party", role: "\(SupplyChain.memberPrefix)\(member)",
+                ])
+            ]
+        }
+        var outcome = try await observe(
+            units, "shipped", step: "shipping", "in_transit",
+            JSONObject([
+                "sourceList": party("source", service.member),
+                "destinationList": party("destination", recipient),
+            ]))
+        let state = service.overlay
+        outcome.shipment = try units.last.flatMap { try state.pack($0.token) }
+            .flatMap { Identifier($0.shipment) }?.description
+        outcome.summary += " to \(service.name(of: recipient))"
+        outcome.summary += outcome.shipment.map { " as shipment \($0)" } ?? ""
+        return outcome
+    }
+
+    /// Ends the transit of scanned units, or of all that is left of a shipment.
+    private func settle(_ verb: String, step: String, _ disposition: String) async throws
+        -> PackOutcome
+    {
+        guard let text = request.shipment else {
+            return try await observe(units(), verb, step: step, disposition)
+        }
+        let unknown = NodeError(
+            .notFound, "no such shipment is waiting here", hint: "`cairn pack shipments` lists them"
+        )
+        guard let id = Identifier(hex: text) else { throw unknown }
+        let shipment = try service.overlay.shipment(id)
+        let parties = [shipment?.recipient, shipment?.sender].map { $0.flatMap { Identifier($0) } }
+        guard shipment == nil || parties.contains(service.member),
+            let manifest = try await service.catalogue.manifest(id, from: parties[1])
+        else { throw unknown }
+        let isReceiving = step == "receiving"
+        let state = service.overlay
+        // Once the ledger has it, a repeated request only stores the event, if that is missing.
+        let units = try manifest.epcs.compactMap { try EventPlan.Unit(EPC($0), state) }.filter {
+            shipment != nil
+                ? Identifier($0.state.shipment) == id
+                : isReceiving && Identifier($0.state.holder) == service.member
+                    && !$0.state.formerHolders.isEmpty
+        }
+        guard !units.isEmpty else { throw unknown }
+        if isReceiving, parties[1] == service.member {
+            throw NodeError(
+                .conflict, "only \(service.name(of: parties[0])) can receive this shipment")
+        }
+        try await service.catalogue.write(manifest, by: caller)
+        let run = ActionRun(
+            service: service, request: request, caller: caller, seed: "\(step) \(id)")
+        var outcome = try await run.observe(units, verb, step: step, disposition)
+        outcome.shipment = "\(id)"
+        return outcome
+    }
+
+    private func measure() async throws -> PackOutcome {
+        let (units, readings) = (try units(), request.readings ?? [])
+        guard !readings.isEmpty else { throw NodeError(.badRequest, "readings is required") }
+        let reports = try readings.map { reading in
+            guard reading.time.map({ Instant.parse($0) != nil }) ?? true else {
+                throw NodeError(.badRequest, "a reading's time must be like 2027-03-01T14:00:00Z")
+            }
+            return JSONObject([
+                "type": "Temperature", "time": reading.time, "value": reading.celsius, "uom": "CEL",
+            ])
+        }
+        var outcome = try await observe(
+            units, "recorded \(counted(readings.count, "reading")) for", step: "sensor_reporting",
+            nil,
+            JSONObject(["sensorElementList": [JSONObject(["sensorReport": reports])]]))
+        let broken = try service.overlay.contents(of: units.map(\.token)).count {
+            $0.1.coldChainBroken
+        }
+        if broken > 0 {
+            outcome.summary += "; the cold chain of \(counted(broken, "pack")) is broken"
+        }
+        return outcome
+    }
+
+    private func recall() async throws -> PackOutcome {
+        let lot = try ownLot()
+        let uri = TradeUnit.lot(gtin: lot.gtin, number: lot.number).uri
+        var fields = JSONObject(["quantityList": [JSONObject(["epcClass": uri])]])
+        if request.reason != nil {
+            fields.add(EventPlan.reasonKey, try request.required(\.reason, "reason"))
+        }
+        return try await capture(
+            "recalled lot \(lot.number) of GTIN \(lot.gtin)", step: "holding", "recalled", fields)
+    }
+
+    private func observe(
+        _ units: [EventPlan.Unit], _ verb: String, step: String, _ disposition: String?,
+        action: String = "OBSERVE", _ more: JSONObject = JSONObject([:])
+    ) async throws -> PackOutcome {
+        var fields = JSONObject(["epcList": units.map(\.epc.uri)])
+        fields.add(contentsOf: more)
+        return try await capture(
+            "\(verb) \(counted(units))", action: action, step: step, disposition, fields)
+    }
+
+    private func capture(
+        _ summary: String, type: String = "ObjectEvent", action: String = "OBSERVE", step: String,
+        _ disposition: String?, _ fields: JSONObject
+    ) async throws -> PackOutcome {
+        let id =
+            "\(EventPlan.ownEventPrefix)\(PackToken.hash("event-id", "\(service.member) \(seed)"))"
+        let outcome = PackOutcome(summary: summary, eventID: id)
+        let turn = await service.records.turns.take([id])
+        defer { turn.end() }
+        guard try await service.repository.events(matching: [("EQ_eventID", id)], limit: 1).isEmpty
+        else { return outcome }
+        var event = JSONObject([
+            "type": type, "eventID": id,
+            "eventTime": Instant.format(Int64(clamping: service.records.clock())),
+            "eventTimeZoneOffset": "+00:00", "action": action, "bizStep": step,
+            "disposition": disposition,
+        ])
+        event.add(contentsOf: fields)
+        let job = try await service.repository.capture(event.bytes, by: caller)
+        if let failure = job.errors.first { throw NodeError(.conflict, failure.reason) }
+        return outcome
+    }
+
+    // MARK: Codes
+
+    private func units() throws -> [EventPlan.Unit] {
+        let codes = request.allCodes
+        guard (1...PackRequest.packsMax).contains(codes.count) else {
+            throw NodeError(.badRequest, "give 1 to \(PackRequest.packsMax) codes")
+        }
+        var seen = Set<Identifier>()
+        return try codes.map(unit).filter { seen.insert($0.token).inserted }
+    }
+
+    /// The container or pack of a code whose lot and expiry are the ledger's.
+    private func unit(_ text: String) throws -> EventPlan.Unit {
+        let state = service.overlay
+        if text.utf8.count == 18 || (try? PackCode(text)) == nil,
+            let named = try? TradeUnit(text), case .container(let sscc) = named
+        {
+            guard let unit = try EventPlan.Unit(.sscc(sscc), state) else {
+                throw NodeError(.notFound, "nothing was packed into the container (00)\(sscc)")
+            }
+            return unit
+        }
+        if text.utf8.count == 18, text.allSatisfy(\.isNumber) { _ = try GS1.sscc(text) }
+        let check = try PackCheck(scan: text, state, nowMs: service.records.clock())
+        let epc = EPC.sgtin(gtin: check.code.gtin, serial: check.code.serial)
+        guard let pack = check.pack else {
+            throw NodeError(.conflict, "\(epc.label): \(check.sentence)")
+        }
+        return EventPlan.Unit(epc: epc, token: check.code.token, state: pack)
+    }
+
+    private func counted(_ units: [EventPlan.Unit]) -> String {
+        let containers = units.count { $0.state.lot.isEmpty }
+        return [(containers, "container"), (units.count - containers, "pack")].filter { $0.0 > 0 }
+            .map(counted).joined(separator: " and ")
+    }
+
+    private func counted(_ count: Int, _ noun: String) -> String {
+        "\(count) \(noun)\(count == 1 ? "" : "s")"
+    }
+}
+
+/// A list that is written even if it is empty, as EPCIS wants it for "all children".
+private struct EPCList: JSONWritable {
+    let uris: [String]
+    let isEmptyJSON = false
+
+    func write(to writer: inout JSONWriter) { uris.write(to: &writer) }
+}

@@ -1,0 +1,153 @@
+import Contracts
+import FHIR
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import SupplyChainContract
+import SwiftProtobuf
+
+/// The answer to a scan.
+struct Verification: Codable, Sendable {
+    /// A `PackVerdict`.
+    let result: String
+    let message: String
+    /// `ScannerFault`s.
+    let faults: [String]?
+    /// As read; after a scanner fault, as it most likely is on the pack.
+    let code, gtin, serial: String
+    let lot, expiry: String?
+    var product: String?
+    var holder, shippedTo: String?
+    var isInStock: Bool
+    /// If this member dispensed it, the instant until which that can be undone.
+    var undoUntil: String?
+
+    var verdict: PackVerdict { PackVerdict(rawValue: result) ?? .unknownSerial }
+}
+
+/// A member's packs of one lot.
+struct StockLine: Codable, Sendable {
+    enum Status: String, Codable, Sendable {
+        case recalled, expired
+        case expiresSoon = "expires-soon"
+        case inDate = "in-date"
+    }
+
+    /// Missing while the owner has never been reached.
+    let gtin, product, lot: String?
+    let expiry: String
+    let status: Status
+    let recallReason: String?
+    /// Packs that can be dispensed or sold.
+    let available: Int64
+    /// Packs on the shelf that cannot: recalled, expired, or with a broken cold chain.
+    let blocked: Int64
+    let coldChainBroken, incoming, outgoing, dispensed, destroyed: Int64
+    /// `blocked` and `destroyed`.
+    let wasted: Int64
+
+    var title: String { "\(product ?? gtin ?? "Unnamed product"), lot \(lot ?? "unknown")" }
+}
+
+/// A shipment that its recipient has not received in full.
+struct ShipmentLine: Codable, Sendable {
+    let id, from, to, shippedAt: String
+    let isIncoming: Bool
+    let packs: Int64
+}
+
+extension SupplyChain {
+    /// Time to use up or return what is left of a lot.
+    static let soonDays = 90
+
+    func check(_ text: String) throws -> PackCheck {
+        do {
+            return try PackCheck(scan: text, overlay, nowMs: records.clock())
+        } catch let error as PackCodeError {
+            throw error.asBadRequest
+        }
+    }
+
+    /// Reads only what this node has.
+    func verify(_ text: String) async throws -> Verification {
+        let check = try check(text)
+        let code = check.code
+        var answer = Verification(
+            result: check.verdict.rawValue, message: check.sentence,
+            faults: check.faults.isEmpty ? nil : check.faults.map(\.rawValue), code: "\(code)",
+            gtin: code.gtin, serial: code.serial, lot: code.lot,
+            expiry: (code.expiry ?? check.lot.map { ExpiryDate(day: $0.expiryDay) })?.description,
+            isInStock: false)
+        guard let pack = check.pack else { return answer }
+        answer.product = try? await catalogue.product(PackToken.product(code.gtin), asks: false)?
+            .name
+        answer.holder = name(of: Identifier(pack.holder))
+        answer.shippedTo = Identifier(pack.recipient).map(name)
+        guard Identifier(pack.holder) == member else { return answer }
+        answer.isInStock = pack.status == .active && pack.shipment.isEmpty
+        if pack.status == .dispensed, records.clock() <= pack.statusMs + Packs.undoMs {
+            answer.undoUntil = Instant.format(Int64(clamping: pack.statusMs + Packs.undoMs))
+        }
+        return answer
+    }
+
+    /// This member's lots, by expiry.
+    func stock(where isWanted: (WireLotState, WireLotHolding) -> Bool = { _, _ in true })
+        async throws -> [StockLine]
+    {
+        var held: [(token: Identifier, lot: WireLotState, holding: WireLotHolding)] = []
+        for token in try tokens(after: StateKey.holdingPrefix(of: member)) {
+            guard let lot = try overlay.lot(token.bytes),
+                let holding = try overlay.holding(token, of: member), isWanted(lot, holding)
+            else { continue }
+            held.append((token, lot, holding))
+        }
+        let lots = try await catalogue.lots(held.map(\.token))
+        var names: [String: String] = [:]
+        for gtin in Set(lots.values.map(\.gtin)) {
+            names[gtin] = await catalogue.product(gtin: gtin)?.name
+        }
+        let nowMs = records.clock()
+        return held.map { token, state, holding in
+            let (lot, expiry) = (lots[token], ExpiryDate(day: state.expiryDay))
+            let days = expiry.daysLeft(atMs: nowMs)
+            let status: StockLine.Status =
+                state.recalledMs != 0
+                ? .recalled
+                : days < 0 ? .expired : days <= SupplyChain.soonDays ? .expiresSoon : .inDate
+            let usable = status == .recalled || status == .expired ? 0 : holding.available
+            let blocked = holding.available - usable + holding.coldChainBroken
+            return StockLine(
+                gtin: lot?.gtin, product: lot.flatMap { names[$0.gtin] }, lot: lot?.number,
+                expiry: "\(expiry)", status: status,
+                recallReason: status == .recalled ? lot?.recallReason : nil, available: usable,
+                blocked: blocked, coldChainBroken: holding.coldChainBroken,
+                incoming: holding.incoming, outgoing: holding.outgoing,
+                dispensed: holding.dispensed,
+                destroyed: holding.destroyed, wasted: blocked + holding.destroyed)
+        }.sorted { ($0.expiry, $0.title) < ($1.expiry, $1.title) }
+    }
+
+    /// What is on its way from or to this member, oldest first.
+    func shipments() throws -> [ShipmentLine] {
+        let state = overlay
+        return try tokens(after: StateKey.shipmentPrefix).compactMap { id in
+            guard let shipment = try state.shipment(id) else { return nil }
+            let (from, to) = (Identifier(shipment.sender), Identifier(shipment.recipient))
+            guard from == member || to == member else { return nil }
+            return ShipmentLine(
+                id: "\(id)", from: name(of: from), to: name(of: to),
+                shippedAt: Instant.format(Int64(clamping: shipment.atMs)), isIncoming: to == member,
+                packs: shipment.packs)
+        }.sorted { $0.shippedAt < $1.shippedAt }
+    }
+
+    private func tokens(after prefix: [UInt8]) throws -> [Identifier] {
+        var found: [Identifier] = []
+        try records.state.entries(prefix: prefix) { key, _ in
+            if let token = Identifier(key.dropFirst(prefix.count)) { found.append(token) }
+        }
+        return found
+    }
+}

@@ -1,0 +1,154 @@
+package import Contracts
+package import EPCIS
+package import FeatureKit
+package import Identity
+package import LedgerCore
+import LedgerRuntime
+package import MemberCalls
+import NodeSupport
+import RecordStore
+import SupplyChainContract
+import SwiftProtobuf
+
+/// Turns EPCIS events into commands of the contract `packs`, and reads what it keeps.
+///
+/// A step writes the records that others will ask for, then the ledger, then the event. Each part
+/// can be repeated, so sending a request again completes whatever a crash interrupted.
+package final class SupplyChain: Sendable {
+    /// Names, storage ranges and lot numbers.
+    package let catalogue: Catalogue
+    let records: Records
+    let member: Identifier
+    unowned let services: FeatureServices
+
+    /// Leaves room for the rest of an intent.
+    static let commandBytesMax = WireLimit.intentBytes - 4_096
+
+    init(_ context: NodeContext) {
+        (records, member, services) = (context.records, context.identity.member, context.services)
+        catalogue = Catalogue(context)
+    }
+
+    var overlay: StateOverlay { records.state.overlay }
+    var repository: EventRepository { services[EventRepository.self] }
+
+    /// Submits steps in order, in as few transactions as their limits allow.
+    func submit(_ steps: [PlannedStep]) async throws {
+        var (command, bytes, cost) = (WirePacksCommand(), 0, 0)
+        for planned in steps {
+            if !command.steps.isEmpty,
+                bytes + planned.bytes > SupplyChain.commandBytesMax
+                    || cost + planned.cost > Packs.unitsMax
+            {
+                try await submit(command)
+                (command, bytes, cost) = (WirePacksCommand(), 0, 0)
+            }
+            command.steps.append(planned.step)
+            (bytes, cost) = (bytes + planned.bytes, cost + planned.cost)
+        }
+        if !command.steps.isEmpty { try await submit(command) }
+    }
+
+    private func submit(_ command: WirePacksCommand) async throws {
+        let committed = try await records.committer.engine.act(
+            .packs, Wire.encode(command), nowMs: records.clock())
+        guard let reason = committed.refusal else { return }
+        throw Packs.explain(reason).map { NodeError(.conflict, $0) }
+            ?? LedgerProblem.error(reason.rawValue)
+    }
+
+    func requireActive() throws {
+        guard try ContractVersions.isActive(Packs.name.rawValue, 1, overlay) else {
+            throw NodeError(
+                .conflict, "this network has not activated the contract packs",
+                hint: "an administrator runs `cairn network activate`")
+        }
+    }
+
+    // MARK: Members
+
+    func name(of member: Identifier?) -> String {
+        (try? member.flatMap(records.state.member))?.description_p.name ?? "an unknown member"
+    }
+
+    /// The other members that take part, by name.
+    func partners() throws -> [(id: Identifier, name: String)] {
+        let state = overlay
+        return try records.state.members().filter { try $0 != member && state.takesPart($0) }
+            .map { ($0, name(of: $0)) }.sorted { $0.1 < $1.1 }
+    }
+
+    /// The other member with this id or name, also as `urn:cairn:member:…`, or with this GLN.
+    func partner(_ text: String) throws -> Identifier? {
+        let all = try partners()
+        if let gln = try? GS1.gln(text),
+            let owner = try overlay.value(
+                .location(PackToken.location(gln)), as: WirePackOwner.self)
+        {
+            return all.first { $0.id == Identifier(owner.member) }?.id
+        }
+        let said = String(text.trimmingPrefix(SupplyChain.memberPrefix))
+        func label(_ name: String) -> String {
+            name.lowercased().filter { $0.isLetter || $0.isNumber }
+        }
+        let found = all.filter { $0.id == Identifier(hex: said) || label($0.name) == label(said) }
+        return found.count == 1 ? found[0].id : nil
+    }
+
+    static let memberPrefix = "urn:cairn:member:"
+}
+
+extension SupplyChain: CaptureParticipant {
+    package func admit(
+        _ events: [EPCISEvent], behaviour: CaptureErrorBehaviour, by caller: Caller
+    ) async throws -> [Int: String] {
+        var plan = EventPlan(self, caller: caller)
+        var refusals: [Int: String] = [:]
+        for (position, event) in events.enumerated() where !event.isErrorDeclaration {
+            refusals[position] = try await plan.add(event)
+        }
+        guard refusals.isEmpty || behaviour == .proceed else { return refusals }
+        for note in plan.notes { try await catalogue.write(note, by: caller) }
+        try await submit(plan.steps)
+        await catalogue.prefetch(lots: plan.receivedLots)
+        return refusals
+    }
+}
+
+extension SupplyChain: MemberCallHandler {
+    package func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        call.name == JourneyQuestion.name
+            ? try await journeyEvents(call.question(), for: call.member)
+            : try await catalogue.answer(call)
+    }
+}
+
+extension SupplyChain: NoticeSource {
+    package var contract: Contracts.Name { .packs }
+    package var statePrefix: [UInt8] { StateKey.recallPrefix }
+    package var announcedOnce: Set<Notice.Kind> { [.lotRecalled] }
+
+    package func entry(of transaction: UnverifiedTransaction) -> Digest? {
+        Packs.recall(in: transaction)
+    }
+
+    package func lastNoticeMs(of id: Digest) throws -> UInt64? {
+        try overlay.value(.recall(id), as: WireLotRecall.self)?.atMs
+    }
+
+    package func notice(of id: Digest, to caller: Caller) throws -> Notice? {
+        let state = overlay
+        guard caller.member == member, !SupplyChainFeature.staff.isDisjoint(with: caller.roles),
+            let recall = try state.value(.recall(id), as: WireLotRecall.self),
+            let lot = Identifier(recall.lot), try state.holding(lot, of: member) != nil
+        else { return nil }
+        return Notice(kind: .lotRecalled, atMs: recall.atMs, about: "\(id)")
+    }
+}
+
+extension Notice.Kind {
+    /// A lot that the member holds, held or awaits was recalled: `Packs.recallID`.
+    package static let lotRecalled = Notice.Kind(
+        "lot-recalled", headline: "A lot that you hold or held was recalled: see “Stock”"
+    ) { _ in "a lot that you hold or held was recalled: cairn pack stock" }
+}

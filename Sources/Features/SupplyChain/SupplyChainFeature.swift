@@ -1,0 +1,26 @@
+package import FeatureKit
+package import LedgerCore
+import NodeSupport
+
+/// Serialised packs of medicines, from the manufacturer to the pharmacy's counter.
+package enum SupplyChainFeature: NodeFeature {
+    /// The roles that register products, commission packs and recall lots.
+    static let owners: Set<Role> = [.supplyChainOfficer, .administrator]
+    /// The roles that dispense packs.
+    static let dispensers: Set<Role> = [.pharmacist, .administrator]
+    /// The roles that handle stock.
+    package static let staff = owners.union(dispensers)
+
+    package static func open(_ context: NodeContext) {
+        context.services.add(SupplyChain(context))
+    }
+}
+
+extension SupplyChainFeature: NoticeKindProvider {
+    package static let noticeKinds: [Notice.Kind] = [.lotRecalled]
+}
+
+extension CairnNode {
+    /// Its packs, stock and shipments.
+    package var supplyChain: SupplyChain { services[SupplyChain.self] }
+}
