@@ -52,7 +52,7 @@ package enum ScannerFault: String, Sendable {
     var advice: String {
         switch self {
         case .missingSeparator: "the GS separator is missing; set the scanner to send it"
-        case .capsLock: "upper and lower case are swapped; turn caps lock off"
+        case .capsLock: "upper and lower case are wrong; turn caps lock off"
         case .keyboardLayout: "Y and Z are swapped; match the scanner's keyboard layout"
         }
     }
@@ -86,6 +86,10 @@ package struct PackCheck: Sendable {
                 self.init(retyped, faults: separator + faults)
                 return
             }
+        }
+        if let plain, let recased = try PackCheck.recased(plain, state) {
+            self.init(recased, faults: [.capsLock])
+            return
         }
         // The ledger has no such pack, but the text itself shows that it was not read properly.
         if let whole = repaired.first(where: { $0.lot != nil && $0.expiry != nil }),
@@ -133,6 +137,41 @@ package struct PackCheck: Sendable {
             ([.keyboardLayout], retyped { $0 | 0x20 >= UInt8(ascii: "y") ? $0 ^ 3 : $0 }),
         ]
         return [([], code)] + changed.filter { $0.1 != code }
+    }
+
+    /// The registered code that a scanner sent all in one case, as some do under caps lock.
+    private static func recased(_ code: PackCode, _ state: StateOverlay) throws -> PackCode? {
+        let all = code.serial + (code.lot ?? "")
+        guard all == all.uppercased() || all == all.lowercased() else { return nil }
+        for serial in casings(of: code.serial) {
+            guard let pack = try state.pack(PackToken.pack(code.gtin, serial)) else { continue }
+            var found = code
+            found.serial = serial
+            found.lot = code.lot.flatMap { lot in
+                casings(of: lot).first { PackToken.lot(code.gtin, $0) == Identifier(pack.lot) }
+                    ?? lot
+            }
+            if try PackCheck(found, state, nowMs: 0).pack != nil { return found }
+        }
+        return nil
+    }
+
+    /// Letters whose every casing is tried: 256 lookups, about a millisecond.
+    private static let casedLettersMax = 8
+
+    private static func casings(of text: String) -> [String] {
+        let bytes = Array(text.utf8)
+        let letters = bytes.indices.filter { (97...122).contains(bytes[$0] | 0x20) }
+        guard letters.count <= casedLettersMax else {
+            return [text.uppercased(), text.lowercased()]
+        }
+        return (0..<1 << letters.count).map { mask in
+            var changed = bytes
+            for (bit, place) in letters.enumerated() where mask >> bit & 1 == 1 {
+                changed[place] ^= 0x20
+            }
+            return String(decoding: changed, as: UTF8.self)
+        }
     }
 
     /// The verdict and what to do, in lower case and without a full stop.

@@ -1,0 +1,128 @@
+import CLIKit
+import CairnClient
+import FHIR
+import Identity
+import SupplyChainContract
+import Synchronization
+
+/// Serials commissioned through `POST /epcis/capture`, then single packs verified among them.
+enum EPCISBench {
+    private static let packsUsual = 1_000_000
+    /// One event, and one lot: a pallet of small packs.
+    private static let lotSize = 5_000
+    private static let gtin = GS1.withCheckDigit("0952123454321")
+    /// Never registered, so its events are only stored.
+    private static let otherGTIN = GS1.withCheckDigit("0952123454322")
+    private static let boundPacks = 50_000
+
+    static func run(seconds: Int, packs: Int, folder: BenchFolder) async throws -> BenchResult {
+        let packs = packs == 0 ? packsUsual : packs
+        let server = try ServerProcess(data: folder.path + "/data")
+        defer { server.stop() }
+        let product = Array(#"{"gtin":"\#(gtin)","name":"Tablets"}"#.utf8)
+        _ = try await CairnHTTPClient.with(
+            server: try server.address(), credentials: .wallet(try server.administrator())
+        ) {
+            try await $0.send(
+                ClientRequest(.post, "/api/v1/packs/products", body: .bytes(product, digest: nil)))
+        }
+        let bound = try await capture(min(packs, boundPacks), of: otherGTIN, server)
+        let captured = try await capture(packs, of: gtin, server)
+        let verified = try await verify(among: packs, seconds, try await requests(server))
+        return BenchResult(
+            name: "epcis", value: captured.perSecond, unit: "serials/s", bound: bound.perSecond,
+            boundName: "capture without the contract", p50Ms: captured.latencies.percentile(0.5),
+            p99Ms: captured.latencies.percentile(0.99),
+            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
+            sample: captured.done, seconds: captured.seconds,
+            details: [
+                .init(
+                    name: "verified", words: "verified:", value: Double(verified.done),
+                    unit: "packs"),
+                .init(
+                    name: "verify_p50_ms", words: "verification, p50:",
+                    value: verified.latencies.percentile(0.5), unit: "ms"),
+                .init(
+                    name: "verify_p99_ms", words: "verification, p99:",
+                    value: verified.latencies.percentile(0.99), unit: "ms"),
+            ])
+    }
+
+    /// With a new token, since a long load may outlast one.
+    private static func requests(_ server: ServerProcess) async throws -> PreparedRequests {
+        let token = try await CairnHTTPClient.with(
+            server: try server.address(), credentials: .wallet(try server.administrator())
+        ) { try await $0.token().token }
+        return PreparedRequests(
+            server: try server.address(),
+            headers: [("Authorization", "Bearer \(token)"), ("Content-Type", "application/json")])
+    }
+
+    /// In no order, as the serial numbers of medicines must be.
+    private static func serial(_ number: Int) -> String {
+        String(UInt64(number + 1) &* 0x9e37_79b9_7f4a_7c15, radix: 36, uppercase: true)
+    }
+
+    private static func document(_ numbers: Range<Int>, of gtin: String) -> [UInt8] {
+        let epcs = numbers.map { #""https://id.gs1.org/01/\#(gtin)/21/\#(serial($0))""# }
+        return Array(
+            """
+            {"@context":["https://ref.gs1.org/standards/epcis/2.0.0/epcis-context.jsonld"],
+            "type":"EPCISDocument","schemaVersion":"2.0","creationDate":"2026-01-01T00:00:00Z",
+            "epcisBody":{"eventList":[{"type":"ObjectEvent","action":"ADD",
+            "eventTime":"2026-01-01T00:00:00Z","eventTimeZoneOffset":"+00:00",
+            "bizStep":"commissioning","epcList":[\(epcs.joined(separator: ","))],
+            "ilmd":{"cbvmda:lotNumber":"L\(numbers.lowerBound / lotSize)",
+            "cbvmda:itemExpirationDate":"2099-12-31"}}]}}
+            """.utf8)
+    }
+
+    private static func capture(_ packs: Int, of gtin: String, _ server: ServerProcess) async throws
+        -> Measured
+    {
+        let next = Atomic(0)
+        let results = Results()
+        let requests = try await requests(server)
+        let start = ContinuousClock.now
+        try await requests.send(connections: 4) { _ in
+            let first = next.add(lotSize, ordering: .relaxed).oldValue
+            guard first < packs else { return nil }
+            return .init(
+                "/epcis/capture", body: document(first..<min(first + lotSize, packs), of: gtin))
+        } take: { _, answer in
+            guard answer.status == 202,
+                try JSONDocument(parsing: answer.body).root["success"]?.bool == true
+            else { throw failure("a capture failed with status \(answer.status)") }
+            results.measured.withLock { $0.latencies.add(answer.took) }
+        }
+        results.measured.withLock { $0.done = packs }
+        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+    }
+
+    private static func verify(among packs: Int, _ seconds: Int, _ requests: PreparedRequests)
+        async throws -> Measured
+    {
+        let (results, start) = (Results(), ContinuousClock.now)
+        try await requests.send(connections: 1) { _ in
+            guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
+            let number = Int.random(in: 0..<packs)
+            let code = #"]d201\#(gtin)21\#(serial(number))\u001d1799120010L\#(number / lotSize)"#
+            return .init("/api/v1/packs/verify", body: Array(#"{"code":"\#(code)"}"#.utf8))
+        } take: { _, answer in
+            guard try JSONDocument(parsing: answer.body).root["result"]?.string == "genuine" else {
+                throw failure("a commissioned pack was not verified as genuine")
+            }
+            results.measured.withLock { measured in
+                measured.done += 1
+                measured.latencies.add(answer.took)
+            }
+        }
+        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+    }
+
+    private static func failure(_ message: String) -> CommandFailure {
+        CommandFailure(
+            .checkFailed, "not-accepted", message,
+            hint: "run it again; if it persists, this is a bug in Cairn")
+    }
+}

@@ -1,0 +1,165 @@
+import Contracts
+import Foundation
+import LedgerCore
+import SupplyChainContract
+import SwiftProtobuf
+import TestSupport
+import Testing
+
+/// The rules of the contract `packs`.
+@Suite struct PacksContractTests {
+    @Test func onlyTheOwnerCommissionsAndRecalls() throws {
+        var ledger = try PackLedger()
+        let lot = PackToken.lot(PackLedger.gtin, "A").bytes.field
+        #expect(try ledger.commission(["1"], lot: "A", expiry: "2030-01", by: 1) == .notOwner)
+        #expect(try ledger.apply(by: 0) { $0.recall = lot } == .lotUnknown)
+        #expect(try ledger.commission(["1"], lot: "A", expiry: "2030-01") == nil)
+        #expect(try ledger.commission(["1"], lot: "B", expiry: "2030-01") == .serialTaken)
+        #expect(try ledger.commission(["2"], lot: "A", expiry: "2030-02") == .lotExpiryDiffers)
+        #expect(try ledger.apply(by: 1) { $0.recall = lot } == .notOwner)
+        #expect(try ledger.apply(by: 0) { $0.recall = lot } == nil)
+        #expect(try ledger.apply(by: 0) { $0.dispense = PackLedger.pack("1") } == .packRecalled)
+        #expect(try ledger.commission(["2"], lot: "A", expiry: "2030-01") == .packRecalled)
+    }
+
+    @Test func aDispenseIsUndoneWithinTenDaysByWhoeverMadeIt() throws {
+        var ledger = try PackLedger()
+        try ledger.commission(["1", "2"], lot: "A", expiry: "2030-01")
+        let (first, second) = (PackLedger.pack("1"), PackToken.pack(PackLedger.gtin, "2"))
+        let (owner, startMs) = (PackLedger.members[0], ledger.nowMs)
+        #expect(try ledger.apply(by: 0) { $0.dispense = first } == nil)
+        try Packs.dispense(pack: second, fill: [7], by: owner, atMs: startMs, state: &ledger.state)
+        #expect(try ledger.apply(by: 0) { $0.undoDispense = second.bytes.field } == .packOtherFill)
+        ledger.nowMs += Packs.undoMs
+        #expect(try ledger.apply(by: 1) { $0.undoDispense = first } == .packNotHeld)
+        try Packs.undoDispense(
+            pack: second, fill: [7], by: owner, atMs: ledger.nowMs, state: &ledger.state)
+        #expect(try ledger.state.pack(second)?.status == .active)
+        ledger.nowMs += 1
+        #expect(try ledger.apply(by: 0) { $0.undoDispense = first } == .packUndoExpired)
+    }
+
+    private static let lots = ["A", "B"].map { PackToken.lot(PackLedger.gtin, $0) }
+    private static let names = (0..<3).map { PackToken.containerHash("case \($0)") }
+    private static let tokens =
+        (0..<8).map { PackToken.pack(PackLedger.gtin, "\($0)") } + names.map(PackToken.container)
+
+    @Test func eachPackHasOneHolderWhateverMembersTry() async throws {
+        var (handOvers, dispenses) = (0, 0)
+        for await seeded in Soak.cases(usual: 12, long: 5_000, pinned: 1) {
+            var random = seeded.random
+            var ledger = try PackLedger()
+            try ledger.commission((0..<4).map(String.init), lot: "A", expiry: "2030-01")
+            try ledger.commission((4..<8).map(String.init), lot: "B", expiry: "2027-02")
+            var before = try units(ledger)
+            for _ in 0..<120 {
+                let parties = PackLedger.members + involved + involved + involved.suffix(1)
+                let actor = try act(&ledger, &random)
+                let (member, after) = (PackLedger.members[actor].bytes.field, try units(ledger))
+                for (token, old) in before {
+                    let new = try #require(after[token])
+                    if new.holder != old.holder {
+                        handOvers += 1
+                        #expect(old.recipient == member && new.holder == member, "\(seeded)")
+                    } else if new.status != old.status
+                        || old.recipient.isEmpty != new.recipient.isEmpty
+                    {
+                        #expect(
+                            old.holder == member || old.recipient == member && new.recipient.isEmpty
+                        )
+                    }
+                    if new.status == .dispensed, old.status != .dispensed {
+                        dispenses += 1
+                        let lot = try #require(try ledger.state.lot(old.lot))
+                        #expect(PackVerdict(old, lot, nowMs: ledger.nowMs) == .genuine)
+                    }
+                    #expect(old.status != .destroyed || new.status == .destroyed)
+                    #expect(!old.coldChainBroken || new.coldChainBroken)
+                }
+                try checkBooks(after, ledger.state)
+                before = after
+            }
+        }
+        #expect(Soak.isOn || handOvers > 10 && dispenses > 10, "\(handOvers), \(dispenses)")
+    }
+
+    private func units(_ ledger: PackLedger) throws -> [Identifier: WirePackState] {
+        try Self.tokens.reduce(into: [:]) { $0[$1] = try ledger.state.pack($1) }
+    }
+
+    /// Tries a random step, mostly as a member that has a part in it.
+    private func act(_ ledger: inout PackLedger, _ random: inout SeededGenerator) throws -> Int {
+        func pick<Value>(_ values: [Value]) -> Value {
+            values[.random(in: values.indices, using: &random)]
+        }
+        let token = pick(Self.tokens)
+        let units = ([token] + (pick([0, 0, 1]) == 0 ? [] : [pick(Self.tokens)])).packed.field
+        let involved = try ledger.state.pack(token)?.members.suffix(2) ?? []
+        let actor =
+            PackLedger.members.firstIndex(of: pick(parties)) ?? 0
+        var (packing, unpacking) = (WireAggregatePacks(), WireDisaggregatePacks())
+        var (shipping, excursion) = (WireShipPacks(), WireBreakColdChain())
+        (packing.parent, packing.isContainer, packing.units) = (
+            pick(Self.names).bytes.field, true, units
+        )
+        unpacking.parent = token.bytes.field
+        (shipping.recipient, shipping.units) = (pick(PackLedger.members).bytes.field, units)
+        (excursion.products, excursion.units) = (
+            PackToken.product(PackLedger.gtin).bytes.field, units
+        )
+        let (kind, lot) = (pick(Array(0..<100)), pick(Self.lots).bytes.field)
+        ledger.nowMs += ExpiryDate.dayMs / 2
+        try ledger.apply(by: actor) {
+            switch kind {
+            case 0..<22: $0.aggregate = packing
+            case 22..<26: $0.disaggregate = unpacking
+            case 26..<46: $0.ship = shipping
+            case 46..<66: $0.receive = units
+            case 66..<70: $0.cancelShipping = units
+            case 70..<84: $0.dispense = units
+            case 84..<97: $0.undoDispense = units
+            case 97: $0.destroy = units
+            case 98: $0.recall = lot
+            default: $0.breakColdChain = excursion
+            }
+        }
+        return actor
+    }
+
+    /// Containers travel with their contents, and the counters are those of the packs.
+    private func checkBooks(_ units: [Identifier: WirePackState], _ state: StateOverlay) throws {
+        for (token, unit) in units {
+            if let parentToken = Identifier(unit.parent) {
+                let parent = try #require(units[parentToken])
+                #expect((parent.holder, parent.shipment) == (unit.holder, unit.shipment))
+                #expect([Identifier](packed: parent.children).count { $0 == token } == 1)
+                let above = sequence(first: parentToken) {
+                    units[$0].flatMap { Identifier($0.parent) }
+                }
+                #expect(!above.prefix(units.count).contains(token))
+            }
+            guard let id = Identifier(unit.shipment) else { continue }
+            let travelling = units.values.count { $0.shipment == unit.shipment }
+            #expect(try state.shipment(id)?.units == Int64(travelling))
+        }
+        for lot in Self.lots {
+            let packs = units.values.filter { Identifier($0.lot) == lot }
+            for member in PackLedger.members {
+                let own = packs.filter { Identifier($0.holder) == member }
+                let shelved = own.filter { $0.status == .active && $0.recipient.isEmpty }
+                let kept = try state.holding(lot, of: member) ?? WireLotHolding()
+                let counters = [
+                    kept.available, kept.coldChainBroken, kept.outgoing, kept.dispensed,
+                    kept.destroyed, kept.incoming,
+                ]
+                let counted = [
+                    shelved.count { !$0.coldChainBroken }, shelved.count { $0.coldChainBroken },
+                    own.count { !$0.recipient.isEmpty }, own.count { $0.status == .dispensed },
+                    own.count { $0.status == .destroyed },
+                    packs.count { Identifier($0.recipient) == member },
+                ]
+                #expect(counters.map(Int.init) == counted)
+            }
+        }
+    }
+}
