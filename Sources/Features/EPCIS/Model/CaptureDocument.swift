@@ -68,8 +68,15 @@ struct CaptureDocument {
     }
 
     static func parse(_ body: [UInt8]) throws -> JSONView {
-        do {
-            return try JSONDocument(parsing: ByteOrderMark.dropped(body), limits: limits).root
+        let text = ByteOrderMark.dropped(body)
+        do throws(JSONError) {
+            do throws(JSONError) {
+                return try JSONDocument(parsing: text, limits: limits).root
+            } catch {
+                guard error.reason == .duplicateKey else { throw error }
+                let resolved = RepeatedKeys.resolved(text, depthMax: limits.depth)
+                return try JSONDocument(parsing: resolved, limits: limits).root
+            }
         } catch {
             throw NodeError.invalid(error.description)
         }

@@ -22,15 +22,18 @@ struct Comparison: Sendable {
             }
         }
 
-        /// Holds for a range in which this holds for some value.
-        var ofRanges: DateMatch.Comparison {
-            switch self {
-            case .equal: .approximately
-            case .greater: .greater
-            case .greaterOrEqual: .greaterOrEqual
-            case .less: .less
-            case .lessOrEqual: .lessOrEqual
-            }
+        /// Holds for a range of times in which this holds for some. The index's own `…OrEqual` are
+        /// FHIR's, and miss a range that only ends at the time.
+        func ofRanges(_ timeMs: Int64) -> DateMatch {
+            let (comparison, shift): (DateMatch.Comparison, Int64) =
+                switch self {
+                case .equal: (.approximately, 0)
+                case .greater: (.greater, 0)
+                case .greaterOrEqual: (.greater, -1)
+                case .less: (.less, 0)
+                case .lessOrEqual: (.less, 1)
+                }
+            return DateMatch(comparison, lowMs: timeMs + shift, highMs: timeMs + shift)
         }
     }
 

@@ -128,7 +128,7 @@ struct EventFilter: Sendable {
             throw NodeError.parameter(
                 name, "takes a time with its zone, such as 2026-03-01T09:30:00Z")
         }
-        let range = [DateMatch(relation.ofRanges, lowMs: sought, highMs: sought)]
+        let range = [relation.ofRanges(sought)]
         guard field != "recordTime" else {
             return EventFilter(clause: .lastUpdated(anyOf: range)) { event, _ in
                 relation.holds(event.recordTimeMs, sought)

@@ -143,10 +143,8 @@ extension EventRepository {
 extension EventQuery {
     /// Holds for batches with an event at or after a key of this order.
     fileprivate func reaches(_ key: Int64) -> IndexClause {
-        let time = isDescending ? -key : key
-        let range = [
-            DateMatch(isDescending ? .lessOrEqual : .greaterOrEqual, lowMs: time, highMs: time)
-        ]
+        let relation: Comparison.Relation = isDescending ? .lessOrEqual : .greaterOrEqual
+        let range = [relation.ofRanges(isDescending ? -key : key)]
         return isByEventTime
             ? .date(parameter: EventBatch.timeParameter, anyOf: range) : .lastUpdated(anyOf: range)
     }

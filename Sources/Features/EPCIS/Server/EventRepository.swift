@@ -42,8 +42,7 @@ package final class EventRepository: Sendable {
         }
         job.errors = document.invalid
         let participants = consultsParticipants ? services.all((any CaptureParticipant).self) : []
-        // What participants do cannot be undone, so a caller who cannot write is refused first.
-        _ = try await plan([], type: RepositoryRecord.jobType, id: job.id, job.createdMs, caller)
+        try await requireAuthor(caller)
         let seenMs = lastRecordTimeMs.withLock { $0 }
         var entries = try unknown(document.entries)
         job.duplicates = document.repeated + document.entries.count - entries.count
@@ -65,6 +64,18 @@ package final class EventRepository: Sendable {
     }
 
     private var nowMs: Int64 { Int64(clamping: records.clock()) }
+
+    /// Refuses a caller whose write would be refused, before participants do what cannot be undone.
+    private func requireAuthor(_ caller: Caller) async throws {
+        guard (Role.recordAuthors + [.supplyChainOfficer]).contains(where: caller.holds) else {
+            throw NodeError(
+                .forbidden,
+                "the ledger stores no records for an administrator without another role",
+                hint: "add the role supply-chain-officer with `cairn person grant`")
+        }
+        // Planning checks how the caller authenticated against the member's policy.
+        _ = try await plan([], type: RepositoryRecord.jobType, id: "", nowMs, caller)
+    }
 
     /// - Parameter checkedAtMs: the last record time when `entries` were found to be new.
     private func commit(
@@ -98,7 +109,10 @@ package final class EventRepository: Sendable {
                     stamps: [], caller: caller, idempotency: nil)
             }
         } catch let refusal as LedgerRefusal {
-            throw problem(refusal)
+            // Nothing here conflicts with another write, so there is no second attempt.
+            var attempt = Int.max - 1
+            try records.retry(refusal, attempt: &attempt)
+            throw refusal
         }
         return new.map { EPCISEvent(json: $0.event.json, recordTimeMs: timeMs) }
     }
@@ -115,21 +129,6 @@ package final class EventRepository: Sendable {
             target, resource: try RepositoryRecord.wrap(json, type: type), references: [])
         try await records.finish(&write, planner)
         return write
-    }
-
-    private func problem(_ refusal: LedgerRefusal) -> any Error {
-        var attempt = Int.max - 1
-        do {
-            try records.retry(refusal, attempt: &attempt)
-        } catch let error as NodeError where error.code == .forbidden {
-            return NodeError(
-                .forbidden, error.message,
-                hint: "storing events takes a role that writes records: `cairn person grant` "
-                    + "gives supply-chain-officer, which needs version 3 of the records contract")
-        } catch {
-            return error
-        }
-        return refusal
     }
 
     /// Those of the events that the repository does not have.
