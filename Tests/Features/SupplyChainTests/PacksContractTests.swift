@@ -53,7 +53,6 @@ import Testing
             try ledger.commission((4..<8).map(String.init), lot: "B", expiry: "2027-02")
             var before = try units(ledger)
             for _ in 0..<120 {
-                let parties = PackLedger.members + involved + involved + involved.suffix(1)
                 let actor = try act(&ledger, &random)
                 let (member, after) = (PackLedger.members[actor].bytes.field, try units(ledger))
                 for (token, old) in before {
@@ -95,6 +94,7 @@ import Testing
         let token = pick(Self.tokens)
         let units = ([token] + (pick([0, 0, 1]) == 0 ? [] : [pick(Self.tokens)])).packed.field
         let involved = try ledger.state.pack(token)?.members.suffix(2) ?? []
+        let parties = PackLedger.members + involved + involved + involved.suffix(1)
         let actor =
             PackLedger.members.firstIndex(of: pick(parties)) ?? 0
         var (packing, unpacking) = (WireAggregatePacks(), WireDisaggregatePacks())
