@@ -11,8 +11,8 @@ package enum SupplyChainFeature: NodeFeature {
     /// The roles that handle stock.
     package static let staff = owners.union(dispensers)
 
-    package static func open(_ context: NodeContext) {
-        context.services.add(SupplyChain(context))
+    package static func open(_ context: NodeContext) throws {
+        context.services.add(try SupplyChain(context))
     }
 }
 

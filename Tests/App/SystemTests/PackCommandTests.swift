@@ -5,7 +5,7 @@ import Testing
 @Suite struct PackCommandTests {
     private static let gtin = "09521234543213"
 
-    @Test func aCommissioningKilledAfterEachBlockHappensOnce() async throws {
+    @Test func aCommissioningKilledBetweenItsBlocksHappensOnce() async throws {
         let folder = try TempFolder("packs")
         let data = folder.path + "/data"
         var server = try await RunningServer.start(data)
@@ -17,7 +17,7 @@ import Testing
 
         // The lot's record, the contract's step and the event are one block each.
         let order = #"{"gtin":"\#(Self.gtin)","lot":"L7","expiry":"2099-06","count":3}"#
-        for _ in 0..<3 {
+        for _ in 0..<2 {
             server = try await RunningServer.start(data, crashAt: "after-chain-sync")
             let answer = try? await HTTPClient(url: server.url, token: token).send(
                 "POST", "/api/v1/packs/commission", Data(order.utf8), type: "application/json",
@@ -26,6 +26,12 @@ import Testing
             _ = try await server.ended()
         }
         server = try await RunningServer.start(data)
+        // The node stores the event by itself, and with it the serial numbers.
+        let (client, deadline) = (HTTPClient(url: server.url, token: token), Deadline(seconds: 60))
+        while try await !client.send("GET", "/epcis/events").text.contains("commissioning") {
+            try #require(!deadline.isOver)
+            try await Task.sleep(for: .milliseconds(20))
+        }
         let made = try await server.run([
             "pack", "commission", Self.gtin, "--lot", "L7", "--expiry", "2099-06", "--count", "3",
             "--idempotency-key", "k",

@@ -23,6 +23,7 @@ import Testing
         ("01#21101710\u{1d}10L7b\u{1d}17280229", "genuine"),
         ("(01)#(21)other(10)L7b(17)280229", "unknown-serial"),
         ("01#1728022910L7b\u{1d}21A10B", "unknown-serial"),
+        ("01#1728063021FAKE1001", "unknown-serial"),
         ("(01)09521234543220(21)aZ9/x", "unknown-serial"),
         ("(01)#(21)aZ9/x(10)L8(17)280229", "lot-or-expiry-mismatch"),
         ("(01)#(21)aZ9/x(10)L7b(17)280228", "lot-or-expiry-mismatch"),

@@ -49,6 +49,8 @@ import Testing
                 "temperature", list([Self.pallet], #""readings":[{"celsius":31}]"#))
             try await pharmacist.act("dispense", list([codes[0]]), fails: "another member holds it")
             try await pharmacist.act("receive", list(Array(codes[..<4])))
+            // What a former holder measures later says nothing about the pack.
+            try await dealer.act("temperature", list([codes[3]], #""readings":[{"celsius":31}]"#))
             try await dispense(codes, by: pharmacist)
 
             let journey = try await pharmacist.get("/api/v1/packs/journey?code=\(codes[1])").json
@@ -143,6 +145,21 @@ import Testing
                 try await pharmacist.verdicts(epcs) == ["genuine", "cold-chain-broken", "genuine"])
             #expect(
                 try await pharmacist.get("/api/v1/packs/shipments").json.items("shipments").isEmpty)
+
+            let (first, third) = (#""epcList":["\#(epcs[0])"]"#, #"["\#(epcs[2])"]"#)
+            let recall = event("holding", "OBSERVE", first + #","disposition":"recalled""#)
+            try await maker.capture([recall], fails: "by lot")
+            try await pharmacist.capture([
+                event("decommissioning", "DELETE", first + #","disposition":"dispensed""#)
+            ])
+            let repacking = event(
+                "repackaging", "ADD", #""inputEPCList":\#(third),"outputEPCList":["\#(foreign)"]"#)
+            try await maker.capture([
+                repacking.replacing(
+                    #""ObjectEvent","action":"ADD""#, with: #""TransformationEvent""#)
+            ])
+            #expect(
+                try await maker.verdicts([epcs[0], epcs[2]]) == ["already-dispensed", "destroyed"])
 
             // Neither a changed record nor a person's own transaction counts.
             var step = WirePackStep()

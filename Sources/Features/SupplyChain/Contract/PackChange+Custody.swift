@@ -117,6 +117,7 @@ extension PackChange {
             guard Identifier(unit.recipient) == change.member else {
                 throw PackRefusal(.packNotShipped, token)
             }
+            unit.receivedMs = change.timeMs
             unit.formerHolders = change.remember(unit.holder, in: unit.formerHolders).field
             (unit.holder, unit.shipment, unit.recipient) = (
                 unit.recipient, [UInt8]().field, [UInt8]().field
@@ -173,15 +174,14 @@ extension PackChange {
         try write(token, unit, was: old, &state)
     }
 
-    /// Loggers are read late, so former holders and recipients may report too. Packs that the
-    /// member never had or awaited are left alone.
+    /// Packs for which the member cannot speak are left alone.
     mutating func breakColdChain(_ excursion: WireBreakColdChain, _ state: inout StateOverlay)
         throws
     {
         let products = Set(try tokens(excursion.products))
         let units = try state.contents(of: tokens(excursion.units))
         try spend(units.count)
-        for (token, old) in units where !old.coldChainBroken && old.members.contains(member) {
+        for (token, old) in units where old.takesExcursion(from: member, atMs: excursion.atMs) {
             guard let lot = try state.lot(old.lot), products.contains(try self.token(lot.product))
             else { continue }
             var unit = old

@@ -93,7 +93,7 @@ package struct PackCheck: Sendable {
         }
         // The ledger has no such pack, but the text itself shows that it was not read properly.
         if let whole = repaired.first(where: { $0.lot != nil && $0.expiry != nil }),
-            plain?.lot == nil || plain?.expiry == nil
+            plain?.lot == nil, plain?.expiry == nil
         {
             self.init(whole, faults: [.missingSeparator])
         } else if let plain, scan.hasInvertedIdentifier {

@@ -194,6 +194,14 @@ extension WirePackState {
         [Identifier](packed: [formerHolders, holder, recipient].joined())
     }
 
+    /// Whether a member's report breaks its cold chain. Loggers are read late, so a former holder
+    /// may report what happened before the present one received it.
+    package func takesExcursion(from member: Identifier, atMs: UInt64) -> Bool {
+        !coldChainBroken
+            && (Identifier(holder) == member || Identifier(recipient) == member
+                || atMs <= receivedMs && members.contains(member))
+    }
+
     /// Entries in its list of contents, also of those that have left it.
     var childCount: Int { [UInt8](children).count / Identifier.size }
 }

@@ -15,7 +15,7 @@ struct Scan {
     /// with the same start comes first.
     private static let separators = [
         "<gs>", "{gs}", "[gs]", "<fnc1>", "{fnc1}", "[fnc1]", "\\x1d", "\\u001d", "\\u{1d}",
-        "\\035", "%1d", "^]", "^029", "~d029", "^", "~", "|", "\u{241d}", "\u{2194}", "\u{e8}",
+        "\\035", "^]", "^029", "~d029", "^", "~", "|", "\u{241d}", "\u{2194}", "\u{e8}",
     ].map { Array($0.utf8) }
     /// The length of the value by the identifier's first two digits, where it needs no separator.
     private static let fixedLengths: [Int: (identifier: Int, value: Int)] = [

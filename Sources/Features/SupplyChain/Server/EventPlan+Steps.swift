@@ -81,6 +81,14 @@ extension EventPlan {
                 ? "no reason given" : String(reason.prefix(EventPlan.reasonCharactersMax))
             notes.append(lot)
         }
+        for unit in try units(event.epcs) {
+            guard let lot = try state.lot(unit.state.lot), lot.recalledMs == 0,
+                try Identifier(lot.product).flatMap(state.product)?.member == member.bytes.field
+            else { continue }
+            throw Refused(
+                reason: "\(unit.epc.label): a recall is by lot; name the lot as an epcClass in "
+                    + "quantityList")
+        }
     }
 
     mutating func aggregate(_ children: [Unit], into parent: EPC) throws {
@@ -148,34 +156,33 @@ extension EventPlan {
     /// Breaks the cold chain of the packs whose storage range a reading has left.
     mutating func measure(_ event: EPCISEvent, _ subjects: [EPC]) async throws {
         let readings = event.readings
-        let values = readings.flatMap(\.temperatures)
-        let isAlarm = readings.contains(where: \.isTemperatureAlarm)
-        guard isAlarm || !values.isEmpty else { return }
+        guard readings.contains(where: { $0.isTemperatureAlarm || !$0.temperatures.isEmpty }) else {
+            return
+        }
         let units = try units(subjects)
         let contents: [WirePackState]
         do { contents = try state.contents(of: units.map(\.token)).map(\.1) } catch is PackRefusal {
             throw Refused(reason: "one event can measure at most \(Packs.unitsMax) packs")
         }
-        let lots = Set(
-            contents.filter { !$0.coldChainBroken && $0.members.contains(member) }.map(\.lot))
-        let products = Set(
-            try lots.compactMap { try state.lot($0).flatMap { Identifier($0.product) } })
-        var broken: [Identifier] = []
-        for token in products.sorted() {
+        let open = contents.filter { $0.takesExcursion(from: member, atMs: 0) }
+        let products = try Set(open.map(\.lot)).compactMap { try state.lot($0)?.product }
+        for token in Set(products.compactMap { Identifier($0) }).sorted() {
             guard let product = try await service.catalogue.product(token) else {
                 throw NodeError(
                     .unavailable, "the storage range of a product is not available from its owner",
                     hint: "send the event again later; nothing was stored")
             }
-            if isAlarm && product.hasRange || values.contains(where: product.isOutside) {
-                broken.append(token)
+            let outside = readings.filter {
+                $0.isTemperatureAlarm && product.hasRange
+                    || $0.temperatures.contains(where: product.isOutside)
             }
-        }
-        var excursion = WireBreakColdChain()
-        excursion.products = broken.packed.field
-        try add(broken.isEmpty ? [] : units) {
-            excursion.units = $1
-            $0.breakColdChain = excursion
+            guard let firstMs = outside.map(\.timeMs).min() else { continue }
+            var excursion = WireBreakColdChain()
+            (excursion.products, excursion.atMs) = (token.bytes.field, UInt64(clamping: firstMs))
+            try add(units) {
+                excursion.units = $1
+                $0.breakColdChain = excursion
+            }
         }
     }
 }

@@ -29,6 +29,8 @@ struct EventPlan {
         let epc: EPC
         let token: Identifier
         let state: WirePackState
+
+        var isPack: Bool { !state.lot.isEmpty && state.children.isEmpty }
     }
 
     let service: SupplyChain
@@ -84,7 +86,13 @@ struct EventPlan {
         if event.type == "ObjectEvent", action == "ADD" { try commission(listed, event) }
         try commission(event.outputEPCs, event)
         if event.disposition == "recalled" { try recall(event) }
-        guard event.type != "TransformationEvent",
+        if event.type == "TransformationEvent" {
+            // Repackaged packs must not stay genuine beside the new ones.
+            let inputs = event.json["inputEPCList"]?.elements.compactMap { $0.string.map(EPC.init) }
+            let kept = Set(event.outputEPCs)
+            return try destroy(units((inputs ?? []).filter { !kept.contains($0) }).filter(\.isPack))
+        }
+        guard
             action != "ADD" || step != "commissioning" || isAggregation || !event.readings.isEmpty
         else { return }
         let parent = event.parent.map { [$0] } ?? []
@@ -113,8 +121,12 @@ struct EventPlan {
         case _ where event.disposition == "destroyed": try destroy(units(subjects))
         case _ where step == "decommissioning" || event.type == "ObjectEvent" && action == "DELETE":
             // Retiring a pallet's label leaves its packs alone.
-            try destroy(
-                units(subjects).filter { !$0.state.lot.isEmpty && $0.state.children.isEmpty })
+            let packs = try units(subjects).filter { $0.isPack && $0.state.status != .dispensed }
+            if event.disposition == "dispensed" || event.disposition == "retail_sold" {
+                try dispense(packs) { $0.dispense = $1 }
+            } else {
+                try destroy(packs)
+            }
         default: break
         }
     }

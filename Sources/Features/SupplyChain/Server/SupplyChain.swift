@@ -13,10 +13,12 @@ import SwiftProtobuf
 /// Turns EPCIS events into commands of the contract `packs`, and reads what it keeps.
 ///
 /// A step writes the records that others will ask for, then the ledger, then the event. Each part
-/// can be repeated, so sending a request again completes whatever a crash interrupted.
+/// can be repeated, so sending a document again completes whatever a crash interrupted. Events that
+/// no client has, because a command made them, are kept in `PendingEvents` meanwhile.
 package final class SupplyChain: Sendable {
     /// Names, storage ranges and lot numbers.
     package let catalogue: Catalogue
+    let pending: PendingEvents
     let records: Records
     let member: Identifier
     unowned let services: FeatureServices
@@ -24,9 +26,10 @@ package final class SupplyChain: Sendable {
     /// Leaves room for the rest of an intent.
     static let commandBytesMax = WireLimit.intentBytes - 4_096
 
-    init(_ context: NodeContext) {
+    init(_ context: NodeContext) throws {
         (records, member, services) = (context.records, context.identity.member, context.services)
         catalogue = Catalogue(context)
+        pending = try PendingEvents(context)
     }
 
     var overlay: StateOverlay { records.state.overlay }
@@ -109,9 +112,16 @@ extension SupplyChain: CaptureParticipant {
         }
         guard refusals.isEmpty || behaviour == .proceed else { return refusals }
         for note in plan.notes { try await catalogue.write(note, by: caller) }
+        if events.count == 1, let step = plan.steps.first.flatMap({ Identifier($0.step.id) }) {
+            try pending.keep(events[0], step: PackToken.step(step, of: member), by: caller)
+        }
         try await submit(plan.steps)
         await catalogue.prefetch(lots: plan.receivedLots)
         return refusals
+    }
+
+    package func captured(_ events: [EPCISEvent], by caller: Caller) {
+        if events.count == 1 { pending.drop(events[0]) }
     }
 }
 

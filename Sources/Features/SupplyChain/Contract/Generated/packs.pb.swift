@@ -160,6 +160,9 @@ package nonisolated struct WireBreakColdChain: Sendable {
   /// those among the units whose range was left
   package var products: Data = Data()
 
+  /// when it was first left
+  package var atMs: UInt64 = 0
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package init() {}
@@ -409,6 +412,9 @@ package nonisolated struct WirePackState: Sendable {
 
   /// the last ones that it was packed into
   package var containers: Data = Data()
+
+  /// when its holder received it
+  package var receivedMs: UInt64 = 0
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -672,7 +678,7 @@ nonisolated extension WireShipPacks: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension WireBreakColdChain: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".BreakColdChain"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}units\0\u{1}products\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}units\0\u{1}products\0\u{3}at_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -682,6 +688,7 @@ nonisolated extension WireBreakColdChain: SwiftProtobuf.Message, SwiftProtobuf._
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularBytesField(value: &self.units) }()
       case 2: try { try decoder.decodeSingularBytesField(value: &self.products) }()
+      case 3: try { try decoder.decodeSingularUInt64Field(value: &self.atMs) }()
       default: break
       }
     }
@@ -694,12 +701,16 @@ nonisolated extension WireBreakColdChain: SwiftProtobuf.Message, SwiftProtobuf._
     if !self.products.isEmpty {
       try visitor.visitSingularBytesField(value: self.products, fieldNumber: 2)
     }
+    if self.atMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.atMs, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   package static func ==(lhs: WireBreakColdChain, rhs: WireBreakColdChain) -> Bool {
     if lhs.units != rhs.units {return false}
     if lhs.products != rhs.products {return false}
+    if lhs.atMs != rhs.atMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -1071,7 +1082,7 @@ nonisolated extension WireLotRecall: SwiftProtobuf.Message, SwiftProtobuf._Messa
 
 nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PackState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lot\0\u{1}holder\0\u{1}status\0\u{3}status_ms\0\u{1}fill\0\u{3}cold_chain_broken\0\u{1}shipment\0\u{1}recipient\0\u{1}parent\0\u{1}children\0\u{3}former_holders\0\u{1}containers\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}lot\0\u{1}holder\0\u{1}status\0\u{3}status_ms\0\u{1}fill\0\u{3}cold_chain_broken\0\u{1}shipment\0\u{1}recipient\0\u{1}parent\0\u{1}children\0\u{3}former_holders\0\u{1}containers\0\u{3}received_ms\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1091,6 +1102,7 @@ nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 10: try { try decoder.decodeSingularBytesField(value: &self.children) }()
       case 11: try { try decoder.decodeSingularBytesField(value: &self.formerHolders) }()
       case 12: try { try decoder.decodeSingularBytesField(value: &self.containers) }()
+      case 13: try { try decoder.decodeSingularUInt64Field(value: &self.receivedMs) }()
       default: break
       }
     }
@@ -1133,6 +1145,9 @@ nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if !self.containers.isEmpty {
       try visitor.visitSingularBytesField(value: self.containers, fieldNumber: 12)
     }
+    if self.receivedMs != 0 {
+      try visitor.visitSingularUInt64Field(value: self.receivedMs, fieldNumber: 13)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1149,6 +1164,7 @@ nonisolated extension WirePackState: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.children != rhs.children {return false}
     if lhs.formerHolders != rhs.formerHolders {return false}
     if lhs.containers != rhs.containers {return false}
+    if lhs.receivedMs != rhs.receivedMs {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
