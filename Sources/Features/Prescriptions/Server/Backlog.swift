@@ -1,0 +1,181 @@
+import AccessPolicy
+import Contracts
+import FeatureKit
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Ordering
+import PrescriptionsContract
+import RecordStore
+
+/// What the background worker has to look at. It is kept in memory, and found again after a start.
+final class Backlog: Sendable {
+    enum Job: Hashable, Sendable {
+        /// Search ledger and index for all other jobs.
+        case recover
+        /// A record has a new version, and may be a prescription.
+        case record(Identifier)
+        /// A fill may lack its MedicationDispense.
+        case fill(Identifier)
+        /// Another member may have erased a patient.
+        case erasures
+    }
+
+    struct State: Sendable {
+        /// Only a primary collects jobs.
+        var isOpen = false
+        var jobs = Set<Job>()
+        /// Fills that a request is working on.
+        var busy = Set<Identifier>()
+        var hasFailures = false
+    }
+
+    let state = Watched(State())
+
+    func begin(_ fill: Identifier) { state.withLock { _ = $0.busy.insert(fill) } }
+    func end(_ fill: Identifier) { state.withLock { _ = $0.busy.remove(fill) } }
+    func add(_ job: Job) { state.change { if $0.isOpen { $0.jobs.insert(job) } } }
+}
+
+/// Finishes what requests and crashes have left, and follows changes made through the FHIR API.
+struct PrescriptionWorker: Sendable {
+    let pharmacy: Pharmacy
+
+    /// After a start, fills and changed prescriptions of so long before the last block are checked.
+    private static let lookBackMs: UInt64 = 30 * 86_400_000
+    /// The pause before failed jobs are tried again doubles between these.
+    private static let retryMs = 250...30_000
+
+    private var ledger: PrescriptionLedger { pharmacy.ledger }
+    private var backlog: Backlog { pharmacy.backlog }
+
+    private func perform(_ job: Backlog.Job, _ erasures: inout Set<Digest>) async throws {
+        guard try ledger.isActive else { return }
+        switch job {
+        case .recover: try recover()
+        case .record(let record): try await pharmacy.issuer.synchronize(record)
+        case .fill(let id):
+            let turn = await pharmacy.turns.take(["\(id)"])
+            defer { turn.end() }
+            try await pharmacy.complete(id)
+        case .erasures:
+            var due = [(Digest, [Identifier])]()
+            try ledger.state.entries(prefix: StateKey.erasurePrefix) { key, _ in
+                guard let id = Digest(key.dropFirst()), !erasures.contains(id),
+                    let erasure = try ledger.state.erasure(id),
+                    [.approved, .done].contains(erasure.standing),
+                    Identifier(erasure.member) != pharmacy.member
+                else { return }
+                due.append((id, erasure.records.compactMap { Identifier($0) }))
+            }
+            for (id, records) in due {
+                try await pharmacy.forget(patients: records)
+                erasures.insert(id)
+            }
+        }
+    }
+
+    private func recover() throws {
+        let lastMs = pharmacy.records.committer.engine.head.tip.timeMs
+        let fromMs = lastMs - min(lastMs, Self.lookBackMs)
+        let prefix = StateKey.fillPrefix(of: pharmacy.member)
+        var hasFills = false
+        try ledger.state.entries(prefix: prefix) { key, value in
+            hasFills = true
+            let fill = try Wire.decode(
+                WireFillState.self, from: value, what: "fill", limitBytes: value.count)
+            guard max(fill.atMs, fill.undoneMs) >= fromMs,
+                let id = Identifier(key.dropFirst(prefix.count))
+            else { return }
+            backlog.add(.fill(id))
+        }
+        if hasFills { backlog.add(.erasures) }
+        let index = pharmacy.records.index
+        for order in try index.ask({ try OrderMark.performer.written(fromMs: Int64(fromMs), $0) })
+        where try index.current(record: order.record)?.version != 1 {
+            backlog.add(.record(order.record))
+        }
+    }
+}
+
+extension PrescriptionWorker: PrimaryWorker {
+    func run(_ environment: WorkerEnvironment) async {
+        backlog.state.withLock { ($0.isOpen, $0.jobs) = (true, [.recover]) }
+        var (failed, erasures) = (Set<Backlog.Job>(), Set<Digest>())
+        var (pauseMs, retry) = (Self.retryMs.lowerBound, ContinuousClock.now)
+        while !Task.isCancelled {
+            var jobs = backlog.state.withLock { state in
+                defer { state.jobs = [] }
+                return state.jobs
+            }
+            if failed.isEmpty {
+                pauseMs = Self.retryMs.lowerBound
+            } else if retry <= .now {
+                jobs.formUnion(failed)
+                pauseMs = min(2 * pauseMs, Self.retryMs.upperBound)
+            }
+            for job in jobs where !Task.isCancelled {
+                do {
+                    // A restored node's records may be older than what the ledger has.
+                    guard environment.servesRecords() else { throw CancellationError() }
+                    try await perform(job, &erasures)
+                    failed.remove(job)
+                } catch {
+                    failed.insert(job)
+                }
+            }
+            if retry <= .now { retry = .now + .milliseconds(pauseMs) }
+            let isStuck = !failed.isEmpty && pauseMs == Self.retryMs.upperBound
+            backlog.state.withLock { $0.hasFailures = isStuck }
+            if failed.isEmpty {
+                await backlog.state.wait { $0.jobs.isEmpty }
+            } else {
+                await backlog.state.wait(atMost: retry - .now) { $0.jobs.isEmpty }
+            }
+        }
+    }
+}
+
+extension PrescriptionWorker: BlockObserver {
+    var stage: BlockStage { .workers }
+
+    func note(_ blocks: [ExecutedBlock]) throws {
+        guard backlog.state.withLock({ $0.isOpen }) else { return }
+        let node = pharmacy.records.committer.node
+        for outcome in blocks.lazy.flatMap(\.outcomes) where outcome.refusal == nil {
+            let intent = outcome.transaction.intent
+            switch Contracts.Name(rawValue: intent.contract) {
+            case .erasure: backlog.add(.erasures)
+            case .records where outcome.node == node:
+                for write in try RecordsCommand.writes(intent.command) where write.previous > 0 {
+                    backlog.add(.record(write.record))
+                }
+            case .prescriptions:
+                let command: WirePrescriptionCommand = try Contracts.command(intent.command)
+                let field = command.fill.fill.isEmpty ? command.undo.fill : command.fill.fill
+                guard let id = Identifier(field), !backlog.state.withLock({ $0.busy.contains(id) }),
+                    try ledger.fill(id) != nil
+                else { continue }
+                backlog.add(.fill(id))
+            default: continue
+            }
+        }
+    }
+}
+
+extension PrescriptionWorker: ErasureParticipant {
+    /// If this fails the token is refused all the same, because the ledger shows the erasure.
+    func willErase(_ erasure: WireErasureState) async {
+        for record in erasure.records.compactMap({ Identifier($0) }) {
+            try? await pharmacy.issuer.withdraw(record)
+        }
+    }
+}
+
+extension PrescriptionWorker: HealthSource {
+    var healthWarnings: [String] {
+        backlog.state.withLock { $0.hasFailures }
+            ? ["a dispense or a cancelled prescription cannot be recorded yet; retrying"] : []
+    }
+}

@@ -1,0 +1,275 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import Crypto
+import FHIR
+import FHIRAPI
+import FoundationEssentials
+import Identity
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+import PrescriptionsContract
+import RecordStore
+import SearchIndex
+import Vault
+
+import struct LedgerCore.Digest
+
+/// What a pharmacy's node asks the prescriber's.
+struct PrescriptionQuestion: Codable, Sendable {
+    static let name = "prescription"
+
+    let token: String
+    let pharmacist: String
+    /// The version that was dispensed; `nil` for the newest.
+    var version: UInt32?
+}
+
+/// The answer. The issuer vouches for the names; the prescriber signed what is disclosed.
+struct PrescriptionAnswer: Codable, Sendable {
+    /// A block that has the current terms.
+    var height: UInt64 = 0
+    var version: UInt32 = 0
+    var transaction = ""
+    var disclosure = Data()
+    /// Of a Medication that the prescription refers to, the CodeableConcept.
+    var medicine: Data?
+    var sensitivity: [String] = []
+    var prescriber = ""
+    var prescriberName: String?
+    /// The id of the Patient's record.
+    var patient = ""
+    var patientName, birthDate, phone: String?
+}
+
+/// The prescriber's side: keeps the ledger in step with this member's MedicationRequests, and
+/// shows them to whoever has a token.
+final class Issuer: Sendable {
+    /// A MedicationRequest of this member, in one version.
+    struct Source: Sendable {
+        let found: FoundRecord
+        let stored: StoredVersion
+        let secret: Digest
+        let order: MedicationOrder
+        let token: PrescriptionToken
+        let id: Digest
+        /// Of a prescription that was moved from one patient to another, the first one's entry.
+        let formerID: Digest?
+    }
+
+    let ledger: PrescriptionLedger
+    private let turns = KeyedMutex()
+
+    init(_ ledger: PrescriptionLedger) { self.ledger = ledger }
+
+    private var access: AccessControl { ledger.access }
+    private var records: Records { access.records }
+
+    /// `nil` for other records, for copies, and for a MedicationRequest about nobody.
+    ///
+    /// - Parameter version: by default the newest that has content.
+    func source(_ record: Identifier, version: UInt32? = nil) async throws -> Source? {
+        guard let found = try records.index.found(record: record), found.data.share == nil,
+            found.row.type == "MedicationRequest", let subject = found.data.subject,
+            let row = try records.index.version(
+                record: record, version ?? found.row.version - (found.row.deleted ? 1 : 0)),
+            !row.deleted, let firstRow = try records.index.version(record: record, 1)
+        else { return nil }
+        let (stored, secret) = try await open(row)
+        let first = row.version == 1 ? (stored, secret) : try await open(firstRow)
+        func token(_ subject: Identifier) -> PrescriptionToken {
+            PrescriptionToken(record: record, commitmentSecret: first.1, subject: subject)
+        }
+        let former = first.0.sidecar.patient.flatMap { $0 == subject ? nil : $0 }
+        return Source(
+            found: found, stored: stored, secret: secret,
+            order: try MedicationOrder(try stored.served()), token: token(subject),
+            id: try token(subject).id(issuer: access.member),
+            formerID: try former.map { try token($0).id(issuer: access.member) })
+    }
+
+    private func open(_ row: VersionRow) async throws -> (StoredVersion, Digest) {
+        do {
+            let opened = try await records.vault.open(row.locator)
+            let sidecar = try Sidecar(bytes: opened.sidecar)
+            return (
+                StoredVersion(row: row, sidecar: sidecar, content: opened.content), opened.secret
+            )
+        } catch {
+            throw VaultProblem.error(error)
+        }
+    }
+
+    /// What the ledger should enforce. Any staff can write a MedicationRequest, but only a
+    /// practitioner's signature makes it a prescription.
+    func terms(of source: Source) throws -> WirePrescriptionTerms {
+        let terms = try source.order.terms()
+        let author = try PeopleDirectory(state: ledger.state).person(source.stored.sidecar.author)
+        guard author?.knownRoles.contains(.practitioner) == true else {
+            throw MedicationOrder.unfit(
+                "was last written by somebody who is not a practitioner",
+                "have a practitioner review and save it")
+        }
+        return terms
+    }
+
+    /// Brings the ledger up to a record's newest version.
+    ///
+    /// - Parameter issuing: whether to register a prescription that is not on the ledger yet.
+    @discardableResult
+    func synchronize(_ record: Identifier, issuing: Bool = false) async throws -> Source? {
+        guard let source = try await source(record) else { return nil }
+        guard try command(for: source, issuing: issuing) != nil else { return source }
+        let turn = await turns.take(["\(record)"])
+        defer { turn.end() }
+        // A fill that comes between can make an amendment a cancellation, and so on.
+        for _ in 0..<4 {
+            guard let source = try await self.source(record) else { return nil }
+            guard let command = try command(for: source, issuing: issuing) else { return source }
+            if let refusal = try await ledger.submit(command),
+                ![.quantityExceeded, .notDispensable].contains(refusal)
+            {
+                throw LedgerProblem.error(refusal.rawValue)
+            }
+        }
+        throw NodeError(.busy, "the prescription is being changed", hint: "try again in a second")
+    }
+
+    private func command(for source: Source, issuing: Bool) throws
+        -> WirePrescriptionCommand.OneOf_Command?
+    {
+        if let former = source.formerID, try ledger.entry(former)?.cancelledMs == 0 {
+            return Self.cancellation(former)
+        }
+        var wanted: WirePrescriptionState
+        if let entry = try ledger.entry(source.id) {
+            guard entry.cancelledMs == 0 else { return nil }
+            if source.found.row.deleted || source.order.isEnded {
+                return Self.cancellation(source.id)
+            }
+            wanted = entry
+            wanted.terms.held = true
+            if let terms = try? terms(of: source) { wanted.terms = terms }
+            if wanted.total < entry.dispensed { return Self.cancellation(source.id) }
+            guard wanted != entry else { return nil }
+        } else {
+            guard issuing, !source.found.row.deleted else { return nil }
+            wanted = WirePrescriptionState()
+            wanted.terms = try terms(of: source)
+        }
+        var issue = WireIssuePrescription()
+        issue.key = [UInt8](try source.token.key().publicKey.rawRepresentation).field
+        issue.terms = wanted.terms
+        return .issue(issue)
+    }
+
+    private static func cancellation(_ id: Digest) -> WirePrescriptionCommand.OneOf_Command {
+        var cancel = WireCancelPrescription()
+        cancel.prescription = id.bytes.field
+        return .cancel(cancel)
+    }
+
+    /// Cancels what is about to be erased: afterwards its entry cannot be found.
+    func withdraw(_ record: Identifier) async throws {
+        guard let id = try await source(record)?.id, try ledger.entry(id)?.cancelledMs == 0 else {
+            return
+        }
+        _ = try await ledger.submit(Self.cancellation(id))
+    }
+
+    /// Shows a prescription to a pharmacist who has its token, and audits that.
+    ///
+    /// The ledger is brought up to date first, so no dispense that begins after a change to the
+    /// record can miss it.
+    func present(_ question: PrescriptionQuestion, to pharmacist: Caller) async throws
+        -> PrescriptionAnswer
+    {
+        let token = try PrescriptionToken(text: question.token)
+        guard var source = try await synchronize(token.record),
+            try source.id == token.id(issuer: access.member), try ledger.entry(source.id) != nil
+        else { throw PrescriptionToken.unknown }
+        if let version = question.version, version != source.stored.row.version {
+            guard let earlier = try await self.source(token.record, version: version),
+                earlier.stored.sidecar.patient == source.found.data.subject
+            else { throw PrescriptionToken.unknown }
+            source = earlier
+        }
+        let (stored, patient) = (source.stored, try await patient(of: source))
+        var answer = PrescriptionAnswer(height: ledger.height, version: stored.row.version)
+        answer.transaction = try records.index.transaction(of: stored.row)?.description ?? ""
+        answer.disclosure =
+            Wire.encode(OrderDisclosure.make(stored.content, secret: source.secret)).field
+        answer.medicine = try await medicine(of: source).map { Data($0) }
+        answer.sensitivity = source.found.data.sensitivity.codes
+        answer.prescriber = "\(stored.sidecar.author)"
+        answer.prescriberName = await records.practitionerName(stored.sidecar.author)
+        let person = try JSONDocument(parsing: try patient.served()).root
+        answer.patient = "\(patient.row.record)"
+        answer.patientName = person["name"]?.humanName
+        answer.birthDate = person["birthDate"]?.string
+        // A pharmacy that has dispensed must be able to call about a recall.
+        answer.phone =
+            person.items("telecom").first {
+                question.version != nil && $0["system"]?.string == "phone"
+            }?["value"]?.string
+        var note = AccessNote(.opening, of: source.found.data.subject, nil)
+        note.step = .order
+        let trail = access.trail()
+        for record in [token.record, patient.row.record] { trail.add(note, record: record) }
+        try await trail.settle(
+            AccessRequest(pharmacist, purpose: .treat, workstation: "prescription token"))
+        return answer
+    }
+
+    /// The Patient whom a prescription is for.
+    func patient(of source: Source) async throws -> StoredVersion {
+        let query = IndexQuery(
+            type: "Patient",
+            clauses: [.subject(anyOf: source.found.data.subject.map { [$0] } ?? [])],
+            limit: 1)
+        guard let row = try records.index.rows(query, in: .whole).first?.row else {
+            throw MedicationOrder.unfit(
+                "is for a Patient who is not registered here", "correct its subject")
+        }
+        return try await records.open(row)
+    }
+
+    /// The CodeableConcept of a medicine that is named by reference.
+    func medicine(of source: Source) async throws -> [UInt8]? {
+        guard let reference = source.order.json["medicationReference"] else { return nil }
+        if let contained = source.order.concept { return Array(contained.rawBytes) }
+        guard
+            case .relative("Medication", let id, _) = ReferenceTarget(
+                reference["reference"]?.string ?? ""),
+            let row = try records.index.current(type: "Medication", fhirID: id), !row.deleted
+        else { return nil }
+        let served = try await records.open(row).served()
+        return try JSONDocument(parsing: served).root["code"].map { Array($0.rawBytes) }
+    }
+}
+
+extension Issuer: MemberCallHandler {
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        guard call.name == PrescriptionQuestion.name else { return nil }
+        let question: PrescriptionQuestion = try call.question()
+        guard let id = Identifier(hex: question.pharmacist),
+            let person = try PeopleDirectory(state: ledger.state).person(id),
+            person.member == call.member, person.knownRoles.contains(.pharmacist)
+        else { throw NodeError(.forbidden, "only a pharmacist may redeem a prescription token") }
+        let pharmacist = Caller(
+            person: id, member: call.member, roles: person.knownRoles, tier: .bearer, key: nil,
+            evidence: .zero)
+        return try await present(question, to: pharmacist)
+    }
+}
+
+extension Records {
+    /// The name in a person's Practitioner, if they have one.
+    func practitionerName(_ person: Identifier) async -> String? {
+        guard let stored = try? await introduction("Practitioner", of: person) else { return nil }
+        return try? JSONDocument(parsing: stored.served()).root["name"]?.humanName
+    }
+}

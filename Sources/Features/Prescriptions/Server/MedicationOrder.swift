@@ -1,0 +1,91 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import LedgerCore
+import NodeSupport
+import PrescriptionsContract
+
+/// A MedicationRequest, whole or as far as a pharmacy sees it.
+struct MedicationOrder: Sendable {
+    let json: JSONView
+
+    init(_ bytes: [UInt8]) throws { json = try JSONDocument(parsing: bytes).root }
+
+    var status: String { json["status"]?.string ?? "" }
+
+    /// Whether its status withdraws it for good.
+    var isEnded: Bool {
+        ["cancelled", "stopped", "entered-in-error", "completed"].contains(status)
+    }
+
+    /// The Quantity of one supply.
+    var quantity: JSONView? {
+        let request = json["dispenseRequest"]
+        return request?["quantity"] ?? request?["initialFill"]?["quantity"]
+    }
+
+    var unit: String? { quantity?.unit }
+
+    var dosage: String {
+        json.items("dosageInstruction").flatMap { [$0["text"], $0["patientInstruction"]] }
+            .compactMap { $0?.filled }.joined(separator: "; ")
+    }
+
+    /// The CodeableConcept of the medicine, unless that is a record of its own.
+    var concept: JSONView? {
+        if let concept = json["medicationCodeableConcept"] { return concept }
+        let reference = json["medicationReference"]?["reference"]?.string
+        return json.items("contained").first { $0["id"]?.string.map { "#\($0)" } == reference }?[
+            "code"]
+    }
+
+    var medicine: String? { concept?.concept ?? json["medicationReference"]?["display"]?.filled }
+
+    /// What the ledger is to enforce.
+    ///
+    /// - Throws: `NodeError` that says why it cannot be dispensed.
+    func terms() throws -> WirePrescriptionTerms {
+        guard ["active", "on-hold"].contains(status) else {
+            throw NodeError(
+                .conflict, "this MedicationRequest has the status \(status)",
+                hint: "only an active one can be dispensed")
+        }
+        guard json["intent"]?.string?.hasSuffix("order") == true,
+            json["doNotPerform"]?.bool != true
+        else {
+            throw Self.unfit(
+                "is not an order to dispense", "set intent to order, without doNotPerform")
+        }
+        guard let text = quantity?["value"]?.numberText else {
+            throw Self.unfit(
+                "has no dispenseRequest.quantity.value",
+                #"add the quantity, such as "dispenseRequest": {"quantity": {"value": 30}}"#)
+        }
+        guard let amount = Amount(text: text) else {
+            throw Self.unfit("has an invalid dispenseRequest.quantity.value", "use \(Amount.rule)")
+        }
+        let request = json["dispenseRequest"]
+        guard let repeats = UInt32(request?["numberOfRepeatsAllowed"]?.numberText ?? "0"),
+            repeats <= PrescriptionContract.repeatsMax
+        else {
+            throw Self.unfit(
+                "allows too many repeats", "allow at most \(PrescriptionContract.repeatsMax)")
+        }
+        func range(_ name: String) -> (lowMs: Int64, highMs: Int64)? {
+            request?["validityPeriod"]?[name]?.string.flatMap(FHIRTime.range)
+        }
+        var terms = WirePrescriptionTerms()
+        (terms.quantity, terms.repeats) = (amount.thousandths, repeats)
+        terms.held = status == "on-hold"
+        terms.fromMs = UInt64(clamping: range("start")?.lowMs ?? 0)
+        terms.untilMs = range("end").map { UInt64(max(1, $0.highMs)) } ?? 0
+        guard terms.untilMs == 0 || terms.fromMs <= terms.untilMs else {
+            throw Self.unfit("ends before it starts", "correct dispenseRequest.validityPeriod")
+        }
+        return terms
+    }
+
+    static func unfit(_ fault: String, _ hint: String) -> NodeError {
+        NodeError(.unprocessable, "this MedicationRequest \(fault)", hint: hint)
+    }
+}

@@ -1,0 +1,127 @@
+import CQREncode
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import PrescriptionsContract
+
+/// Parts of the pages about prescriptions.
+extension HTML {
+    /// Light modules around a QR code, without which readers do not find it (ISO/IEC 18004).
+    private static let quietZone = 4
+
+    /// A list of terms; those without a value are left out.
+    mutating func facts(_ facts: [(String, String?)]) {
+        element("dl", [("class", "facts rx-facts")]) { html in
+            for case (let term, let value?) in facts where !value.isEmpty {
+                html.element("dt", term)
+                html.element("dd", value)
+            }
+        }
+    }
+
+    mutating func patientLine(_ patient: JSONView) {
+        element("p", [("class", "lead")]) { html in
+            html.element("strong", patient["name"]?.humanName ?? "No name")
+            if let born = patient["birthDate"]?.string {
+                html.text(", born \(FHIRTime.words(born))")
+            }
+        }
+    }
+
+    mutating func alert(_ sentence: String, style: String = "") {
+        element("p", [("class", "alert rx-alert \(style)"), ("role", "alert")], sentence)
+    }
+
+    mutating func warnings(_ warnings: [PrescriptionWarning]) {
+        for warning in warnings { alert(warning.text, style: warning.kind.rawValue) }
+        guard warnings.allSatisfy({ $0.kind == .incomplete }) else { return }
+        element(
+            "p", [("class", "quiet")],
+            "No recorded allergy or current medicine matches this name. Brand names and "
+                + "interactions are not checked.")
+    }
+
+    /// What prescriber, patient and pharmacist all see.
+    mutating func prescription(_ view: PrescriptionView) {
+        let (entry, signature) = (view.entry, view.signature)
+        func day(_ ms: UInt64) -> String? { ms == 0 ? nil : FHIRTime.day(Int64(clamping: ms)) }
+        func joined(_ parts: String?...) -> String {
+            parts.compactMap { $0 }.joined(separator: ", ")
+        }
+        let left = view.status.isDispensable ? ": \(view.words(entry.remaining)) left" : ""
+        element("p", [("class", "verdict"), ("id", "rx-state")], view.status.label + left)
+        let key =
+            signature.isOwnKey
+            ? "the prescriber's own key" : "\(view.issuerName) for the prescriber"
+        facts([
+            (
+                "Patient",
+                joined(view.patientName, view.birthDate.map { "born " + FHIRTime.words($0) })
+            ),
+            ("Directions", view.order.dosage), ("Quantity", view.words(entry.terms.quantity)),
+            ("Repeats", entry.terms.repeats == 0 ? "None" : "\(entry.terms.repeats)"),
+            ("Dispensed", "\(Amount(entry.dispensed)) of \(view.words(entry.total))"),
+            (
+                "Substitution",
+                view.order.json["substitution"]?["allowedBoolean"]?.bool == false
+                    ? "Not allowed" : nil
+            ),
+            ("Valid from", day(entry.terms.fromMs)), ("Valid until", day(entry.terms.untilMs)),
+            ("Prescriber", joined(signature.name, view.issuerName)),
+            (
+                "Signature",
+                signature.isVerified
+                    ? "Verified: signed by \(key)"
+                    : "Not verified: \(view.issuerName) vouches for these details"
+            ),
+        ])
+    }
+
+    /// A text as a QR code, dark on white in either colour scheme.
+    mutating func qrCode(_ text: String) {
+        guard let code = QRcode_encodeString(text, 0, QR_ECLEVEL_Q, QR_MODE_8, 1) else { return }
+        defer { QRcode_free(code) }
+        let (size, margin) = (Int(code.pointee.width), Self.quietZone)
+        // The lowest bit of each module is its colour.
+        let dark = UnsafeBufferPointer(start: code.pointee.data, count: size * size).enumerated()
+            .filter { $0.element & 1 == 1 }
+            .map { "M\($0.offset % size + margin) \($0.offset / size + margin)h1v1h-1z" }
+        let side = size + 2 * margin
+        let attributes: [Attribute] = [
+            ("viewBox", "0 0 \(side) \(side)"), ("shape-rendering", "crispEdges"), ("role", "img"),
+            ("aria-label", "QR code of the prescription"),
+        ]
+        element("svg", attributes) { html in
+            html.element("path", [("fill", "#fff"), ("d", "M0 0h\(side)v\(side)H0z")], "")
+            html.element("path", [("fill", "#000"), ("d", dark.joined())], "")
+        }
+    }
+}
+
+extension JSONView {
+    /// A part of a MedicationDispense's pack, such as `lot`.
+    func pack(_ part: String) -> String? {
+        items("extension").first { $0["url"]?.string == "urn:cairn:pack" }?.items("extension")
+            .first { $0["url"]?.string == part }?["valueString"]?.string
+    }
+
+    /// The pharmacy of a MedicationDispense.
+    var pharmacyName: String? { items("performer").last?["actor"]?["display"]?.filled }
+
+    /// A MedicationDispense as a line of a list.
+    func dispenseItem(path: String?, badge: String? = nil) -> WorkItem {
+        let quantity = [self["quantity"]?["value"]?.numberText, self["quantity"]?.unit]
+        let details: [String?] = [
+            quantity.compactMap { $0 }.joined(separator: " "), pharmacyName,
+            self["whenHandedOver"]?.string.flatMap { FHIRTime.range($0) }.map {
+                FHIRTime.day($0.lowMs)
+            },
+            pack("lot").map { "lot \($0)" },
+        ]
+        return WorkItem(
+            self["medicationCodeableConcept"]?.concept ?? "Medicine", path: path,
+            detail: details.compactMap { $0 }.joined(separator: " · "),
+            badge: badge ?? (self["status"]?.string == "entered-in-error" ? "Undone" : nil),
+            isUrgent: badge != nil)
+    }
+}

@@ -1,0 +1,193 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import PrescriptionsContract
+import RecordStore
+import SearchIndex
+import SupplyChainContract
+
+/// The pharmacist's pages. Tokens travel in form bodies only.
+extension Prescribing {
+    /// Dispenses on the home page.
+    private static let recentMax = 10
+
+    private static func scanForm(_ introduction: PageSection? = nil) -> Form {
+        let token = Field(
+            "token", "Prescription token", isRequired: true,
+            hint: "Scan the patient's QR code, or paste the text below it.")
+        return Form(
+            "Dispense", action: "/pharmacy", fields: [token], button: "Show prescription",
+            introduction: introduction)
+    }
+
+    func pharmacyHome() async throws -> PageSection {
+        func item(_ stored: StoredVersion, _ json: JSONView, badge: String? = nil) -> WorkItem {
+            json.dispenseItem(path: "/pharmacy/dispenses/\(stored.row.fhirID)", badge: badge)
+        }
+        var recalled = [WorkItem]()
+        let affected = try Recalls.affecting(reader, upTo: ledger.nowMs).map(\.found)
+            .filter { $0.data.share == nil }
+        try await reader.scan(affected) {
+            recalled.append(
+                item($0, try JSONDocument(parsing: try $0.served()).root, badge: "Recalled"))
+            return true
+        }
+        let query = IndexQuery(
+            type: DispenseRecord.type,
+            clauses: [
+                .token(parameter: "identifier", anyOf: [.system(DispenseRecord.prescriptionSystem)])
+            ], sort: .lastUpdatedDescending, limit: Self.recentMax)
+        let recent = try await open(query).filter { $0.stored.sidecar.origin == nil }
+            .map { item($0.stored, $0.json) }
+        return { [recalled] html in
+            if !recalled.isEmpty {
+                html.section("Recalls: patients to contact", id: "recalled-dispenses") {
+                    $0.worklist(recalled, empty: "")
+                }
+            }
+            html.section("Dispense a prescription", id: "dispense") { Self.scanForm().write(&$0) }
+            html.section("Recent dispenses", id: "dispenses") {
+                $0.worklist(recent, empty: "What your pharmacy dispenses appears here.")
+            }
+        }
+    }
+
+    func pharmacyPage() async throws -> Response {
+        try handlers.requireNoQuery(call)
+        return try await handlers.answer(call, form: Self.scanForm()) { values in
+            let token: PrescriptionToken
+            var view: PrescriptionView
+            do {
+                token = try PrescriptionToken(text: values["token"] ?? "")
+                view = try await pharmacy.redeem(token, as: pharmacist()).view
+            } catch let error as NodeError
+                where [.badRequest, .notFound, .gone].contains(error.code)
+            {
+                throw FormError("token", Self.sentences(error))
+            }
+            guard values["quantity"] != nil || values["step"] != nil else {
+                return await counter(view, token)
+            }
+            guard let quantity = values["quantity"].flatMap(Amount.init(text:)) else {
+                return await counter(
+                    view, token, values, "Enter a quantity above 0, such as 30 or 2.5.")
+            }
+            do {
+                let outcome = try await pharmacy.dispense(
+                    token, quantity, pack: values["pack"], key: values.idempotencyKey,
+                    as: pharmacist())
+                return .saved(next: "/pharmacy/dispenses/\(DispenseRecord.id(of: outcome.fill))")
+            } catch let error as NodeError where [.badRequest, .conflict].contains(error.code) {
+                view.entry = try ledger.entry(view.id) ?? view.entry
+                var page = await counter(view, token, values, Self.sentences(error))
+                page.status = ProblemTable.status(error.code)
+                return page
+            }
+        }
+    }
+
+    private static func sentences(_ error: NodeError) -> String {
+        [error.message, error.hint].compactMap { $0 }
+            .map { $0.prefix(1).uppercased() + $0.dropFirst() + "." }.joined(separator: " ")
+    }
+
+    /// A prescription, with the form to dispense from it if that is possible.
+    private func counter(
+        _ view: PrescriptionView, _ token: PrescriptionToken, _ draft: FormValues? = nil,
+        _ problem: String? = nil
+    ) async -> Response {
+        let details: PageSection = { html in
+            html.styleSheet("prescriptions.css")
+            html.prescription(view)
+        }
+        guard view.status.isDispensable else {
+            return await handlers.page(call, title: view.medicine) { html in
+                html.alert(
+                    problem ?? "This prescription cannot be dispensed: it is \(view.status.words).")
+                details(&html)
+                html.element("p", [("class", "buttons")]) {
+                    $0.linkButton("Scan another", "/pharmacy")
+                }
+            }
+        }
+        let fields = [
+            Field("token", "", .hidden, initial: token.text),
+            Field("step", "", .hidden, initial: "dispense"),
+            Field(
+                "quantity", "Quantity", isRequired: true,
+                hint: "At most \(view.words(view.entry.available)) now.",
+                initial: "\(Amount(view.entry.available))"),
+            Field("pack", "Pack code", hint: "Scan the DataMatrix code, if the pack has one."),
+        ]
+        let form = Form(
+            view.medicine, action: "/pharmacy", fields: fields, button: "Dispense",
+            cancel: "/pharmacy", introduction: details)
+        return await handlers.page(
+            call, form: form, draft: draft, errors: problem.map { [FormError(nil, $0)] } ?? [])
+    }
+
+    func dispensePage() async throws -> Response {
+        try handlers.requireNoQuery(call)
+        let stored = try await reader.read(type: DispenseRecord.type, id: try call.resourceID(0))
+        guard let id = DispenseRecord.fill(of: stored.row.fhirID), let fill = try ledger.fill(id)
+        else { throw Pharmacy.unknownDispense }
+        let json = try JSONDocument(parsing: try stored.served()).root
+        var redeemed: Pharmacy.Redeemed?
+        if let memo = WireFillMemo(decrypting: fill.memo, of: id, records),
+            let token = PrescriptionToken(bytes: [UInt8](memo.token))
+        {
+            redeemed = try? await pharmacy.redeem(token, as: pharmacist(), version: memo.version)
+        }
+        let recalledMs = try Identifier(fill.pack).flatMap {
+            try Packs.recall(ofPack: $0, ledger.state.overlay)
+        }
+        let mayUndo = fill.undoneMs == 0 && ledger.nowMs <= fill.atMs + PrescriptionContract.undoMs
+        let title = json["medicationCodeableConcept"]?.concept ?? "Dispense"
+        return await handlers.page(call, title: title) { html in
+            html.styleSheet("prescriptions.css")
+            if let recalledMs, fill.undoneMs == 0 {
+                let day = FHIRTime.day(Int64(clamping: recalledMs))
+                html.alert("This pack's lot was recalled on \(day). Contact the patient.")
+            }
+            let quantity = Amount(fill.quantity).words(json["quantity"]?.unit)
+            html.element(
+                "p", [("class", "verdict"), ("id", "dispense-state")],
+                (fill.undoneMs == 0 ? "Dispensed: " : "Undone: ") + quantity)
+            html.facts([
+                ("When", FHIRTime.minute(Int64(clamping: fill.atMs))),
+                ("Pharmacist", json["performer"]?.first?["actor"]?["display"]?.filled),
+                ("GTIN", json.pack("gtin")), ("Serial number", json.pack("serial")),
+                ("Lot", json.pack("lot")), ("Expiry", json.pack("expiry").map(FHIRTime.words)),
+                ("Patient's phone", recalledMs == nil ? nil : redeemed?.answer.phone),
+            ])
+            html.element("div", [("class", "buttons")]) { html in
+                html.linkButton("Scan another", "/pharmacy", isPrimary: true)
+                guard mayUndo else { return }
+                html.postButton("Undo", action: "/pharmacy/dispenses/\(stored.row.fhirID)/undo")
+            }
+            html.section("Prescription", id: "prescription") { html in
+                guard let redeemed else {
+                    return html.element(
+                        "p", [("class", "quiet")], "The prescriber's member did not supply it.")
+                }
+                html.prescription(redeemed.view)
+            }
+        }
+    }
+
+    func undoSubmit() async throws -> Response {
+        _ = try await FormValues(call)
+        guard let id = DispenseRecord.fill(of: try call.resourceID(0)) else {
+            throw Pharmacy.unknownDispense
+        }
+        _ = try await pharmacy.undo(id, as: pharmacist())
+        return .saved(next: "/pharmacy/dispenses/\(DispenseRecord.id(of: id))")
+    }
+}

@@ -1,0 +1,202 @@
+import AccessAudit
+import AccessPolicy
+package import ConsoleAssets
+package import ConsoleKit
+import FHIR
+import FHIRAPI
+import FeatureKit
+package import HTTPKit
+import Hummingbird
+package import Identity
+import LedgerCore
+import NodeSupport
+import PrescriptionsContract
+import RecordStore
+import SearchIndex
+
+extension PrescriptionsFeature: PageContributor {
+    package static let assets = [
+        "prescriptions.css": Asset.File(
+            PackageResources.prescriptions_css, "text/css; charset=utf-8"),
+        "prescribe.js": Asset.File(PackageResources.prescribe_js, Asset.script),
+    ]
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        (caller.holds(.pharmacist) ? [PageLink("Dispense", "/pharmacy")] : [])
+            + (holders.isDisjoint(with: caller.roles)
+                ? [] : [PageLink("Prescriptions", "/prescriptions")])
+    }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        guard let caller = call.caller, caller.member == handlers.node.identity.member else {
+            return nil
+        }
+        switch slot {
+        case .home where caller.holds(.pharmacist):
+            return try await Prescribing(handlers, call).pharmacyHome()
+        case .home where caller.holds(.patient) || caller.holds(.guardian):
+            return try await Prescribing(handlers, call).patientHome()
+        case .patientActions(let patient)
+        where caller.holds(.practitioner) && patient.sidecar.origin == nil:
+            return { $0.linkButton("Prescribe", "/prescribe/\(patient.row.fhirID)") }
+        case .record(let stored, _)
+        where stored.row.type == "MedicationRequest" && stored.sidecar.origin == nil
+            && !holders.isDisjoint(with: caller.roles):
+            guard try MedicationOrder(try stored.served()).quantity != nil else { return nil }
+            return { html in
+                html.element("p", [("class", "buttons")]) {
+                    $0.linkButton("Open the prescription", "/prescriptions/\(stored.row.fhirID)")
+                }
+            }
+        default: return nil
+        }
+    }
+}
+
+/// The pages of prescribers and patients.
+extension Prescribing {
+    func listPage() async throws -> Response {
+        try handlers.requireNoQuery(call)
+        let recalls = try await recallAlerts()
+        var items = try await self.items(.subject(anyOf: reader.request.own.sorted()))
+        if caller.holds(.practitioner) {
+            let named = try records.resources("Practitioner", ofPerson: caller.person)
+            let own = named.map { ReferenceMatch(type: $0.type, id: $0.fhirID) }
+            items += try await self.items(
+                own.isEmpty ? nil : .reference(parameter: "requester", anyOf: own),
+                namesPatient: true)
+        }
+        let empty =
+            caller.holds(.practitioner)
+            ? "You have no prescriptions yet. To write one, open a patient and choose Prescribe."
+            : "When a doctor prescribes something for you, its code for the pharmacy appears here."
+        return await handlers.page(call, title: "Prescriptions") { html in
+            html.styleSheet("prescriptions.css")
+            for recall in recalls { html.alert(recall) }
+            html.worklist(items.map(\.item), empty: empty)
+        }
+    }
+
+    fileprivate func patientHome() async throws -> PageSection? {
+        let recalls = try await recallAlerts()
+        let active = IndexClause.token(parameter: "status", anyOf: [.anySystem(code: "active")])
+        let items = try await items(.all([.subject(anyOf: reader.request.own.sorted()), active]))
+            .filter(\.isOpen).map(\.item)
+        guard !items.isEmpty || !recalls.isEmpty else { return nil }
+        return { html in
+            html.styleSheet("prescriptions.css")
+            html.section("Prescriptions", id: "prescriptions") { html in
+                for recall in recalls { html.alert(recall) }
+                html.worklist(items, empty: "You have nothing to collect.")
+            }
+        }
+    }
+
+    /// The newest prescriptions of this member that have a quantity.
+    private func items(_ clause: IndexClause?, namesPatient: Bool = false) async throws
+        -> [(item: WorkItem, isOpen: Bool)]
+    {
+        guard namesPatient || !reader.request.own.isEmpty else { return [] }
+        let query = IndexQuery(
+            type: "MedicationRequest", clauses: clause.map { [$0] } ?? [],
+            sort: .lastUpdatedDescending, limit: Self.listMax)
+        var items = [(item: WorkItem, isOpen: Bool)]()
+        for (stored, _) in try await open(query) {
+            let order = try MedicationOrder(try stored.served())
+            guard order.quantity != nil, let source = try await issuer.source(stored.row.record)
+            else { continue }
+            var entry = try ledger.entry(source.id) ?? WirePrescriptionState()
+            if order.isEnded {
+                entry.cancelledMs = UInt64(clamping: stored.row.lastUpdatedMs)
+            } else if let terms = try? issuer.terms(of: source) {
+                entry.terms = terms
+            } else {
+                continue
+            }
+            let status = entry.status(atMs: ledger.nowMs)
+            let details: [String?] = [
+                namesPatient ? try await patientName(order) : nil,
+                status.isDispensable ? Amount(entry.remaining).words(order.unit) + " left" : nil,
+                FHIRTime.day(stored.row.lastUpdatedMs),
+            ]
+            let referred = try await records.medicine(of: stored)?.name
+            let item = WorkItem(
+                order.medicine ?? referred ?? "Medicine",
+                path: "/prescriptions/\(stored.row.fhirID)",
+                detail: details.compactMap { $0 }.joined(separator: " · "), badge: status.label)
+            items.append((item, status.isDispensable))
+        }
+        return items
+    }
+
+    private func patientName(_ order: MedicationOrder) async throws -> String? {
+        guard let text = PatientCompartment.subject(of: order.json),
+            case .relative("Patient", let id, _) = ReferenceTarget(text),
+            let patient = try? await reader.read(type: "Patient", id: id)
+        else { return nil }
+        return try JSONDocument(parsing: try patient.served()).root["name"]?.humanName
+    }
+
+    private func recallAlerts() async throws -> [String] {
+        var alerts = [String]()
+        let affected = try Recalls.affecting(reader, upTo: ledger.nowMs).filter(\.isOwn)
+        try await reader.scan(affected.map(\.found)) { stored in
+            let json = try JSONDocument(parsing: try stored.served()).root
+            let medicine = json["medicationCodeableConcept"]?.concept ?? "a medicine"
+            let lot = json.pack("lot").map { " (lot \($0))" } ?? ""
+            alerts.append(
+                "Your pack of \(medicine)\(lot) has been recalled. Contact "
+                    + "\(json.pharmacyName ?? "your pharmacy") today for advice and a replacement.")
+            return true
+        }
+        return alerts
+    }
+
+    func prescriptionPage() async throws -> Response {
+        try handlers.requireNoQuery(call)
+        let own = try await prescription(try await record(named: try call.resourceID(0)))
+        let (view, row) = (own.view, own.source.found.row)
+        let dispenses = try await open(
+            DispenseRecord.query(
+                DispenseRecord.prescriptionSystem, ["\(view.id)"], limit: Self.listMax)
+        ).map { $0.json.dispenseItem(path: nil) }
+        let isOpen = ![.dispensed, .cancelled, .expired].contains(view.status)
+        let token = isOpen && mayHoldToken(of: own.source.found) ? own.source.token.text : nil
+        return await handlers.page(call, title: view.medicine) { html in
+            html.styleSheet("prescriptions.css")
+            html.element("div", [("class", "rx")]) { html in
+                if let token {
+                    html.element("figure", [("class", "rx-code")]) { html in
+                        html.qrCode(token)
+                        html.element("figcaption", [("class", "quiet")]) { html in
+                            html.text("Show this code at any pharmacy of the network. ")
+                            html.text("Anyone who has it can collect the medicine.")
+                            html.element("code", [("id", "token")], token)
+                        }
+                    }
+                }
+                html.element("div", [("class", "rx-details")]) { html in
+                    html.prescription(view)
+                    guard isOpen, caller.holds(.practitioner) else { return }
+                    html.postButton(
+                        "Cancel prescription", action: "/prescriptions/\(row.fhirID)/cancel")
+                }
+            }
+            html.section("Dispenses", id: "dispenses") {
+                $0.worklist(
+                    dispenses,
+                    empty: view.entry.dispensed == 0
+                        ? "Nothing has been dispensed yet."
+                        : "The pharmacy's record goes to the prescriber and the patient.")
+            }
+        }
+    }
+
+    func cancelSubmit() async throws -> Response {
+        _ = try await FormValues(call)
+        let own = try await cancel(try call.resourceID(0))
+        return .saved(next: "/prescriptions/\(own.source.found.row.fhirID)")
+    }
+}

@@ -1,0 +1,181 @@
+import AccessPolicy
+import Contracts
+import FHIR
+import FHIRAPI
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import PrescriptionsContract
+import RecordStore
+import SearchIndex
+import Sharing
+import SupplyChainContract
+
+/// How a MedicationDispense is tied to the ledger.
+enum DispenseRecord {
+    static let type = "MedicationDispense"
+    /// Identifier systems: the prescription's entry, and the lot of the pack.
+    static let prescriptionSystem = "urn:cairn:prescription"
+    static let lotSystem = "urn:cairn:lot"
+    private static let prefix = "rx-"
+
+    static func id(of fill: Identifier) -> String { "\(prefix)\(fill)" }
+    static func reference(of fill: Identifier) -> String { "\(type)/\(id(of: fill))" }
+
+    /// The fill behind an id or a reference.
+    static func fill(of text: String) -> Identifier? {
+        let id = text.hasPrefix(type + "/") ? text.dropFirst(type.count + 1) : text[...]
+        return id.hasPrefix(prefix) ? Identifier(hex: String(id.dropFirst(prefix.count))) : nil
+    }
+
+    /// The newest that have one of these identifiers.
+    static func query(_ system: String, _ values: [String], limit: Int) -> IndexQuery {
+        IndexQuery(
+            type: type,
+            clauses: [
+                .token(
+                    parameter: "identifier", anyOf: values.map { .exact(system: system, code: $0) })
+            ], sort: .lastUpdatedDescending, limit: limit)
+    }
+}
+
+extension Pharmacy {
+    /// Patients that one query names.
+    private static let batchPatients = 256
+
+    /// Writes and shares a fill's MedicationDispense, as far as that is still to do. The caller has
+    /// the fill's turn.
+    ///
+    /// - Parameter asking: the pharmacist, while their request is still under way.
+    func complete(_ id: Identifier, _ known: Redeemed? = nil, by asking: Caller? = nil) async throws
+    {
+        guard let fill = try ledger.fill(id),
+            let memo = WireFillMemo(decrypting: fill.memo, of: id, records),
+            let token = PrescriptionToken(bytes: [UInt8](memo.token)),
+            let named = memo.caller(at: member), let source = try ledger.state.record(token.record),
+            source.erasure.isEmpty, let custodian = Identifier(source.custodian)
+        else { return }
+        let pharmacist = asking.flatMap { $0.person == named.person ? $0 : nil } ?? named
+        let fhirID = DispenseRecord.id(of: id)
+        var row = try records.index.current(type: DispenseRecord.type, fhirID: fhirID)
+        var body: [UInt8]?
+        if row == nil {
+            let redeemed =
+                if let known { known } else {
+                    try await redeem(token, as: pharmacist, version: memo.version)
+                }
+            body = try await resource(id, fill, memo, redeemed, token.record, pharmacist).bytes
+        } else if let row, !row.deleted, fill.undoneMs != 0 {
+            let current = try JSONDocument(parsing: try await records.open(row).served()).root
+            if current["status"]?.string != "entered-in-error" {
+                let patch = JSONObject(["status": "entered-in-error"]).bytes
+                body = JSONMergePatch.apply(try JSONDocument(parsing: patch).root, to: current)
+            }
+        }
+        if let body {
+            row = try await records.update(
+                type: DispenseRecord.type, id: fhirID, body: body, WriteRequest(caller: pharmacist)
+            ).row
+        }
+        guard custodian != member, let row, !row.deleted, let person = Identifier(memo.prescriber)
+        else { return }
+        try await exchange.share(dispense: row.record, with: person, at: custodian)
+    }
+
+    /// It does not say who the patient is: another member's records are named by their ids on the
+    /// ledger, which mean nothing once they are erased.
+    private func resource(
+        _ id: Identifier, _ fill: WireFillState, _ memo: WireFillMemo, _ redeemed: Redeemed,
+        _ prescription: Identifier, _ pharmacist: Caller
+    ) async throws -> JSONObject {
+        func reference(_ type: String, _ record: Identifier?) throws -> JSONObject? {
+            try record.map {
+                .reference(try records.index.current(record: $0)?.reference ?? "\(type)/\($0)")
+            }
+        }
+        func identifier(_ system: String, _ value: String) -> JSONObject {
+            JSONObject(["system": system, "value": value])
+        }
+        func actor(_ system: String, _ id: Identifier, _ name: String?) -> JSONObject {
+            JSONObject([
+                "actor": JSONObject(["identifier": identifier(system, "\(id)"), "display": name])
+            ])
+        }
+        let view = redeemed.view
+        let lot = try Identifier(fill.pack).flatMap { try ledger.state.overlay.pack($0) }
+            .flatMap { Identifier($0.lot) }
+        let pack = [
+            ("gtin", memo.gtin), ("serial", memo.serial), ("lot", memo.lot),
+            ("expiry", memo.expiry),
+        ].filter { !$0.1.isEmpty }.map { JSONObject(["url": $0.0, "valueString": $0.1]) }
+        let labels = redeemed.answer.sensitivity.map {
+            JSONObject.coding("http://terminology.hl7.org/CodeSystem/v3-ActCode", $0.uppercased())
+        }
+        let unit = view.order.quantity
+        let medicine: any JSONWritable = view.concept ?? JSONObject(["text": view.medicine])
+        let performers = [
+            actor(
+                Records.personSystem, pharmacist.person,
+                await records.practitionerName(pharmacist.person)),
+            actor("urn:cairn:member", member, try ledger.name(of: member)),
+        ]
+        return JSONObject([
+            "resourceType": DispenseRecord.type, "id": DispenseRecord.id(of: id),
+            "meta": JSONObject(["security": labels]),
+            "extension": pack.isEmpty
+                ? nil : [JSONObject(["url": "urn:cairn:pack", "extension": pack])],
+            "identifier": [identifier(DispenseRecord.prescriptionSystem, "\(view.id)")]
+                + (lot.map { [identifier(DispenseRecord.lotSystem, "\($0)")] } ?? []),
+            "status": fill.undoneMs == 0 ? "completed" : "entered-in-error",
+            "medicationCodeableConcept": medicine,
+            "subject": try reference("Patient", Identifier(hex: redeemed.answer.patient)),
+            "performer": performers,
+            "authorizingPrescription": try reference("MedicationRequest", prescription).map {
+                [$0]
+            },
+            "quantity": JSONObject([
+                "value": Amount(fill.quantity), "unit": unit?["unit"], "system": unit?["system"],
+                "code": unit?["code"],
+            ]), "whenHandedOver": Instant.format(Int64(clamping: fill.atMs)),
+        ])
+    }
+
+    /// This member's fills of a prescription, newest first.
+    func fills(of prescription: Digest) throws -> [(id: Identifier, state: WireFillState)] {
+        let query = DispenseRecord.query(
+            DispenseRecord.prescriptionSystem, ["\(prescription)"], limit: Prescribing.listMax)
+        return try records.index.rows(query, in: .whole).compactMap { found in
+            guard let id = DispenseRecord.fill(of: found.row.fhirID),
+                let fill = try ledger.fill(id),
+                Digest(fill.prescription) == prescription
+            else { return nil }
+            return (id, fill)
+        }.sorted { $0.state.atMs > $1.state.atMs }
+    }
+
+    /// Takes back and deletes the dispenses to patients whom another member has erased.
+    func forget(patients: [Identifier]) async throws {
+        for first in stride(from: 0, to: patients.count, by: Self.batchPatients) {
+            let named = patients[first...].prefix(Self.batchPatients).map {
+                ReferenceMatch(type: "Patient", id: "\($0)")
+            }
+            let query = IndexQuery(
+                type: DispenseRecord.type,
+                clauses: [.reference(parameter: "subject", anyOf: named)],
+                limit: .max)
+            let rows = try records.index.rows(query, in: .whole).map(\.row).filter {
+                try DispenseRecord.fill(of: $0.fhirID).flatMap(ledger.fill) != nil
+            }
+            guard !rows.isEmpty else { continue }
+            try await exchange.endShares(ofDispenses: Set(rows.map(\.record)))
+            for row in rows {
+                let author = Caller(
+                    person: try await records.open(row).sidecar.author, member: member,
+                    roles: [.pharmacist], tier: .bearer, key: nil, evidence: .zero)
+                _ = try await records.delete(
+                    type: row.type, id: row.fhirID, WriteRequest(caller: author))
+            }
+        }
+    }
+}

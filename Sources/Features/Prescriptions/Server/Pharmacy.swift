@@ -1,0 +1,261 @@
+import AccessPolicy
+import Contracts
+import Crypto
+import FHIR
+import FHIRAPI
+import FoundationEssentials
+import Identity
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+import Ordering
+import PrescriptionsContract
+import RecordStore
+import Sharing
+import SupplyChainContract
+
+import struct LedgerCore.Digest
+
+/// The dispensing side: redeems tokens, wherever they were issued.
+///
+/// The fill on the ledger decides a dispense. Its MedicationDispense and the share with the
+/// prescriber follow from the fill, and `complete` makes whichever is missing.
+final class Pharmacy: Sendable {
+    /// A prescription as its issuer showed it.
+    struct Redeemed: Sendable {
+        var view: PrescriptionView
+        let answer: PrescriptionAnswer
+    }
+
+    /// What a dispense or an undo came to.
+    struct Outcome: Sendable {
+        let view: PrescriptionView
+        let fill: Identifier
+        let quantity: Amount
+        /// Whether an earlier request had done it.
+        let isReplay: Bool
+    }
+
+    let issuer: Issuer
+    let backlog: Backlog
+    let exchange: ShareExchange
+    private let calls: MemberCalls
+    let turns = KeyedMutex()
+
+    init(_ issuer: Issuer, _ backlog: Backlog, _ services: FeatureServices) {
+        (self.issuer, self.backlog) = (issuer, backlog)
+        (calls, exchange) = (services[MemberCalls.self], services[ShareExchange.self])
+    }
+
+    var ledger: PrescriptionLedger { issuer.ledger }
+    var records: Records { ledger.access.records }
+    var member: Identifier { ledger.access.member }
+
+    /// Fetches a prescription from its issuer, and checks it against the ledger.
+    func redeem(_ token: PrescriptionToken, as pharmacist: Caller, version: UInt32? = nil)
+        async throws -> Redeemed
+    {
+        try ledger.requireActive()
+        let custodian = try await custodian(of: token)
+        let question = PrescriptionQuestion(
+            token: token.text, pharmacist: "\(pharmacist.person)", version: version)
+        let answer: PrescriptionAnswer =
+            if custodian == member {
+                try await issuer.present(question, to: pharmacist)
+            } else {
+                try await calls.ask(custodian, PrescriptionQuestion.name, question)
+            }
+        try await ledger.reach(answer.height)
+        let id = try token.id(issuer: custodian)
+        guard let entry = try ledger.entry(id) else { throw PrescriptionToken.unknown }
+        guard let prescriber = Identifier(hex: answer.prescriber) else {
+            throw OrderDisclosure.altered
+        }
+        let signed = try ledger.signature(
+            on: token.record, version: answer.version, in: Digest(hex: answer.transaction))
+        guard signed == nil || signed?.author == prescriber else { throw OrderDisclosure.altered }
+        let commitment = signed?.commitment.scheme == .elements ? signed?.commitment : nil
+        let order = try OrderDisclosure.open(
+            try Wire.decode(
+                WireDisclosure.self, from: [UInt8](answer.disclosure), what: "prescription",
+                limitBytes: answer.disclosure.count), signed: commitment)
+        let view = PrescriptionView(
+            id: id, order: order,
+            concept: try order.concept
+                ?? answer.medicine.map { try JSONDocument(parsing: [UInt8]($0)).root },
+            issuer: custodian, issuerName: try ledger.name(of: custodian),
+            signature: .init(
+                person: prescriber, name: answer.prescriberName, isVerified: commitment != nil,
+                isOwnKey: signed?.isOwnKey ?? false),
+            patientName: answer.patientName, birthDate: answer.birthDate, entry: entry,
+            nowMs: ledger.nowMs)
+        return Redeemed(view: view, answer: answer)
+    }
+
+    private func custodian(of token: PrescriptionToken) async throws -> Identifier {
+        // The prescription may be newer than this node's ledger.
+        for _ in 0..<8 where try ledger.state.record(token.record) == nil {
+            guard await ledger.awaitBlock(atMostMs: 500) else { break }
+        }
+        guard let entry = try ledger.state.record(token.record),
+            let custodian = Identifier(entry.custodian)
+        else { throw PrescriptionToken.unknown }
+        guard entry.erasure.isEmpty else {
+            throw NodeError(.gone, "this prescription was permanently erased")
+        }
+        return custodian
+    }
+
+    /// Dispenses from a prescription, once for each idempotency key.
+    func dispense(
+        _ token: PrescriptionToken, _ quantity: Amount, pack code: String?, key: String?,
+        as pharmacist: Caller
+    ) async throws -> Outcome {
+        try requireMayWrite(pharmacist)
+        var random = SystemRandomNumberGenerator()
+        let id = token.fill(
+            by: member,
+            key: key.map { "\(pharmacist.person)/\($0)" } ?? "\(Identifier(using: &random))")
+        return try await working(on: id) {
+            var redeemed = try await redeem(token, as: pharmacist)
+            let check = try code.map(check(pack:))
+            var isReplay = try ledger.fill(id) != nil
+            if !isReplay {
+                let command = try self.command(id, token, quantity, check, redeemed, pharmacist)
+                let refusal = try await ledger.submit(.fill(command))
+                isReplay = refusal == .fillExists
+                try refresh(&redeemed.view)
+                if let refusal, !isReplay {
+                    throw [.notDispensable, .quantityExceeded].contains(refusal)
+                        ? redeemed.view.conflict(asking: quantity) : Self.error(refusal)
+                }
+            }
+            guard let fill = try ledger.fill(id), fill.quantity == quantity.thousandths,
+                Identifier(fill.pack) == check?.code.token
+            else {
+                throw NodeError(
+                    .unprocessable, "the Idempotency-Key was used for another request",
+                    hint: "use a new key for a new dispense")
+            }
+            guard fill.undoneMs == 0 else {
+                throw NodeError(
+                    .conflict, "the dispense with this Idempotency-Key was undone",
+                    hint: "use a new key for a new dispense")
+            }
+            await finish(id, isReplay ? nil : redeemed, as: pharmacist)
+            return Outcome(view: redeemed.view, fill: id, quantity: quantity, isReplay: isReplay)
+        }
+    }
+
+    /// Gives a dispense's quantity back to its prescription, and its pack back to the stock.
+    func undo(_ id: Identifier, as pharmacist: Caller) async throws -> Outcome {
+        try requireMayWrite(pharmacist)
+        return try await working(on: id) {
+            guard let fill = try ledger.fill(id) else { throw Self.unknownDispense }
+            guard var memo = WireFillMemo(decrypting: fill.memo, of: id, records),
+                let token = PrescriptionToken(bytes: [UInt8](memo.token))
+            else { throw Self.error(.fillTooOld) }
+            var redeemed = try await redeem(token, as: pharmacist, version: memo.version)
+            if fill.undoneMs == 0 {
+                memo.name(pharmacist)
+                var undo = WireUndoFill()
+                (undo.fill, undo.memo) = (id.bytes.field, try memo.encrypted(for: id, records))
+                if let refusal = try await ledger.submit(.undo(undo)), refusal != .fillUndone {
+                    throw Self.error(refusal)
+                }
+                try refresh(&redeemed.view)
+            }
+            await finish(id, redeemed, as: pharmacist)
+            return Outcome(
+                view: redeemed.view, fill: id, quantity: Amount(fill.quantity),
+                isReplay: fill.undoneMs != 0)
+        }
+    }
+
+    /// Keeps the background worker away from a fill, and hands it over after a failure.
+    private func working(on id: Identifier, _ body: () async throws -> Outcome) async throws
+        -> Outcome
+    {
+        let turn = await turns.take(["\(id)"])
+        backlog.begin(id)
+        defer {
+            backlog.end(id)
+            turn.end()
+        }
+        do { return try await body() } catch {
+            backlog.add(.fill(id))
+            throw error
+        }
+    }
+
+    /// The ledger has decided, so a failure here must not look like a refusal.
+    private func finish(_ id: Identifier, _ redeemed: Redeemed?, as pharmacist: Caller) async {
+        do { try await complete(id, redeemed, by: pharmacist) } catch { backlog.add(.fill(id)) }
+    }
+
+    private func refresh(_ view: inout PrescriptionView) throws {
+        if let entry = try ledger.entry(view.id) { view.entry = entry }
+    }
+
+    /// Refuses beforehand whoever could not write the MedicationDispense afterwards.
+    private func requireMayWrite(_ pharmacist: Caller) throws {
+        let least = try ledger.state.accessPolicy(of: member).writeTier
+        guard pharmacist.tier.rawValue < least else { return }
+        throw NodeError(
+            .forbidden, "this member requires stronger authentication for writes",
+            hint: "sign the request with your wallet")
+    }
+
+    private func check(pack code: String) throws -> PackCheck {
+        do {
+            return try PackCheck(scan: code, ledger.state.overlay, nowMs: ledger.nowMs)
+        } catch let error as PackCodeError {
+            throw NodeError(.badRequest, error.description, hint: "scan the pack's code again")
+        }
+    }
+
+    func command(
+        _ id: Identifier, _ token: PrescriptionToken, _ quantity: Amount, _ check: PackCheck?,
+        _ redeemed: Redeemed, _ pharmacist: Caller
+    ) throws -> WireFillPrescription {
+        var memo = WireFillMemo()
+        (memo.token, memo.version) = (token.bytes.field, redeemed.answer.version)
+        memo.prescriber = redeemed.view.signature.person.bytes.field
+        memo.name(pharmacist)
+        var fill = WireFillPrescription()
+        if let check {
+            guard check.verdict == .genuine else {
+                guard redeemed.view.status.isDispensable else {
+                    throw redeemed.view.conflict(asking: quantity)
+                }
+                throw NodeError(
+                    .conflict,
+                    "nothing was dispensed; the pack's verdict is \(check.verdict.words)",
+                    hint: check.advice)
+            }
+            fill.pack = check.code.token.bytes.field
+            (memo.gtin, memo.serial) = (check.code.gtin, check.code.serial)
+            (memo.lot, memo.expiry) = (check.code.lot ?? "", check.code.expiry?.description ?? "")
+        }
+        (fill.prescription, fill.fill) = (redeemed.view.id.bytes.field, id.bytes.field)
+        (fill.quantity, fill.memo) = (quantity.thousandths, try memo.encrypted(for: id, records))
+        fill.signature = try token.key().signature(
+            for: PrescriptionContract.message(fill, by: member, network: records.committer.network))
+        return fill
+    }
+
+    static let unknownDispense = NodeError(
+        .notFound, "this member has made no such dispense",
+        hint: "only the pharmacy that dispensed can undo it")
+
+    private static func error(_ refusal: RefusalReason) -> NodeError {
+        if let words = Packs.explain(refusal) {
+            return NodeError(.conflict, "nothing changed: \(words)")
+        }
+        guard refusal == .fillTooOld else { return LedgerProblem.error(refusal.rawValue) }
+        return NodeError(
+            .conflict, "a dispense can be undone for 10 days, and this one is older",
+            hint: "the patient needs a new prescription")
+    }
+}

@@ -1,0 +1,141 @@
+import AccessAudit
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import PrescriptionsContract
+import RecordStore
+import SearchIndex
+
+/// One request about prescriptions, with the caller's view of the records.
+struct Prescribing {
+    /// A prescription of this member that the caller may read.
+    struct Own {
+        let source: Issuer.Source
+        let patient: StoredVersion
+        let view: PrescriptionView
+    }
+
+    /// Records in one list: few enough to open while somebody waits.
+    static let listMax = 100
+
+    let handlers: Handlers
+    let call: Call
+    let caller: Caller
+    let reader: RecordReader
+    let pharmacy: Pharmacy
+
+    init(_ handlers: Handlers, _ call: Call) throws {
+        (self.handlers, self.call) = (handlers, call)
+        (caller, reader) = (try call.requireCaller(), try handlers.reader(call))
+        pharmacy = handlers.node.services[Pharmacy.self]
+    }
+
+    var ledger: PrescriptionLedger { pharmacy.ledger }
+    var issuer: Issuer { pharmacy.issuer }
+    var records: Records { handlers.records }
+
+    /// The caller, unless they are suspended.
+    func pharmacist() throws -> Caller {
+        try reader.requireNotSuspended(caller.person)
+        return caller
+    }
+
+    /// The record behind `MedicationRequest/ID`, an id or a token, if the caller may read it.
+    func record(named name: String) async throws -> StoredVersion {
+        var id = name.hasPrefix("MedicationRequest/") ? name : "MedicationRequest/\(name)"
+        if let token = try? PrescriptionToken(text: name) {
+            guard let source = try await issuer.source(token.record),
+                try source.id == token.id(issuer: caller.member)
+            else { throw PrescriptionToken.unknown }
+            id = source.found.row.reference
+        }
+        guard case .relative(let type, let fhirID, _) = ReferenceTarget(id) else {
+            throw NodeError(.badRequest, "expected MedicationRequest/ID or a prescription token")
+        }
+        let stored = try await reader.read(type: type, id: fhirID)
+        guard let custodian = stored.sidecar.origin?.custodian else { return stored }
+        throw NodeError(
+            .conflict, "this prescription is kept by \(try ledger.name(of: custodian))",
+            hint: "ask for it at that member's node")
+    }
+
+    /// Whether the caller may have a prescription's token.
+    func mayHoldToken(of found: FoundRecord) -> Bool {
+        caller.holds(.practitioner) || reader.request.isOwn(found.data)
+    }
+
+    /// A prescription with its state. One that is not on the ledger yet is registered.
+    func prescription(_ stored: StoredVersion) async throws -> Own {
+        try ledger.requireActive()
+        guard let draft = try await issuer.source(stored.row.record) else {
+            throw MedicationOrder.unfit("is not for a Patient", "set its subject to a Patient")
+        }
+        let patient = try await issuer.patient(of: draft)
+        let source =
+            try await issuer.synchronize(stored.row.record, issuing: !draft.order.isEnded) ?? draft
+        var entry = WirePrescriptionState()
+        if let known = try ledger.entry(source.id) {
+            entry = known
+        } else {
+            // It ended before anybody asked for its token.
+            let quantity = source.order.quantity?["value"]?.numberText.flatMap(Amount.init(text:))
+            entry.terms.quantity = quantity?.thousandths ?? 0
+            entry.cancelledMs = UInt64(clamping: source.stored.row.lastUpdatedMs)
+        }
+        let (row, author) = (source.stored.row, source.stored.sidecar.author)
+        let signed = try ledger.signature(
+            on: row.record, version: row.version, in: try records.index.transaction(of: row))
+        let person = try JSONDocument(parsing: try patient.served()).root
+        let referred = try await issuer.medicine(of: source)
+        let view = PrescriptionView(
+            id: source.id, order: source.order,
+            concept: try referred.map { try JSONDocument(parsing: $0).root }
+                ?? source.order.concept,
+            issuer: caller.member, issuerName: try ledger.name(of: caller.member),
+            signature: .init(
+                person: author, name: await records.practitionerName(author),
+                isVerified: signed != nil, isOwnKey: signed?.isOwnKey ?? false),
+            patientName: person["name"]?.humanName, birthDate: person["birthDate"]?.string,
+            entry: entry, nowMs: ledger.nowMs)
+        return Own(source: source, patient: patient, view: view)
+    }
+
+    /// Cancels what has not been dispensed. The record changes first: the ledger follows it.
+    func cancel(_ name: String) async throws -> Own {
+        let stored = try await record(named: name)
+        try ledger.requireActive()
+        let order = try MedicationOrder(try stored.served())
+        guard !order.isEnded else { return try await prescription(stored) }
+        if let id = try await issuer.source(stored.row.record)?.id,
+            try ledger.entry(id)?.status(atMs: ledger.nowMs) == .dispensed
+        {
+            throw NodeError(
+                .conflict, "the prescription is fully dispensed, so nothing is left to cancel",
+                hint: "to stop the medicine, set the MedicationRequest's status to stopped")
+        }
+        let patch = try JSONDocument(parsing: JSONObject(["status": "cancelled"]).bytes).root
+        _ = try await records.update(
+            type: stored.row.type, id: stored.row.fhirID,
+            body: JSONMergePatch.apply(patch, to: order.json), ifMatch: stored.row.etag,
+            WriteRequest(caller: caller, base: call.serverBase, reader: reader))
+        return try await prescription(stored)
+    }
+
+    /// Opens and audits the matches of a query that the caller may read.
+    func open(_ query: IndexQuery) async throws -> [(stored: StoredVersion, json: JSONView)] {
+        var opened = [(stored: StoredVersion, json: JSONView)]()
+        try await reader.scan(try records.index.rows(query, in: reader.scope)) { stored in
+            opened.append((stored, try JSONDocument(parsing: try stored.served()).root))
+            return true
+        }
+        return opened
+    }
+}

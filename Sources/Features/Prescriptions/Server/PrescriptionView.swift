@@ -1,0 +1,82 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import LedgerCore
+import NodeSupport
+import PrescriptionsContract
+
+/// A prescription with its state on the ledger, for the API and the console.
+struct PrescriptionView: Sendable {
+    /// What the ledger says of the signature on the version that is shown.
+    struct Signature: Sendable {
+        let person: Identifier
+        let name: String?
+        /// Whether what is shown was compared with what was signed.
+        let isVerified: Bool
+        /// `false` if the member's node signed for its logged-in user.
+        let isOwnKey: Bool
+    }
+
+    let id: Digest
+    let order: MedicationOrder
+    /// The CodeableConcept.
+    let concept: JSONView?
+    let issuer: Identifier
+    let issuerName: String
+    let signature: Signature
+    let patientName, birthDate: String?
+    var entry: WirePrescriptionState
+    let nowMs: UInt64
+
+    var status: PrescriptionStatus { entry.status(atMs: nowMs) }
+    var medicine: String { concept?.concept ?? order.medicine ?? "Unnamed medicine" }
+
+    func words(_ thousandths: UInt64) -> String { Amount(thousandths).words(order.unit) }
+
+    /// The state in a line, in lower case.
+    var summary: String {
+        "\(status.words): \(Amount(entry.dispensed)) of \(words(entry.total)) dispensed, "
+            + "\(Amount(entry.remaining)) remaining"
+    }
+
+    /// Why a quantity cannot be dispensed now.
+    func conflict(asking quantity: Amount) -> NodeError {
+        let hint =
+            switch status {
+            case .active, .partlyDispensed:
+                "\(quantity) is too much; dispense at most \(words(entry.available)) now"
+            case .notYetValid:
+                "it is valid from \(FHIRTime.minute(Int64(clamping: entry.terms.fromMs)))"
+            case .onHold: "ask the prescriber to release it"
+            case .dispensed, .cancelled, .expired: "the patient needs a new prescription"
+            }
+        return NodeError(
+            .conflict, "nothing was dispensed; the prescription is \(summary)", hint: hint)
+    }
+
+    var json: JSONObject {
+        func time(_ ms: UInt64) -> String? { ms == 0 ? nil : Instant.format(Int64(clamping: ms)) }
+        return JSONObject([
+            "state": status.rawValue, "summary": summary, "medication": medicine,
+            "dosage": order.dosage, "quantity": Amount(entry.terms.quantity), "unit": order.unit,
+            "repeats": Int(entry.terms.repeats), "total": Amount(entry.total),
+            "dispensed": Amount(entry.dispensed), "remaining": Amount(entry.remaining),
+            "valid_from": time(entry.terms.fromMs), "valid_until": time(entry.terms.untilMs),
+            "patient": JSONObject(["name": patientName, "birth_date": birthDate]),
+            "prescriber": JSONObject([
+                "person": "\(signature.person)", "name": signature.name, "member": "\(issuer)",
+                "member_name": issuerName,
+                "signature": signature.isVerified ? "verified" : "unverified",
+                "signed_with": signature.isOwnKey ? "own-key" : "node-key",
+            ]),
+        ])
+    }
+}
+
+extension PrescriptionStatus {
+    var words: String {
+        self == .dispensed ? "fully dispensed" : String(rawValue.map { $0 == "-" ? " " : $0 })
+    }
+
+    var label: String { words.prefix(1).uppercased() + words.dropFirst() }
+}

@@ -1,0 +1,79 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+import FeatureKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Notifications
+import RecordStore
+import SearchIndex
+import SupplyChainContract
+
+extension Notice.Kind {
+    /// For a pharmacist: the id of the MedicationDispense.
+    static let dispenseRecalled = Notice.Kind(
+        "dispense-recalled", headline: "A pack that your pharmacy dispensed has been recalled"
+    ) { "a dispensed pack was recalled; contact the patient: /pharmacy/dispenses/\($0)" }
+
+    /// For a patient or a guardian: the same.
+    static let medicineRecalled = Notice.Kind(
+        "medicine-recalled", headline: "A medicine that you received has been recalled"
+    ) { _ in "a medicine that you received was recalled; contact your pharmacy" }
+}
+
+/// Tells pharmacists and patients of recalled packs. Only the pharmacy's MedicationDispense and
+/// its copy in the patient's record know who got one.
+struct Recalls: RecordNoticeSource {
+    struct Affected: Sendable {
+        let found: FoundRecord
+        let atMs: UInt64
+        /// Whether the caller is the patient, or acts for them.
+        let isOwn: Bool
+    }
+
+    /// How long a recall stays in inboxes and on home pages.
+    private static let shownMs: UInt64 = 180 * 86_400_000
+    /// Dispenses of one lot at one member.
+    private static let dispensesMax = 2_000
+
+    /// The recalled dispenses that concern the reader's caller. Nothing is opened.
+    static func affecting(_ reader: RecordReader, upTo nowMs: UInt64) throws -> [Affected] {
+        let isPharmacist = reader.request.caller.holds(.pharmacist)
+        guard isPharmacist || !reader.request.own.isEmpty else { return [] }
+        var recalls = [WireLotRecall]()
+        try reader.records.state.entries(prefix: StateKey.recallPrefix) { _, value in
+            let recall = try Wire.decode(
+                WireLotRecall.self, from: value, what: "recall", limitBytes: value.count)
+            if recall.atMs + shownMs >= nowMs { recalls.append(recall) }
+        }
+        return try recalls.flatMap { recall -> [Affected] in
+            var query = DispenseRecord.query(
+                DispenseRecord.lotSystem, [Hex.encode(recall.lot)], limit: dispensesMax)
+            query.clauses.append(
+                .token(parameter: "status", anyOf: [.anySystem(code: "completed")]))
+            if !isPharmacist { query.clauses.append(.subject(anyOf: reader.request.own.sorted())) }
+            return try reader.records.index.rows(query, in: reader.scope).compactMap { found in
+                let isOwn = reader.request.isOwn(found.data)
+                guard isOwn || DispenseRecord.fill(of: found.row.fhirID) != nil else { return nil }
+                return Affected(found: found, atMs: recall.atMs, isOwn: isOwn)
+            }
+        }
+    }
+
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) throws -> [Notice] {
+        try Self.affecting(reader, upTo: nowMs).map {
+            Notice(
+                kind: $0.isOwn ? .medicineRecalled : .dispenseRecalled, atMs: $0.atMs,
+                about: $0.found.row.fhirID)
+        }
+    }
+
+    func address(of notice: Notice) -> String? {
+        switch notice.kind {
+        case .dispenseRecalled: "/pharmacy/dispenses/\(notice.about)"
+        case .medicineRecalled: "/prescriptions"
+        default: nil
+        }
+    }
+}
