@@ -66,7 +66,7 @@ enum DispenseBench {
     }
 
     private static func prescribe(_ requests: PreparedRequests) async throws -> [String] {
-        func entry(_ type: String, _ number: Int, _ members: String) -> String {
+        @Sendable func entry(_ type: String, _ number: Int, _ members: String) -> String {
             #"{"resource":{"resourceType":"\#(type)","id":"p\#(number)",\#(members)},"#
                 + #""request":{"method":"PUT","url":"\#(type)/p\#(number)"}}"#
         }
