@@ -43,7 +43,7 @@ struct PrescriptionLedger: Sendable {
             throw OrderDisclosure.altered
         }
         guard try state.store.block(place.height)?.isHere == true,
-            let found = try access.records.reader.transaction(transaction)?.transaction
+            let found = try access.records.reader.accepted(transaction)?.transaction
         else { return nil }
         guard found.intent.contract == Contracts.Name.records.rawValue,
             let write = try RecordsCommand.writes(found.intent.command)

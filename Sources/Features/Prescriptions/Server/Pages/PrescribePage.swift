@@ -179,7 +179,7 @@ extension Prescribing {
             html.facts([
                 ("Medicine", values["medication"]), ("Directions", values["dosage"]),
                 ("Quantity", draft.quantity.words(values["unit"])), ("Repeats", values["repeats"]),
-                ("Valid until", values["until"].map(FHIRTime.words) ?? "Cancelled"),
+                ("Valid until", values["until"].map(FHIRTime.words) ?? "No end date"),
                 ("Diagnosis", values["reason"]),
             ])
             stamping.write(&html)

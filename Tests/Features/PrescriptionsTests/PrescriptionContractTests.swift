@@ -1,0 +1,146 @@
+import Contracts
+import Crypto
+import Foundation
+import LedgerCore
+import StandardContracts
+import TestSupport
+import Testing
+
+@testable import PrescriptionsContract
+
+/// Random commands of three members against a model of what the contract promises.
+struct PrescriptionContractTests {
+    private struct Fill {
+        let id, member: Identifier
+        let quantity, atMs: UInt64
+        var isUndone = false
+    }
+
+    private struct Model {
+        let key = Curve25519.Signing.PrivateKey()
+        let members = (1...3).map(identifier)
+        var state = StateOverlay.empty
+        var terms: WirePrescriptionTerms?
+        var isCancelled = false
+        var fills: [Fill] = []
+        var nowMs: UInt64 = 1
+
+        var publicKey: [UInt8] { [UInt8](key.publicKey.rawRepresentation) }
+        var id: LedgerCore.Digest { PrescriptionContract.id(key: publicKey, of: members[0]) }
+        var dispensed: UInt64 { fills.filter { !$0.isUndone }.map(\.quantity).reduce(0, +) }
+        var total: UInt64 { terms.map { $0.quantity * UInt64($0.repeats + 1) } ?? 0 }
+
+        mutating func accepts(_ one: WirePrescriptionCommand.OneOf_Command, by member: Identifier)
+            throws -> Bool
+        {
+            var command = WirePrescriptionCommand()
+            command.command = one
+            let context = BlockContext(network: .zero, channel: "main", height: 1, timeMs: nowMs)
+            do {
+                try state.attempt {
+                    try PrescriptionContract.apply(command, by: member, context, state: &$0)
+                }
+                return true
+            } catch is Refusal { return false }
+        }
+
+        /// Each step gives what the contract did, and what it should have done.
+        mutating func issue(_ random: inout SeededGenerator) throws -> (Bool, Bool) {
+            var issue = WireIssuePrescription()
+            issue.key = publicKey.field
+            issue.terms.quantity = .random(in: 0...12, using: &random)
+            issue.terms.repeats = .random(in: 0...3, using: &random)
+            issue.terms.fromMs = .random(in: 0...3, using: &random) * dayMs
+            issue.terms.untilMs = [0, 40 * dayMs].randomElement(using: &random) ?? 0
+            issue.terms.held = Int.random(in: 0..<8, using: &random) == 0
+            let total = issue.terms.quantity * UInt64(issue.terms.repeats + 1)
+            let isDue = !isCancelled && total > 0 && total >= dispensed
+            if isDue { terms = issue.terms }
+            return (try accepts(.issue(issue), by: members[0]), isDue)
+        }
+
+        mutating func fill(by member: Identifier, _ random: inout SeededGenerator) throws -> (
+            Bool, Bool
+        ) {
+            let fillID = identifier(.random(in: 100..<124, using: &random))
+            var fill = WireFillPrescription()
+            (fill.prescription, fill.fill) = (id.bytes.field, fillID.bytes.field)
+            fill.quantity = [0, 1, 1, 2, 3, 5, 13, .max].randomElement(using: &random) ?? 1
+            // Without the token, or with a signature that was seen on another member's fill.
+            let fraud = Int.random(in: 0..<10, using: &random)
+            let signer = fraud == 0 ? Curve25519.Signing.PrivateKey() : key
+            let named = fraud == 1 ? identifier(9) : member
+            fill.signature = try signer.signature(
+                for: PrescriptionContract.message(fill, by: named, network: .zero))
+            var isDue = fraud > 1 && !fills.contains { $0.id == fillID && $0.member == member }
+            if let terms, !isCancelled, !terms.held, terms.fromMs <= nowMs,
+                terms.untilMs == 0 || nowMs <= terms.untilMs
+            {
+                isDue =
+                    isDue && fill.quantity > 0
+                    && fill.quantity <= min(terms.quantity, total - dispensed)
+            } else {
+                isDue = false
+            }
+            if isDue {
+                fills.append(Fill(id: fillID, member: member, quantity: fill.quantity, atMs: nowMs))
+            }
+            return (try accepts(.fill(fill), by: member), isDue)
+        }
+
+        mutating func undo(by member: Identifier, _ random: inout SeededGenerator) throws -> (
+            Bool, Bool
+        ) {
+            let fillID = fills.randomElement(using: &random)?.id ?? member
+            var undo = WireUndoFill()
+            undo.fill = fillID.bytes.field
+            let place = fills.firstIndex {
+                $0.id == fillID && $0.member == member && !$0.isUndone
+                    && nowMs <= $0.atMs + 10 * dayMs
+            }
+            if let place { fills[place].isUndone = true }
+            return (try accepts(.undo(undo), by: member), place != nil)
+        }
+
+        mutating func cancel(by member: Identifier) throws -> (Bool, Bool) {
+            var cancel = WireCancelPrescription()
+            cancel.prescription = id.bytes.field
+            let isDue = terms != nil && !isCancelled && member == members[0]
+            isCancelled = isCancelled || isDue
+            return (try accepts(.cancel(cancel), by: member), isDue)
+        }
+    }
+
+    @Test func neverDispensesMoreThanWasPrescribed() async throws {
+        var fills: [Fill] = []
+        let cases = Soak.cases(usual: 100, long: 100_000, pinned: 1)
+        for await one in cases {
+            var (random, model) = (one.random, Model())
+            for step in 0..<60 {
+                model.nowMs += .random(in: 0...2, using: &random) * dayMs
+                let member = model.members[Int.random(in: 0..<3, using: &random)]
+                let (isAccepted, isDue) =
+                    switch Int.random(in: 0..<40, using: &random) {
+                    case 0: try model.cancel(by: member)
+                    case 1..<7: try model.issue(&random)
+                    case 7..<15: try model.undo(by: member, &random)
+                    default: try model.fill(by: member, &random)
+                    }
+                try #require(isAccepted == isDue, "step \(step) of \(one)")
+                let entry = try model.state.value(
+                    .prescription(model.id), as: WirePrescriptionState.self)
+                try #require(entry?.dispensed ?? 0 == model.dispensed, "\(one)")
+                try #require(entry?.dispensed ?? 0 <= model.total, "\(one)")
+            }
+            fills += model.fills
+        }
+        #expect(cases.areFew || fills.count > 200 && fills.filter(\.isUndone).count > 20)
+    }
+}
+
+private let dayMs: UInt64 = 86_400_000
+
+private func identifier(_ number: UInt64) -> Identifier {
+    var random = SeededGenerator(seed: number)
+    return Identifier(using: &random)
+}

@@ -1,0 +1,313 @@
+import Contracts
+import FHIR
+import FeatureKit
+import Foundation
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Ordering
+import PrescriptionsContract
+import RecordStore
+import SearchIndex
+import SupplyChainContract
+import Testing
+
+@testable import NodeTestSupport
+@testable import Prescriptions
+
+struct PrescriptionTests {
+    @Test func pharmaciesShareOneQuantityAndOneWinsARace() async throws {
+        try await PrescriptionStage.with(["Linden", "Birch"]) { stage in
+            let (own, linden, birch) = (
+                stage.pharmacists[0], stage.pharmacists[1], stage.pharmacists[2]
+            )
+            let token = try await stage.prescribe(
+                "a", #""numberOfRepeatsAllowed":1,"quantity":{"value":30,"unit":"capsules"}"#)
+            #expect(
+                try await stage.patient.ask("token", ["prescription": "a"]).json.at("token")
+                    == token)
+            let seen = try await linden.ask("status", ["token": token.lowercased()])
+            #expect(seen.shows("Amoxicillin", "One at night", "Castellanos", "Dr Okafor"))
+            #expect(try seen.json.at("prescriber.signature") == "verified")
+            #expect(!seen.text.contains("Otitis"))
+
+            #expect(try await linden.dispense(token, "31").status == 409)
+            #expect(try await linden.dispense(token, "10").status == 201)
+            #expect(try await linden.dispense(token, "10").status == 201)
+            async let first = linden.dispense(token, "7.5", key: "k")
+            async let again = linden.dispense(token, "7.5", key: "k")
+            #expect(try await [first.status, again.status].sorted() == [200, 201])
+            #expect(try await linden.dispense(token, "1", key: "k").status == 422)
+            #expect(try await own.dispense(token, "2.5").shows(#""remaining":30,"#))
+
+            async let one = linden.dispense(token, "30")
+            async let other = birch.dispense(token, "30")
+            let replies = try await [one, other].sorted { $0.status < $1.status }
+            #expect(replies.map(\.status) == [201, 409])
+            #expect(replies[1].shows("fully dispensed: 60 of 60 capsules"))
+            #expect(try await linden.dispense(token, "7.5", key: "k").status == 200)
+
+            let query = "MedicationDispense?patient=41&prescription=MedicationRequest/a"
+            for person in [stage.doctor, stage.patient] {
+                try await stage.net.eventually("the dispenses arrive") {
+                    try await person.find(query).count == 5
+                }
+            }
+            #expect(try await linden.find("MedicationRequest").isEmpty)
+            #expect(try await !linden.get("/fhir/MedicationDispense").text.contains("Castellanos"))
+            #expect(
+                try await stage.patient.get("/prescriptions/a").shows("Fully dispensed", "Linden"))
+        }
+    }
+
+    @Test func refusesWhatWasNotPrescribedAndWhoMayNotAsk() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let (hospital, pharmacist) = (stage.net[0], stage.pharmacists[0])
+            let token = try await stage.prescribe("a")
+            let nurse = try await hospital.enrol(.nurse)
+            let stranger = try await hospital.enrolPatient("42")
+            let insurer = try await hospital.enrol(.insurerOfficer)
+            for (person, action, status) in [
+                (nurse, "token", 403), (pharmacist, "token", 403), (stranger, "token", 404),
+                (stranger, "status", 404), (insurer, "status", 403), (pharmacist, "cancel", 403),
+                (stage.patient, "cancel", 403),
+            ] {
+                #expect(try await person.ask(action, ["prescription": "a"]).status == status)
+            }
+            #expect(try await stranger.get("/prescriptions/a").status == 404)
+            #expect(try await stage.doctor.dispense(token, "1").status == 403)
+            let guessed = token.dropLast() + (token.last == "0" ? "1" : "0")
+            #expect(try await pharmacist.dispense(String(guessed), "1").status == 404)
+            for quantity in ["0", "-1", "1e3", "0.0001", "", "99999999999999999999"] {
+                #expect(try await pharmacist.dispense(token, quantity).status == 400)
+            }
+
+            try await stage.write("bare", nil)
+            try await stage.write("draft", status: "draft")
+            try await stage.write("forged", by: pharmacist)
+            for (id, words) in [
+                ("bare", "dispenseRequest.quantity"), ("draft", "status draft"),
+                ("forged", "not a practitioner"),
+            ] {
+                #expect(try await stage.doctor.ask("token", ["prescription": id]).shows(words))
+            }
+            try await stage.write("a", #""quantity":{"value":900}"#, by: pharmacist)
+            #expect(try await pharmacist.dispense(token, "1").shows("on hold"))
+            try await stage.write("a", #""quantity":{"value":40}"#)
+            #expect(try await pharmacist.dispense(token, "35").status == 201)
+            #expect(try await stage.doctor.ask("cancel", ["prescription": "a"]).shows("cancelled"))
+            #expect(try await pharmacist.dispense(token, "1").shows("cancelled"))
+
+            for (id, period, words) in [
+                ("old", #""end":"2001-01-01""#, "expired"),
+                ("early", #""start":"2999-01-01""#, "not yet valid"),
+            ] {
+                let token = try await stage.prescribe(
+                    id, #""quantity":{"value":1},"validityPeriod":{\#(period)}"#)
+                #expect(try await pharmacist.dispense(token, "1").shows(words))
+            }
+        }
+    }
+
+    @Test func aCrashBetweenTheStepsLosesNothingAndErasureReachesThePharmacy() async throws {
+        try await PrescriptionStage.with(["Linden"]) { stage in
+            let (net, pharmacist) = (stage.net, stage.pharmacists[1])
+            var tokens: [String] = []
+            for id in ["a", "b", "c", "d"] { tokens.append(try await stage.prescribe(id)) }
+            func isCancelled(_ place: Int) throws -> Bool {
+                let id = try PrescriptionToken(text: tokens[place]).id(issuer: net[0].id)
+                return try net[0].pharmacy.ledger.entry(id)?.cancelledMs != 0
+            }
+            try await stage.write("b", status: "entered-in-error")
+            try await net.eventually("the ledger follows the record") { try isCancelled(1) }
+
+            // From here on the workers see nothing, as if their nodes had died.
+            for member in net.members {
+                member.pharmacy.backlog.state.withLock { $0.isOpen = false }
+            }
+            try await stage.write("c", status: "stopped")
+            #expect(try await pharmacist.dispense(tokens[2], "1").shows("cancelled"))
+            try await stage.write("d", status: "cancelled")
+            let (token, pharmacy) = (try PrescriptionToken(text: tokens[0]), net[1].pharmacy)
+            let fill = token.fill(by: net[1].id, key: "\(pharmacist.id)/k")
+            let command = try pharmacy.command(
+                fill, token, Amount(30_000), nil,
+                await pharmacy.redeem(token, as: pharmacist.caller),
+                pharmacist.caller)
+            #expect(try await pharmacy.ledger.submit(.fill(command)) == nil)
+            #expect(try await pharmacist.find("MedicationDispense").isEmpty && !isCancelled(3))
+            try await net.restart(net[0])
+            try await net.eventually("the restart finishes both") {
+                try await stage.doctor.find("MedicationDispense?patient=41").count == 1
+                    && isCancelled(3)
+            }
+            #expect(try await pharmacist.dispense(tokens[0], "30", key: "k").status == 200)
+            #expect(try await pharmacist.find("MedicationDispense").count == 1)
+
+            _ = try await net[0].erase(patient: "41")
+            try await net.eventually("no member has the dispense") {
+                try await pharmacist.find("MedicationDispense").isEmpty
+                    && net[0].node.records.index.rows(
+                        DispenseRecord.query(
+                            DispenseRecord.prescriptionSystem, ["\(token.id(issuer: net[0].id))"],
+                            limit: 1),
+                        in: .whole
+                    ).isEmpty
+            }
+            #expect(try await pharmacist.ask("status", ["token": tokens[0]]).status == 410)
+            #expect(try isCancelled(0))
+        }
+    }
+
+    @Test func aPackGoesWithItsFillAndItsRecallReachesThePatient() async throws {
+        try await PrescriptionStage.with(["Linden"]) { stage in
+            let (net, pharmacist, gtin) = (stage.net, stage.pharmacists[1], "09521234543213")
+            func step(_ change: (inout WirePackStep) -> Void) async throws {
+                var (command, step, random) = (
+                    WirePacksCommand(), WirePackStep(), SystemRandomNumberGenerator()
+                )
+                step.id = Identifier(using: &random).bytes.field
+                change(&step)
+                command.steps = [step]
+                let done = try await net[1].node.engine.act(
+                    .packs, Wire.encode(command), nowMs: net.nowMs)
+                try #require(done.refusal == nil)
+            }
+            let (product, expiry) = (
+                PackToken.product(gtin).bytes.field, try #require(ExpiryDate("991231"))
+            )
+            try await step { ($0.register.product, $0.register.facts) = (product, product) }
+            try await step {
+                ($0.commission.product, $0.commission.expiryDay) = (product, expiry.day)
+                $0.commission.lot = PackToken.lotHash(gtin, "L7").bytes.field
+                $0.commission.serials =
+                    ["S1", "S2"].flatMap { PackToken.serialHash(gtin, $0).bytes }.field
+            }
+            let token = try await stage.prescribe("a")
+            func dispense(_ serial: String, _ quantity: String = "10") async throws -> TestReply {
+                try await pharmacist.dispense(
+                    token, quantity, pack: "(01)\(gtin)(21)\(serial)(10)L7(17)991231")
+            }
+            #expect(try await dispense("S9").shows("unknown serial"))
+            #expect(try await dispense("S1", "31").status == 409)
+            #expect(try await dispense("S1").status == 201)
+            #expect(try await dispense("S1").shows("already dispensed"))
+            #expect(try await stage.pharmacists[0].ask("undo", ["token": token]).status == 404)
+            for _ in 0..<2 {
+                #expect(
+                    try await pharmacist.ask("undo", ["token": token]).shows(#""remaining":30,"#))
+            }
+            let reference = try #require(try await dispense("S1").json.at("dispense"))
+
+            try await step { $0.recall = PackToken.lot(gtin, "L7").bytes.field }
+            #expect(try await dispense("S2").shows("recalled"))
+            #expect(try await pharmacist.get("/home").shows("patients to contact", "lot L7"))
+            let path = "/pharmacy/dispenses/\(reference.dropFirst("MedicationDispense/".count))"
+            #expect(try await pharmacist.get(path).shows("Contact the patient", "Castellanos"))
+            #expect(try await pharmacist.get("/inbox").shows(path))
+            _ = try await stage.patient.wait(
+                "/prescriptions", for: "(lot L7) has been recalled", "Contact Linden")
+            #expect(try await stage.patient.get("/inbox").shows("medicine that you received"))
+            try await net.eventually("the undo arrives") {
+                try await stage.doctor.find("MedicationDispense?status=entered-in-error").count == 1
+            }
+            try await net.pass(days: 11)
+            #expect(try await pharmacist.ask("undo", ["dispense": reference]).shows("10 days"))
+        }
+    }
+
+    @Test func theConsoleWarnsSignsAndDispenses() async throws {
+        try await PrescriptionStage.with(["Clinic"]) { stage in
+            let (net, doctor, pharmacist) = (stage.net, stage.doctor, stage.pharmacists[1])
+            let national =
+                #""identifier":[{"system":"http://hl7.org/fhir/sid/us-ssn","value":"999-41-7302"}]"#
+            let person =
+                #","name":[{"family":"Ibe","given":["Nora"]}],"#
+                + #""birthDate":"1970-01-02",\#(national)"#
+            for member in net.members { try await member.put("Patient", "7", person) }
+            try await net[1].put(
+                "AllergyIntolerance", "p",
+                #","patient":{"reference":"Patient/7"},"code":{"text":"Penicillin V"}"#)
+            try await net[0].put(
+                "MedicationStatement", "m",
+                #","status":"active","subject":{"reference":"Patient/7"},"#
+                    + #""medicationCodeableConcept":{"text":"amoxicillin 250 mg"}"#
+            )
+            _ = try await net[1].share(patient: "7", with: net[0])
+            _ = try await doctor.wait("/prescribe/7", for: "Penicillin V")
+
+            var form = [
+                "medication": "Amoxicillin 500 mg", "dosage": "Twice daily", "quantity": "20",
+                "reason": "Otitis",
+            ]
+            let review = try await doctor.post("/prescribe/7", form: form)
+            #expect(
+                review.shows("Allergy: Penicillin V is recorded at Clinic", "Duplicate therapy"))
+            for name in ["seed", "at", "warned"] { form[name] = try review.value(name) }
+            #expect(try await doctor.post("/prescribe/7", form: form).status == 422)
+            let stamp = try EStamp(
+                intent: try #require(Digest(hex: try review.value("intent"))), purpose: .author,
+                signingWith: doctor.wallet.defaultKey.signingKey)
+            (form["acknowledged"], form["stamp"]) = ("yes", Hex.encode(Wire.encode(stamp.wire)))
+            let changed = form.merging(["quantity": "200"]) { $1 }
+            #expect(try await doctor.post("/prescribe/7", form: changed).status == 403)
+            let path = try await doctor.save("/prescribe/7", form)
+            #expect(try await doctor.save("/prescribe/7", form) == path)
+            #expect(try await doctor.get("/prescriptions").shows(path, "Nora Ibe"))
+            let page = try await doctor.page(path)
+            let token = String(try #require(page.firstMatch(of: /RX1[0-9A-F]{64}/)).output)
+
+            let counter = try await pharmacist.post("/pharmacy", form: ["token": token])
+            #expect(
+                counter.shows("Nora Ibe", "Verified", "own key") && !counter.text.contains("Otitis")
+            )
+            let dispense = [
+                "token": token, "quantity": "15", "form-key": try counter.value("form-key"),
+            ]
+            let done = try await pharmacist.save("/pharmacy", dispense)
+            #expect(try await pharmacist.save("/pharmacy", dispense) == done)
+            #expect(
+                try await pharmacist.post("/pharmacy", form: ["token": token, "quantity": "15"])
+                    .status == 409)
+            _ = try await pharmacist.save(done + "/undo")
+            _ = try await doctor.save(path + "/cancel")
+            #expect(
+                try await pharmacist.post("/pharmacy", form: ["token": token]).shows(
+                    "it is cancelled", "0 of 20"))
+        }
+    }
+
+    @Test func aDisclosureHidesTheDiagnosisAndShowsAnyChange() throws {
+        let content = Array(
+            """
+            {"resourceType":"MedicationRequest","reasonCode":[{"text":"Otitis"}],
+            "dispenseRequest":{"quantity":{"value":30}}}
+            """
+            .utf8)
+        let secret = Digest.sha256([1])
+        let signed = Commitment(content: content, secret: secret) {
+            ElementLines.visit(content, $0)
+        }
+        var disclosure = OrderDisclosure.make(content, secret: secret)
+        #expect(!String(decoding: Wire.encode(disclosure), as: UTF8.self).contains("Otitis"))
+        #expect(
+            try OrderDisclosure.open(disclosure, signed: signed).quantity?["value"]?.numberText
+                == "30")
+        let place = try #require(disclosure.pieces.firstIndex { $0.element.contains("30") })
+        disclosure.pieces[place].element.replace("30", with: "90")
+        #expect(throws: (any Error).self) { try OrderDisclosure.open(disclosure, signed: signed) }
+    }
+
+    @Test(arguments: [
+        ("Amoxicillin 250 MG Oral Capsule", "Allergy to penicillins", true),
+        ("Ibuprofen 400 mg", "Aspirin (substance)", true),
+        ("Paracetamol", "Acetaminophen 325 MG", true),
+        ("Cefuroxime", "Cephalosporins", true), ("Nystatin", "Atorvastatin", false),
+        ("Metformin hydrochloride oral tablets", "Sertraline hydrochloride oral tablet", false),
+    ])
+    func matchesMedicinesBySubstanceAndClass(_ one: String, _ other: String, _ matches: Bool) {
+        let overlap = Substances(concepts: [], names: [one]).overlap(
+            with: Substances(concepts: [], names: [other]))
+        #expect((overlap != nil) == matches)
+    }
+}
