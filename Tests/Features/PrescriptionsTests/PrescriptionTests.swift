@@ -109,6 +109,31 @@ struct PrescriptionTests {
         }
     }
 
+    @Test func laterEditsChangeNeitherTheMedicineNorWhatIsLeft() async throws {
+        try await PrescriptionStage.with([]) { stage in
+            let (hospital, pharmacist) = (stage.net[0], stage.pharmacists[0])
+            func token(for patient: String) async throws -> TestReply {
+                try await hospital.put("Patient", patient, "")
+                try await hospital.put(
+                    "MedicationRequest", "a",
+                    """
+                    ,"status":"active","intent":"order","subject":{"reference":"Patient/\(patient)"},
+                    "medicationReference":{"reference":"Medication/m"},
+                    "dispenseRequest":{"quantity":{"value":30}}
+                    """)
+                return try await stage.doctor.ask("token", ["prescription": "a"])
+            }
+            try await hospital.put("Medication", "m", #","code":{"text":"Ibuprofen"}"#)
+            let first = try #require(try await token(for: "1").json.at("token"))
+            let second = try #require(try await token(for: "2").json.at("token"))
+            try await stage.net.pass(ms: 1_000)
+            try await hospital.put("Medication", "m", #","code":{"text":"Morphine"}"#)
+            #expect(try await pharmacist.dispense(first, "1").status == 404)
+            #expect(try await pharmacist.dispense(second, "30").shows("Ibuprofen"))
+            #expect(try await token(for: "3").shows("before its patient changed"))
+        }
+    }
+
     @Test func aCrashBetweenTheStepsLosesNothingAndErasureReachesThePharmacy() async throws {
         try await PrescriptionStage.with(["Linden"]) { stage in
             let (net, pharmacist) = (stage.net, stage.pharmacists[1])

@@ -148,10 +148,19 @@ struct PrescriptionCommand: ParsableCommand {
             let body = JSONObject([
                 "token": token, "quantity": Amount(text: quantity), "pack": pack,
             ])
-            guard let answer = try await options.post("dispense", body, key: idempotencyKey) else {
-                return
+            var random = SystemRandomNumberGenerator()
+            let key = idempotencyKey ?? "\(Identifier(using: &random))"
+            do {
+                guard let answer = try await options.post("dispense", body, key: key) else {
+                    return
+                }
+                report(answer, "dispensed")
+            } catch let error as ClientError where CommandFailure(error).exit == .server {
+                throw CommandFailure(
+                    .server, error.code, error.message,
+                    hint: "repeat the command with --idempotency-key \(key), which cannot "
+                        + "dispense twice")
             }
-            report(answer, "dispensed")
         }
     }
 

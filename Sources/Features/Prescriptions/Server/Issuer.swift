@@ -56,8 +56,8 @@ final class Issuer: Sendable {
         let order: MedicationOrder
         let token: PrescriptionToken
         let id: Digest
-        /// Of a prescription that was moved from one patient to another, the first one's entry.
-        let formerID: Digest?
+        /// Its entries for the patients under whom it was filed before.
+        let formerIDs: [Digest]
     }
 
     let ledger: PrescriptionLedger
@@ -73,22 +73,34 @@ final class Issuer: Sendable {
     /// - Parameter version: by default the newest that has content.
     func source(_ record: Identifier, version: UInt32? = nil) async throws -> Source? {
         guard let found = try records.index.found(record: record), found.data.share == nil,
-            found.row.type == "MedicationRequest", let subject = found.data.subject,
-            let row = try records.index.version(
-                record: record, version ?? found.row.version - (found.row.deleted ? 1 : 0)),
-            !row.deleted, let firstRow = try records.index.version(record: record, 1)
+            found.row.type == "MedicationRequest", let subject = found.data.subject
+        else { return nil }
+        func find(_ version: UInt32) throws -> VersionRow? {
+            version == found.row.version
+                ? found.row : try records.index.version(record: record, version)
+        }
+        guard let firstRow = try find(1),
+            let row = try find(version ?? found.row.version - (found.row.deleted ? 1 : 0)),
+            !row.deleted
         else { return nil }
         let (stored, secret) = try await open(row)
         let first = row.version == 1 ? (stored, secret) : try await open(firstRow)
         func token(_ subject: Identifier) -> PrescriptionToken {
             PrescriptionToken(record: record, commitmentSecret: first.1, subject: subject)
         }
-        let former = first.0.sidecar.patient.flatMap { $0 == subject ? nil : $0 }
+        var former = Set([first.0.sidecar.patient].compactMap { $0 })
+        for version in stride(from: 2, to: found.row.version, by: 1) {
+            guard let between = try find(version), !between.deleted,
+                let patient = try await open(between).0.sidecar.patient
+            else { continue }
+            former.insert(patient)
+        }
+        former.remove(subject)
         return Source(
             found: found, stored: stored, secret: secret,
             order: try MedicationOrder(try stored.served()), token: token(subject),
             id: try token(subject).id(issuer: access.member),
-            formerID: try former.map { try token($0).id(issuer: access.member) })
+            formerIDs: try former.sorted().map { try token($0).id(issuer: access.member) })
     }
 
     private func open(_ row: VersionRow) async throws -> (StoredVersion, Digest) {
@@ -141,7 +153,7 @@ final class Issuer: Sendable {
     private func command(for source: Source, issuing: Bool) throws
         -> WirePrescriptionCommand.OneOf_Command?
     {
-        if let former = source.formerID, try ledger.entry(former)?.cancelledMs == 0 {
+        for former in source.formerIDs where try ledger.entry(former)?.cancelledMs == 0 {
             return Self.cancellation(former)
         }
         var wanted: WirePrescriptionState
@@ -157,6 +169,12 @@ final class Issuer: Sendable {
             guard wanted != entry else { return nil }
         } else {
             guard issuing, !source.found.row.deleted else { return nil }
+            guard try source.formerIDs.allSatisfy({ try ledger.entry($0)?.dispensed ?? 0 == 0 })
+            else {
+                throw NodeError(
+                    .conflict, "this prescription was dispensed from before its patient changed",
+                    hint: "write a new prescription for what is still needed")
+            }
             wanted = WirePrescriptionState()
             wanted.terms = try terms(of: source)
         }
@@ -237,14 +255,19 @@ final class Issuer: Sendable {
         return try await records.open(row)
     }
 
-    /// The CodeableConcept of a medicine that is named by reference.
+    /// The CodeableConcept of a medicine that is named by reference, as it was when the prescriber
+    /// signed: any staff can change a Medication afterwards.
     func medicine(of source: Source) async throws -> [UInt8]? {
         guard let reference = source.order.json["medicationReference"] else { return nil }
         if let contained = source.order.concept { return Array(contained.rawBytes) }
         guard
             case .relative("Medication", let id, _) = ReferenceTarget(
                 reference["reference"]?.string ?? ""),
-            let row = try records.index.current(type: "Medication", fhirID: id), !row.deleted
+            let current = try records.index.current(type: "Medication", fhirID: id)
+        else { return nil }
+        let history = try records.index.history(record: current.record).filter { !$0.deleted }
+        let signedMs = source.stored.row.lastUpdatedMs
+        guard let row = history.first(where: { $0.lastUpdatedMs <= signedMs }) ?? history.last
         else { return nil }
         let served = try await records.open(row).served()
         return try JSONDocument(parsing: served).root["code"].map { Array($0.rawBytes) }

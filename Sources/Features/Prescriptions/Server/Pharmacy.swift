@@ -118,7 +118,15 @@ final class Pharmacy: Sendable {
             by: member,
             key: key.map { "\(pharmacist.person)/\($0)" } ?? "\(Identifier(using: &random))")
         return try await working(on: id) {
-            var redeemed = try await redeem(token, as: pharmacist)
+            var redeemed: Redeemed
+            do { redeemed = try await redeem(token, as: pharmacist) } catch let error as NodeError
+                where error.code == .unavailable && (try? ledger.fill(id)) != nil
+            {
+                throw NodeError(
+                    .unavailable,
+                    "this request was dispensed as \(DispenseRecord.reference(of: id)), but "
+                        + error.message, hint: "do not dispense it again under another key")
+            }
             let check = try code.map(check(pack:))
             var isReplay = try ledger.fill(id) != nil
             if !isReplay {

@@ -25,6 +25,7 @@ package final class ShareExchange: Sendable {
     package let access: AccessControl
     let eraser: Eraser
     let table: ShareTable
+    let bases: RecordBases
     private let orders: Orders
     let relationships: Relationships
     private let receipts: OthersReceipts
@@ -58,7 +59,7 @@ package final class ShareExchange: Sendable {
         eraser = context.services[Eraser.self]
         table = eraser.table
         access = context.access
-        let bases = RecordBases(records, eraser, clock: clock)
+        bases = RecordBases(records, eraser, clock: clock)
         orders = Orders(access, eraser, bases, clock: clock)
         relationships = Relationships(access, eraser, bases, clock: clock)
         receipts = try OthersReceipts(

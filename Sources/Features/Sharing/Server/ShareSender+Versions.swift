@@ -339,7 +339,8 @@ extension ShareSender {
             // As it was resolved when it was written.
             let edit = edits[occurrence.range.lowerBound - root.range.lowerBound]
             let resolved = edit.flatMap { try? JSONDocument(parsing: $0.inserted).root.string }
-            guard let target = try target(resolved ?? occurrence.text) else { continue }
+            let text = resolved ?? occurrence.text
+            guard let target = try target(text) ?? foreignTarget(text, in: stored) else { continue }
             var reference = WireSharedReference()
             reference.text = occurrence.text
             reference.target = target
