@@ -1,0 +1,149 @@
+package import FHIR
+
+/// What a policy has used of one calendar year's deductible and limit.
+package struct BenefitUse: Sendable, Equatable, Codable {
+    package var deductible: Int64
+    package var paid: Int64
+
+    package init(deductible: Int64 = 0, paid: Int64 = 0) {
+        (self.deductible, self.paid) = (deductible, paid)
+    }
+}
+
+/// What the insurer knows beside the claim. Lines are named by their sequence.
+package struct ClaimFacts: Sendable {
+    package var hasPolicy = true
+    /// The policy's period, as FHIR dates.
+    package var coverageStart: String?
+    package var coverageEnd: String?
+    /// A cited Patient's date of death counts too.
+    package var deathDay: String?
+    /// The patient's records that came with the claim, with valid proofs.
+    package var citedRecords: [JSONView] = []
+    /// Lines whose service another claim has taken.
+    package var duplicates: Set<Int> = []
+    /// What earlier insurers paid for a secondary claim; by default what cited responses say.
+    package var paidByOthers: [Int: Int64]?
+    /// The `ClaimLine.code` of each authorised service.
+    package var authorisedCodes: Set<String> = []
+    /// By year, without this claim.
+    package var used: [Int: BenefitUse] = [:]
+    /// The `ClaimLine.code` of each line in the patient's other claims, by day.
+    package var otherServices: [String: [String]] = [:]
+    /// Other claims for the day of this one's first line.
+    package var patientClaimsThatDay = 0
+    package var providerClaimsThatDay = 0
+
+    package init() {}
+}
+
+/// An officer's decision on a claim in the queue, or on an appeal. Without arguments it accepts
+/// what the rules propose. It never pays a duplicate or exceeds the annual limit.
+package struct OfficerReview: Sendable, Equatable, Codable {
+    /// Allowed amounts by line, before the deductible and co-payment.
+    package var amounts: [Int: Int64]
+    /// The most that the insurer pays for the claim.
+    package var benefitMax: Int64?
+    /// Whether lines without an amount are allowed as billed, whatever the plan says.
+    package var allowsAll: Bool
+    /// Whether every line is denied.
+    package var isDenial: Bool
+    package var note: String
+
+    package init(
+        amounts: [Int: Int64] = [:], benefitMax: Int64? = nil, allowsAll: Bool = false,
+        isDenial: Bool = false, note: String = ""
+    ) {
+        (self.amounts, self.benefitMax, self.allowsAll) = (amounts, benefitMax, allowsAll)
+        (self.isDenial, self.note) = (isDenial, note)
+    }
+}
+
+/// Who bears a line's cost: `billed` = `benefit` + `patientShare` + `otherPayer` + `writtenOff`.
+package struct LineOutcome: Sendable, Equatable, Codable {
+    package let sequence: Int
+    package let code: String
+    package let display: String
+    package let day: String
+    package let billed: Int64
+    /// What the plan recognises, before cost sharing.
+    package internal(set) var allowed: Int64 = 0
+    package internal(set) var benefit: Int64 = 0
+    package internal(set) var deductible: Int64 = 0
+    package internal(set) var copay: Int64 = 0
+    /// Excluded, or beyond the annual limit.
+    package internal(set) var uncovered: Int64 = 0
+    package internal(set) var otherPayer: Int64 = 0
+    /// What nobody owes the provider.
+    package internal(set) var writtenOff: Int64 = 0
+    /// Whether the plan accepts the service, or authorises it.
+    package internal(set) var isAccepted = false
+    /// Fraud indicators included.
+    package internal(set) var reasons: [AdjudicationReason] = []
+
+    /// What the patient owes the provider.
+    package var patientShare: Int64 { deductible + copay + uncovered }
+}
+
+/// The result of applying a plan to a claim. While it is pending, its lines are a proposal.
+package struct Adjudication: Sendable, Equatable, Codable {
+    /// Cost sharing alone does not make an approval partial.
+    package enum Status: String, Sendable, Codable { case approved, partial, denied, pending }
+
+    package let use: ClaimContent.Use
+    package let currency: String
+    package internal(set) var status = Status.pending
+    package internal(set) var lines: [LineOutcome] = []
+    /// Those that concern the whole claim.
+    package internal(set) var claimReasons: [AdjudicationReason] = []
+    /// Sentences on the whole claim: how its total was treated, and the officer's note.
+    package internal(set) var notes: [String] = []
+    /// What it adds to the policy's use, by year; nothing while pending or for an authorisation.
+    package internal(set) var usage: [Int: BenefitUse] = [:]
+
+    /// Every reason, once.
+    package var reasons: [AdjudicationReason] {
+        let all = Set(claimReasons + lines.flatMap(\.reasons))
+        return AdjudicationReason.allCases.filter(all.contains)
+    }
+
+    /// The fraud indicators among the reasons.
+    package var indicators: [AdjudicationReason] { reasons.filter(\.isIndicator) }
+    /// The same without fraud indicators.
+    package var withoutIndicators: Adjudication {
+        var copy = self
+        for index in lines.indices { copy.lines[index].reasons.removeAll(where: \.isIndicator) }
+        return copy
+    }
+
+    /// The sum of the lines.
+    package var billed: Int64 { sum(\.billed) }
+    /// What the insurer is to pay; nothing while pending.
+    package var benefit: Int64 { status == .pending ? 0 : sum(\.benefit) }
+    /// What the patient owes; nothing while pending.
+    package var patientShare: Int64 { status == .pending ? 0 : sum(\.patientShare) }
+
+    /// An amount in the claim's currency.
+    package func money(_ minor: Int64) -> Money { Money(minor: minor, currency: currency) }
+
+    func sum(_ part: (LineOutcome) -> Int64) -> Int64 { lines.reduce(0) { $0 + part($1) } }
+
+    /// The outcome in plain words.
+    package var summary: String {
+        let why = reasons.filter { !$0.isIndicator && $0 != .noPrice }.map(\.words)
+        switch (status, use) {
+        case (.pending, _): return "Waiting for an officer of the insurer."
+        case (.denied, _):
+            return (["Denied."] + (why.isEmpty ? ["Nothing is billed."] : why)).joined(
+                separator: " ")
+        case (_, .preauthorization):
+            return status == .approved ? "Authorised." : "Authorised in part."
+        default:
+            let (pays, others) = (use == .claim ? "pays" : "would pay", sum(\.otherPayer))
+            return (status == .approved ? "Approved. " : "Approved in part. ")
+                + "Of \(money(billed)) billed, the insurer \(pays) \(money(benefit))"
+                + (others > 0 ? ", another insurer \(money(others))" : "")
+                + " and the patient \(money(patientShare))."
+        }
+    }
+}

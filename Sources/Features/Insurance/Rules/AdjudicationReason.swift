@@ -1,0 +1,68 @@
+/// Why a claim or a line was not simply paid as billed.
+package enum AdjudicationReason: String, Sendable, Codable, CaseIterable {
+    case duplicate
+    case notCovered = "not-covered"
+    case authorisationRequired = "authorisation-required"
+    case aboveTariff = "above-tariff"
+    case priceMismatch = "price-mismatch"
+    case deductible, copayment
+    case annualLimit = "annual-limit"
+    case otherPayer = "other-payer"
+    case noPrice = "no-price"
+    case totalMismatch = "total-mismatch"
+    case rounded, currency
+    case officer = "officer-decision"
+    case needsReview = "needs-review"
+    case highAmount = "high-amount"
+    case primaryUnknown = "primary-unknown"
+    case noPolicy = "no-policy"
+    case noEncounter = "no-encounter"
+    case afterDeath = "after-death"
+    case outsideCoverage = "outside-coverage"
+    case notDispensed = "not-dispensed"
+    case unbundling
+    case outlierVolume = "outlier-volume"
+
+    /// The code system of the raw values.
+    package static let system = "urn:cairn:adjudication-reason"
+
+    /// Whether it is a fraud indicator, which sends a claim to an officer and denies nothing.
+    package var isIndicator: Bool {
+        switch self {
+        case .noPolicy, .noEncounter, .afterDeath, .outsideCoverage, .notDispensed, .unbundling,
+            .outlierVolume:
+            true
+        default: false
+        }
+    }
+
+    /// A sentence that a patient can read.
+    package var words: String {
+        switch self {
+        case .duplicate: "This service has already been claimed."
+        case .notCovered: "The plan does not cover this service."
+        case .authorisationRequired: "This service needs the insurer's approval in advance."
+        case .aboveTariff: "The price is above the plan's tariff."
+        case .priceMismatch: "The amount is more than the quantity times the unit price."
+        case .deductible: "Part of the cost counts towards the yearly deductible."
+        case .copayment: "The plan has a co-payment for this service."
+        case .annualLimit: "The plan's yearly limit has been reached."
+        case .otherPayer: "Another insurer has paid part of the cost."
+        case .noPrice: "Nothing is billed for this line."
+        case .totalMismatch: "The claim's total differs from the sum of its lines."
+        case .rounded: "An amount was rounded to the currency's smallest unit."
+        case .currency: "The claim is not in the plan's currency."
+        case .officer: "An officer of the insurer set the amount."
+        case .needsReview: "The insurer decides on this service case by case."
+        case .highAmount: "The insurer checks every claim of this size."
+        case .primaryUnknown: "The claim does not show what the first insurer paid."
+        case .noPolicy: "The insurer has no signed policy for this patient."
+        case .noEncounter: "The claim cites no visit on the day of this service."
+        case .afterDeath: "The service is dated after the patient's recorded death."
+        case .outsideCoverage: "The service is dated outside the policy's period."
+        case .notDispensed: "The claim cites no dispense of this drug in this quantity."
+        case .unbundling: "Services that have one code together are billed separately."
+        case .outlierVolume: "The number of services on this day is unusually high."
+        }
+    }
+}

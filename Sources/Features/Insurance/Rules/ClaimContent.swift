@@ -1,0 +1,281 @@
+package import FHIR
+import FHIRAPI
+
+/// One item of a claim. Amounts are in the minor unit of the claim's currency.
+package struct ClaimLine: Sendable {
+    package let sequence: Int
+    /// The service in words.
+    package let display: String
+    /// `YYYY-MM-DD`, in the time zone in which it was written.
+    package let day: String
+    /// Its price, or its part of the claim's total if it has none.
+    package internal(set) var billed: Int64
+    /// The same for every claim that bills this service: code, day, site and repeat, without the
+    /// patient. `nil` for a line that bills nothing.
+    package internal(set) var identity: String?
+
+    let codes: [ServiceCode]
+    /// The codes of the item's category, and the claim's type.
+    let categories: [ServiceCode]
+    let quantity: ExactDecimal
+    let isPriced: Bool
+    /// Quantity times unit price times factor, if there is a unit price.
+    let computed: Int64?
+    let marks: ServiceMarks
+    /// When the service began, if the line gives a time of day.
+    let startMs: Int64?
+
+    /// The code that identifies the service, in capitals.
+    package var code: String { codes.first?.code ?? "" }
+    /// The benefit year.
+    package var year: Int { Int(day.prefix(4)) ?? 0 }
+}
+
+/// What adjudication reads of a FHIR Claim.
+package struct ClaimContent: Sendable {
+    /// `Claim.use`.
+    package enum Use: String, Sendable, Codable { case claim, preauthorization, predetermination }
+
+    /// The limit of an X12 institutional claim, the largest kind.
+    package static let linesMax = 999
+
+    package let use: Use
+    /// The code of `Claim.type`, such as `pharmacy`.
+    package let type: String
+    package let currency: String
+    /// `Claim.total`.
+    package let total: Int64?
+    package private(set) var lines: [ClaimLine] = []
+    /// Whether another coverage pays before the focal one.
+    package let isSecondary: Bool
+    /// The authorisations that the focal coverage names.
+    package let preAuthRefs: [String]
+    /// The sum of the lines that have a price.
+    private(set) var linesTotal: Int64 = 0
+    /// Whether an amount had a fraction of the minor unit.
+    private(set) var isRounded = false
+
+    /// The sum of the lines.
+    package var billed: Int64 { lines.reduce(0) { $0 + $1.billed } }
+
+    /// - Parameter defaultCurrency: for a claim that names none.
+    package init(_ claim: JSONView, defaultCurrency: String = "USD") throws(RuleError) {
+        guard claim["resourceType"]?.isString("Claim") == true else {
+            throw RuleError("expected a Claim resource")
+        }
+        guard let use = Use(rawValue: claim["use"]?.string ?? "claim") else {
+            throw RuleError("Claim.use must be claim, preauthorization or predetermination")
+        }
+        let items = claim.items("item")
+        guard (1...Self.linesMax).contains(items.count) else {
+            throw RuleError("Claim.item has \(items.count) lines; expected 1 to \(Self.linesMax)")
+        }
+        self.use = use
+        type = ServiceCode.all(in: claim["type"]).first?.code.lowercased() ?? ""
+        currency = try Self.currency(of: claim, items) ?? defaultCurrency
+        let focal = Self.focalInsurance(of: claim)
+        let order = claim.items("insurance").compactMap { Self.integer($0["sequence"]) }
+        isSecondary = order.contains { $0 < Self.integer(focal?["sequence"]) ?? 0 }
+        preAuthRefs = focal?.items("preAuthRef").compactMap(\.string) ?? []
+        let stated = try Self.minor(claim["total"], "Claim.total", currency)
+        (total, isRounded) = (stated?.value, stated?.isExact == false)
+        var sequences: Set<Int> = []
+        for (index, item) in items.enumerated() {
+            let line = try line(item, index: index, of: claim)
+            guard sequences.insert(line.sequence).inserted else {
+                throw RuleError("Claim.item has the sequence \(line.sequence) twice")
+            }
+            lines.append(line)
+        }
+        linesTotal = billed
+        guard linesTotal <= Money.minorMax else {
+            throw RuleError("the lines add up to more than \(money(Money.minorMax))")
+        }
+        identify(prescription: claim["prescription"])
+    }
+
+    /// The entry of `Claim.insurance` that is to pay.
+    package static func focalInsurance(of claim: JSONView) -> JSONView? {
+        let all = claim.items("insurance")
+        return all.first { $0["focal"]?.bool == true } ?? all.first
+    }
+
+    /// An amount in this claim's currency.
+    package func money(_ minor: Int64) -> Money { Money(minor: minor, currency: currency) }
+
+    /// The benefit for each line, by sequence, in another insurer's completed ClaimResponse.
+    package func benefits(in response: JSONView) -> [Int: Int64]? {
+        guard response["outcome"]?.isString("queued") == false else { return nil }
+        func benefit(_ entries: [JSONView]) -> Int64? {
+            let entry = entries.first {
+                ServiceCode.all(in: $0["category"]).matches(.init("benefit"))
+            }
+            return (try? Self.minor(entry?["amount"], "amount", currency))?.value
+        }
+        var paid: [Int: Int64] = [:]
+        for item in response.items("item") {
+            guard let sequence = Self.integer(item["itemSequence"]) else { continue }
+            paid[sequence] = benefit(item.items("adjudication"))
+        }
+        guard paid.isEmpty else { return paid }
+        return benefit(response.items("total")).map(spread)
+    }
+
+    /// Divides an amount for the whole claim among its lines, by sequence.
+    package func spread(_ amount: Int64) -> [Int: Int64] {
+        let parts = Money.allocate(max(0, min(amount, billed)), by: lines.map(\.billed))
+        return Dictionary(uniqueKeysWithValues: zip(lines.map(\.sequence), parts))
+    }
+
+    /// Gives what the total leaves over to the first line without a price, and each billed line
+    /// its identity.
+    private mutating func identify(prescription: JSONView?) {
+        if let total, total > linesTotal, let index = lines.firstIndex(where: { !$0.isPriced }) {
+            lines[index].billed = total - linesTotal
+        }
+        let order = prescription?["reference"]?.string?.split { $0 == "/" || $0 == ":" }
+            .prefix { $0 != "_history" }.last
+        var repeats: [String: Int] = [:]
+        for (index, line) in lines.enumerated() where line.billed > 0 {
+            var parts = [line.code, line.day, line.marks.site]
+            // Such a line names the visit, and bills the drug that was prescribed at it.
+            if let order, !line.isPriced, !line.codes.contains(where: \.isDrug) {
+                parts[0] = "prescription \(order)"
+            }
+            var identity = parts.map { "\($0.utf8.count):\($0)" }.joined()
+            if line.marks.isRepeat {
+                identity += " repeat \(line.startMs ?? 0)"
+                repeats[identity, default: 0] += 1
+                identity += " \(repeats[identity, default: 0])"
+            }
+            lines[index].identity = identity
+        }
+    }
+
+    private mutating func line(
+        _ item: JSONView, index: Int, of claim: JSONView
+    ) throws(RuleError) -> ClaimLine {
+        let path = "Claim.item[\(index)]"
+        let codes = ServiceCode.all(in: item["productOrService"])
+        guard let code = codes.first?.code, !code.isEmpty else {
+            throw RuleError("\(path).productOrService needs a code or a text")
+        }
+        guard let sequence = item["sequence"] == nil ? index + 1 : Self.integer(item["sequence"])
+        else { throw RuleError("\(path).sequence must be a positive whole number") }
+        let start = item["servicedPeriod"]?["start"]
+        let date = [
+            item["servicedDate"], start, item["servicedPeriod"]?["end"],
+            Self.procedureDate(of: item, in: claim), claim["billablePeriod"]?["start"],
+            claim["created"],
+        ].lazy.compactMap { $0?.string }.first
+        guard let day = ServiceDay.first(of: date) else {
+            throw RuleError("\(path) needs a date such as 2025-03-01 in servicedDate")
+        }
+        let computed = try product(item, path)
+        let price = try price(item, path)
+        return ClaimLine(
+            sequence: sequence, display: ServiceCode.words(of: item["productOrService"]) ?? code,
+            day: day, billed: price ?? 0, identity: nil, codes: codes,
+            categories: ServiceCode.all(in: item["category"]) + [ServiceCode(type)],
+            quantity: try Self.number(item["quantity"]?["value"], path + ".quantity")
+                ?? ExactDecimal(1),
+            isPriced: price != nil, computed: computed,
+            marks: ServiceMarks(item, isDental: type == "oral"),
+            startMs: start?.string.flatMap(Instant.parse))
+    }
+
+    /// `net`, else the product of quantity, unit price and factor, else the sum of the details.
+    private mutating func price(_ item: JSONView, _ path: String) throws(RuleError) -> Int64? {
+        if let net = try Self.minor(item["net"], path + ".net", currency) {
+            isRounded = isRounded || !net.isExact
+            return net.value
+        }
+        if let product = try product(item, path) { return product }
+        var sum: Int64?
+        for detail in item.items("detail") + item.items("subDetail") {
+            guard let part = try price(detail, path + ".detail") else { continue }
+            guard part <= Money.minorMax - (sum ?? 0) else { throw Self.tooLarge(path) }
+            sum = (sum ?? 0) + part
+        }
+        return sum
+    }
+
+    private func product(_ item: JSONView, _ path: String) throws(RuleError) -> Int64? {
+        guard let price = try Self.number(item["unitPrice"]?["value"], path + ".unitPrice")
+        else { return nil }
+        let quantity = try Self.number(item["quantity"]?["value"], path + ".quantity")
+        let factor = try Self.number(item["factor"], path + ".factor")
+        guard
+            let product = price.times(quantity ?? ExactDecimal(1))?.times(
+                factor ?? ExactDecimal(1))?
+                .rounded(places: Money.places(of: currency))
+        else { throw Self.tooLarge(path) }
+        return product.value
+    }
+
+    private static func procedureDate(of item: JSONView, in claim: JSONView) -> JSONView? {
+        guard let sequence = integer(item.items("procedureSequence").first) else { return nil }
+        return claim["procedure"]?.elements.first { integer($0["sequence"]) == sequence }?["date"]
+    }
+
+    private static func currency(
+        of claim: JSONView, _ items: [JSONView]
+    ) throws(RuleError) -> String? {
+        let details = items.flatMap { $0.items("detail") }
+        let parts = items + details + details.flatMap { $0.items("subDetail") }
+        let amounts = [claim["total"]] + parts.flatMap { [$0["net"], $0["unitPrice"]] }
+        var codes: Set<String> = []
+        for text in Set(amounts.compactMap { $0?["currency"]?.string }) {
+            guard let code = Money.code(text) else {
+                throw RuleError("a currency must be an ISO 4217 code such as USD")
+            }
+            codes.insert(code)
+        }
+        guard codes.count <= 1 else {
+            let names = codes.sorted().prefix(2).joined(separator: " and ")
+            throw RuleError("the claim has amounts in \(names); expected one currency")
+        }
+        return codes.first
+    }
+
+    private static func integer(_ view: JSONView?) -> Int? {
+        view?.numberText.flatMap { Int32($0) }.flatMap { $0 > 0 ? Int($0) : nil }
+    }
+
+    private static func number(_ view: JSONView?, _ path: String) throws(RuleError) -> ExactDecimal?
+    {
+        guard let view else { return nil }
+        guard let number = view.numberText.flatMap({ ExactDecimal($0) }) else {
+            throw RuleError("\(path) must be a number from 0 to \(Money.minorMax)")
+        }
+        return number
+    }
+
+    private static func minor(
+        _ money: JSONView?, _ path: String, _ currency: String
+    ) throws(RuleError) -> (value: Int64, isExact: Bool)? {
+        guard let number = try number(money?["value"], path) else { return nil }
+        guard let rounded = number.rounded(places: Money.places(of: currency)) else {
+            throw tooLarge(path)
+        }
+        return rounded
+    }
+
+    private static func tooLarge(_ path: String) -> RuleError {
+        RuleError("\(path) exceeds the largest amount, \(Money.minorMax) minor units")
+    }
+}
+
+/// Days as `YYYY-MM-DD`, which sort as text.
+enum ServiceDay {
+    /// The first day that a FHIR date or dateTime may mean.
+    static func first(of text: String?) -> String? { day(text, filler: "0000-01-01") }
+
+    /// An upper bound of the days that it may mean.
+    static func last(of text: String?) -> String? { day(text, filler: "0000-12-31") }
+
+    private static func day(_ text: String?, filler: String) -> String? {
+        guard let text, FHIRTime.range(text) != nil else { return nil }
+        return String(text.prefix(filler.count) + filler.dropFirst(text.count))
+    }
+}

@@ -1,0 +1,155 @@
+package import FHIR
+package import FHIRAPI
+
+/// Writes an adjudication as FHIR R4 resources.
+package struct ClaimResources {
+    private let claim: JSONView
+    private let created: String
+    private let patient: any JSONWritable
+    private let insurer: any JSONWritable
+    private let request: any JSONWritable
+
+    /// The resource's id.
+    package var id: String?
+    /// References that replace those of the claim, which hold at the provider only.
+    package var provider: (any JSONWritable)?
+    package var coverage: (any JSONWritable)?
+    /// The number of an authorisation that was granted.
+    package var preAuthRef: String?
+    /// The day on which the benefit was paid.
+    package var paidDay: String?
+    package var paymentReference: String?
+    package var isCancelled = false
+    /// Further sentences, such as who decided.
+    package var notes: [String] = []
+
+    /// - Parameters:
+    ///   - created: a FHIR dateTime.
+    ///   - patient: a Reference, as are `insurer` and `request`, which names the claim.
+    package init(
+        claim: JSONView, created: String, patient: any JSONWritable, insurer: any JSONWritable,
+        request: any JSONWritable
+    ) {
+        (self.claim, self.created, self.patient) = (claim, created, patient)
+        (self.insurer, self.request) = (insurer, request)
+    }
+
+    /// The answer to the provider.
+    package func claimResponse(_ result: Adjudication) -> JSONObject {
+        var resource = common("ClaimResponse", result)
+        resource.add("requestor", provider)
+        resource.add("request", request)
+        resource.add("preAuthRef", preAuthRef)
+        resource.add(
+            "item",
+            result.lines.map { line in
+                JSONObject([
+                    "itemSequence": line.sequence, "adjudication": entries(line, result),
+                ])
+            })
+        return resource
+    }
+
+    /// The statement for the patient. It leaves out the fraud indicators.
+    package func explanationOfBenefit(_ result: Adjudication) -> JSONObject {
+        let result = result.withoutIndicators
+        var resource = common("ExplanationOfBenefit", result)
+        let insurance = ClaimContent.focalInsurance(of: claim)
+        resource.add("provider", provider ?? Self.named(claim["provider"], or: "Provider"))
+        resource.add("claim", request)
+        resource.add("billablePeriod", claim["billablePeriod"])
+        resource.add("preAuthRef", preAuthRef.map { [$0] })
+        let policy = coverage ?? Self.named(insurance?["coverage"], or: "Policy")
+        resource.add("insurance", [JSONObject(["focal": true, "coverage": policy])])
+        resource.add(
+            "item",
+            zip(result.lines, claim.items("item")).map { line, item in
+                JSONObject([
+                    "sequence": line.sequence, "productOrService": item["productOrService"],
+                    "modifier": item["modifier"], "servicedDate": line.day,
+                    "quantity": item["quantity"], "net": result.money(line.billed),
+                    "bodySite": item["bodySite"],
+                    "adjudication": entries(line, result),
+                ])
+            })
+        return resource
+    }
+
+    private static func named(_ reference: JSONView?, or name: String) -> JSONObject {
+        JSONObject(["display": reference?["display"]?.string ?? name])
+    }
+
+    private func common(_ type: String, _ result: Adjudication) -> JSONObject {
+        let reasons = result.reasons.filter { $0 != .noPrice }
+        let notes = (result.notes + notes + reasons.map(\.words)).enumerated().map { index, text in
+            JSONObject(["number": index + 1, "type": "display", "text": text])
+        }
+        let totals = Self.shares(result).map { category, part in
+            JSONObject([
+                "category": Self.category(category), "amount": result.money(result.sum(part)),
+            ])
+        }
+        let isPayable = result.use == .claim && result.benefit > 0 && !isCancelled
+        let payment = JSONObject([
+            "type": Self.coded(Self.hl7 + "ex-paymenttype", "complete"), "date": paidDay,
+            "amount": result.money(result.benefit),
+            "identifier": JSONObject(["value": paymentReference]),
+        ])
+        return JSONObject([
+            "resourceType": type, "id": id, "status": isCancelled ? "cancelled" : "active",
+            "type": claim["type"] ?? Self.coded(Self.hl7 + "claim-type", "professional"),
+            "use": result.use.rawValue, "patient": patient, "created": created, "insurer": insurer,
+            "outcome": result.status == .pending ? "queued" : "complete",
+            "disposition": result.summary,
+            "adjudication": [Self.decision(result.status)] + reasons.map(Self.entry),
+            "total": totals, "payment": isPayable ? payment : nil, "processNote": notes,
+        ])
+    }
+
+    private func entries(_ line: LineOutcome, _ result: Adjudication) -> [JSONObject] {
+        let amounts = Self.shares(result).compactMap { category, part -> JSONObject? in
+            guard part(line) > 0 || ["submitted", "eligible", "benefit"].contains(category)
+            else { return nil }
+            return JSONObject([
+                "category": Self.category(category), "amount": result.money(part(line)),
+            ])
+        }
+        return amounts + line.reasons.map(Self.entry)
+    }
+
+    /// All but the first two add up to the first.
+    private static func shares(_ result: Adjudication) -> [(String, (LineOutcome) -> Int64)] {
+        guard result.status != .pending else { return [("submitted", { $0.billed })] }
+        return [
+            ("submitted", { $0.billed }), ("eligible", { $0.allowed }),
+            ("deductible", { $0.deductible }), ("copay", { $0.copay }),
+            ("noncovered", { $0.uncovered }), ("priorpayerpaid", { $0.otherPayer }),
+            ("writeoff", { $0.writtenOff }), ("benefit", { $0.benefit }),
+        ]
+    }
+
+    static let hl7 = "http://terminology.hl7.org/CodeSystem/"
+
+    static func coded(_ system: String, _ code: String, text: String? = nil) -> JSONObject {
+        JSONObject(["coding": [JSONObject(["system": system, "code": code])], "text": text])
+    }
+
+    private static func category(_ code: String) -> JSONObject {
+        let isStandard = ["submitted", "eligible", "deductible", "copay", "benefit"].contains(code)
+        return coded(isStandard ? hl7 + "adjudication" : "urn:cairn:adjudication", code)
+    }
+
+    private static func decision(_ status: Adjudication.Status) -> JSONObject {
+        JSONObject([
+            "category": category("decision"),
+            "reason": coded("urn:cairn:claim-decision", status.rawValue),
+        ])
+    }
+
+    private static func entry(_ reason: AdjudicationReason) -> JSONObject {
+        JSONObject([
+            "category": category(reason.isIndicator ? "indicator" : "reason"),
+            "reason": coded(AdjudicationReason.system, reason.rawValue, text: reason.words),
+        ])
+    }
+}

@@ -1,0 +1,110 @@
+import FHIR
+import FHIRAPI
+
+/// Signs that an officer should look at a claim. None of them changes an amount.
+struct FraudIndicators {
+    /// A visit's period is widened by this, since the claim may count days in another time zone.
+    private static let toleranceMs: Int64 = 86_400_000
+
+    private let plan: InsurancePlan
+    private let claim: ClaimContent
+    private let facts: ClaimFacts
+    private let deathDay: String?
+    private let visits: [(startMs: Int64, endMs: Int64)]
+    private let supplies: [(codes: [ServiceCode], quantity: ExactDecimal?)]
+    /// The codes of each billed line of this claim and the patient's others, by day.
+    private let billed: [String: [[ServiceCode]]]
+
+    init(plan: InsurancePlan, claim: ClaimContent, facts: ClaimFacts) {
+        (self.plan, self.claim, self.facts) = (plan, claim, facts)
+        func cited(_ types: String...) -> [JSONView] {
+            facts.citedRecords.filter { types.contains($0["resourceType"]?.string ?? "") }
+        }
+        deathDay = ServiceDay.last(
+            of: facts.deathDay ?? cited("Patient").first?["deceasedDateTime"]?.string)
+        visits = cited("Encounter").filter {
+            !["planned", "cancelled", "entered-in-error"].contains($0["status"]?.string ?? "")
+        }.map { visit in
+            let start = visit["period"]?["start"]?.string.flatMap(FHIRTime.range)
+            let end = visit["period"]?["end"]?.string.flatMap(FHIRTime.range)
+            let isOver = visit["status"]?.isString("finished") == true
+            return (start?.lowMs ?? .min, (end ?? (isOver ? start : nil))?.highMs ?? .max)
+        }
+        supplies = cited("MedicationDispense", "MedicationAdministration").filter {
+            $0["status"]?.isString("completed") == true
+        }.map { supply in
+            (
+                ServiceCode.all(in: supply["medicationCodeableConcept"]),
+                supply["quantity"]?["value"]?.numberText.flatMap { ExactDecimal($0) }
+            )
+        }
+        var billed = facts.otherServices.mapValues { $0.map { [ServiceCode($0)] } }
+        for line in claim.lines where line.billed > 0 {
+            billed[line.day, default: []].append(line.codes)
+        }
+        self.billed = billed
+    }
+
+    func raised(by line: ClaimLine, _ service: InsurancePlan.Service) -> [AdjudicationReason] {
+        guard line.billed > 0 || claim.use != .claim else { return [] }
+        let isDrug = claim.type == "pharmacy" || line.codes.contains(where: \.isDrug)
+        let isDone = claim.use == .claim
+        let isCovered =
+            line.day >= ServiceDay.first(of: facts.coverageStart) ?? line.day
+            && line.day <= ServiceDay.last(of: facts.coverageEnd) ?? line.day
+        let signs: [(Bool, AdjudicationReason)] = [
+            (!facts.hasPolicy, .noPolicy),
+            (isDone && !isDrug && !hasVisit(on: line.day), .noEncounter),
+            (line.day > deathDay ?? line.day, .afterDeath), (!isCovered, .outsideCoverage),
+            (isDone && isDrug && !isSupplied(line), .notDispensed),
+            (isUnbundled(line), .unbundling),
+            (isOutlier(line, service, isDrug: isDrug), .outlierVolume),
+        ]
+        return signs.filter(\.0).map(\.1)
+    }
+
+    private func hasVisit(on day: String) -> Bool {
+        guard let (low, high) = FHIRTime.range(day) else { return false }
+        return visits.contains {
+            $0.startMs <= high + Self.toleranceMs && $0.endMs >= low - Self.toleranceMs
+        }
+    }
+
+    private func isSupplied(_ line: ClaimLine) -> Bool {
+        let named = supplies.filter { $0.codes.contains(where: line.codes.matches) }
+        guard !named.isEmpty else {
+            // A fee, or a drug that the dispense names by reference.
+            let isNamed = line.codes.contains(where: \.isDrug)
+            return supplies.contains { !isNamed || $0.codes.isEmpty }
+        }
+        let thousandths = named.map { $0.quantity?.rounded(places: 3)?.value ?? Money.minorMax }
+        let supplied = thousandths.reduce(0) { min($0 + $1, Money.minorMax) }
+        return line.quantity.rounded(places: 3)?.value ?? .max <= supplied
+    }
+
+    /// A part is billed on one day with its bundle, or with another part.
+    private func isUnbundled(_ line: ClaimLine) -> Bool {
+        plan.bundles.contains { bundle in
+            let members = [bundle.code] + bundle.parts
+            guard members.contains(where: line.codes.matches) else { return false }
+            let day = billed[line.day] ?? []
+            return members.count { member in day.contains { $0.matches(member) } } > 1
+        }
+    }
+
+    private func isOutlier(_ line: ClaimLine, _ service: InsurancePlan.Service, isDrug: Bool)
+        -> Bool
+    {
+        let limits = plan.thresholds
+        if facts.patientClaimsThatDay >= limits.patientClaimsPerDay
+            || facts.providerClaimsThatDay >= limits.providerClaimsPerDay ?? .max
+        {
+            return true
+        }
+        guard let most = service.quantityMax ?? (isDrug ? nil : limits.quantity) else {
+            return false
+        }
+        let lines = billed[line.day]?.count { $0.first?.code == line.code } ?? 0
+        return lines > most || line.quantity > ExactDecimal(Int64(most))
+    }
+}
