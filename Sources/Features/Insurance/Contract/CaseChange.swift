@@ -1,0 +1,185 @@
+import Contracts
+import FoundationEssentials
+import LedgerCore
+
+/// One member's step on a policy or a claim.
+struct CaseChange {
+    let id: Identifier
+    let member: Identifier
+    /// Who signed, or for whom the node acts.
+    let person: Identifier
+    var entry = WireInsuranceEntry()
+
+    typealias Step = WireInsuranceCommand.OneOf_Command
+
+    mutating func save(_ state: inout StateOverlay) {
+        entry.revision &+= 1
+        state.set(.insurance(id), entry)
+    }
+
+    /// Refuses unless the step is a party's, by a person there who has one of the roles.
+    private func require(_ roles: [Role], at party: Data, _ state: StateOverlay) throws {
+        guard Identifier(party) == member else { throw Refusal(.notCustodian) }
+        guard let signer = try Authority.signer(person, state), signer.member == member,
+            SignaturePolicy.or(roles.map { .role($0) }).isMet(by: [signer], at: member)
+        else { throw Refusal(.policyNotMet) }
+    }
+
+    private func requireOfficer(_ state: StateOverlay) throws {
+        try require([.insurerOfficer], at: entry.insurer, state)
+    }
+
+    private func requireStaff(_ state: StateOverlay) throws {
+        try require(Role.recordAuthors, at: entry.member, state)
+    }
+
+    private mutating func open(
+        record: Data, insurer: Data, _ context: BlockContext, _ state: StateOverlay
+    ) throws {
+        guard let recordID = Identifier(record), let insurerID = Identifier(insurer) else {
+            throw Refusal(.malformed)
+        }
+        guard try state.insurance(id) == nil else { throw Refusal(.alreadyExists) }
+        guard try state.takesPart(insurerID) else { throw Refusal(.unknownSubject) }
+        try state.requireRecord(recordID, of: member)
+        (entry.member, entry.person) = (member.bytes.field, person.bytes.field)
+        (entry.record, entry.insurer, entry.sinceMs) = (record, insurer, context.timeMs)
+        try requireStaff(state)
+    }
+
+    // MARK: Policies
+
+    mutating func request(
+        _ request: WireInsuranceRequest, _ context: BlockContext, _ state: StateOverlay
+    ) throws {
+        guard Digest(request.terms) != nil else { throw Refusal(.malformed) }
+        try open(record: request.record, insurer: request.insurer, context, state)
+        (entry.isPolicy, entry.commitment) = (true, request.terms)
+    }
+
+    mutating func applyToPolicy(_ step: Step, _ context: BlockContext, _ state: StateOverlay) throws
+    {
+        guard entry.endedMs == 0 else { throw Refusal(.caseClosed) }
+        switch step {
+        case .issue(let terms):
+            try requireOfficer(state)
+            guard terms == entry.commitment else { throw Refusal(.caseChanged) }
+            guard entry.officer.isEmpty else { throw Refusal(.alreadyStamped) }
+            entry.officer = person.bytes.field
+        case .accept(let terms):
+            // Only their member's node knows whether they are this patient.
+            try require([.patient, .guardian], at: entry.member, state)
+            guard terms == entry.commitment else { throw Refusal(.caseChanged) }
+            guard entry.holder.isEmpty else { throw Refusal(.alreadyStamped) }
+            entry.holder = person.bytes.field
+        case .end:
+            if (try? requireOfficer(state)) == nil {
+                try require(Role.recordAuthors + [.patient, .guardian], at: entry.member, state)
+            }
+            entry.endedMs = context.timeMs
+        default: throw Refusal(.malformed)
+        }
+    }
+
+    // MARK: Claims
+
+    mutating func submit(
+        _ submission: WireInsuranceSubmission, _ context: BlockContext, _ state: inout StateOverlay
+    ) throws {
+        try open(record: submission.record, insurer: submission.insurer, context, state)
+        entry.version = submission.version
+        guard !submission.replaces.isEmpty else { return }
+        guard let replaced = Identifier(submission.replaces),
+            let earlier = try state.insurance(replaced), !earlier.isPolicy
+        else { throw Refusal(.unknownCase) }
+        var change = CaseChange(id: replaced, member: member, person: person, entry: earlier)
+        try change.applyToClaim(.cancel(true), &state)
+        change.save(&state)
+    }
+
+    mutating func applyToClaim(_ step: Step, _ state: inout StateOverlay) throws {
+        switch step {
+        case .decide(let decision): try decide(decision, &state)
+        case .appeal(let file):
+            try note(file, if: entry.isAppealable, state)
+            (entry.status, entry.wasAppealed) = (.appealed, true)
+        case .dispute(let file):
+            try note(file, if: entry.isDisputable, state)
+            (entry.status, entry.wasDisputed) = (.disputed, true)
+        case .pay(let transfer):
+            try note(transfer.file, if: entry.isPayable, state)
+            guard transfer.approval == entry.approval else { throw Refusal(.notApproved) }
+            entry.payment = .sent
+            entry.payments &+= 1
+        case .confirm(let approval):
+            try requireStaff(state)
+            guard entry.payment == .sent else { throw Refusal(.caseClosed) }
+            guard approval == entry.approval else { throw Refusal(.notApproved) }
+            entry.payment = .received
+        case .cancel:
+            try requireStaff(state)
+            guard entry.isCancellable else { throw Refusal(.caseClosed) }
+            try hold([], &state)
+            (entry.status, entry.payment) = (.cancelled, .nothing)
+        default: throw Refusal(.malformed)
+        }
+    }
+
+    /// A step of the insurer.
+    private mutating func note(_ file: WireInsuranceFile, if isAllowed: Bool, _ state: StateOverlay)
+        throws
+    {
+        try requireOfficer(state)
+        guard Digest(file.outcome) != nil else { throw Refusal(.malformed) }
+        guard isAllowed else { throw Refusal(.caseClosed) }
+        guard file.revision == entry.revision else { throw Refusal(.caseChanged) }
+        (entry.fileVersion, entry.commitment) = (file.version, file.outcome)
+    }
+
+    private mutating func decide(_ decision: WireInsuranceDecision, _ state: inout StateOverlay)
+        throws
+    {
+        let isApproval = [.approved, .partial].contains(decision.status)
+        guard isApproval || [.pending, .denied].contains(decision.status) && !decision.isPayable,
+            decision.services.count <= ClaimsContract.servicesMax, let turn = Digest(decision.turn)
+        else { throw Refusal(.malformed) }
+        // The payee signs for one payment before there can be another.
+        try note(
+            decision.file, if: entry.isOpen && !(decision.isPayable && entry.payment == .sent), state)
+        guard try state.claim(holding: turn) == nil else { throw Refusal(.caseChanged) }
+        state.set(.insuranceToken(turn), token)
+        try hold(decision.services, &state)
+        (entry.status, entry.officer) = (decision.status, person.bytes.field)
+        if decision.isPayable {
+            (entry.payment, entry.approval) = (.due, decision.file.outcome)
+        } else if entry.payment == .due {
+            entry.payment = entry.payments == 0 ? .nothing : .received
+        }
+    }
+
+    private var token: WireInsuranceToken {
+        var token = WireInsuranceToken()
+        token.claim = id.bytes.field
+        return token
+    }
+
+    /// Takes these service tokens, and releases the claim's others unless it was paid.
+    private mutating func hold(_ services: [Data], _ state: inout StateOverlay) throws {
+        if entry.payments == 0 {
+            for held in entry.services.compactMap({ Digest($0) }) {
+                state.remove(.insuranceToken(held))
+            }
+            entry.services = []
+        }
+        for service in services {
+            guard let wanted = Digest(service) else { throw Refusal(.malformed) }
+            switch try state.claim(holding: wanted) {
+            case nil:
+                state.set(.insuranceToken(wanted), token)
+                entry.services.append(service)
+            case id: continue
+            default: throw Refusal(.serviceClaimed)
+            }
+        }
+    }
+}

@@ -1,0 +1,75 @@
+import Contracts
+import LedgerCore
+
+/// Carries an erasure over to the case files of a claim or policy.
+///
+/// The privacy officer who erased the Claim or Coverage has decided for these too, so the erasure
+/// begins as approved, and each party gets to name one file. A legal hold stops it.
+enum CaseErasure {
+    static func apply(
+        _ command: WireInsuranceErasures, _ id: Digest, _ authority: Authority,
+        _ context: BlockContext, _ state: inout StateOverlay
+    ) throws {
+        guard (1...ClaimsContract.erasedMax).contains(command.files.count) else {
+            throw Refusal(.malformed)
+        }
+        var erasure = WireErasureState()
+        var records = [Identifier]()
+        for file in command.files {
+            guard let record = Identifier(file.record) else { throw Refusal(.malformed) }
+            let cause = try close(file, of: authority.member, &state)
+            (erasure.asker, erasure.officer) = (cause.asker, cause.officer)
+            let guarded = try state.value(.recordGuard(record), as: WireRecordGuardState.self)
+            guard guarded?.holds.isEmpty ?? true else { throw Refusal(.legalHold) }
+            guard guarded?.asked.isEmpty ?? true else { throw Refusal(.erasureWaits) }
+            var entry = try state.requireRecord(record, of: authority.member)
+            entry.erasure = id.bytes.field
+            state.set(.record(record), entry)
+            records.append(record)
+        }
+        var holder = WireErasureHolder()
+        holder.member = authority.member.bytes.field
+        (erasure.member, erasure.holders) = (holder.member, [holder])
+        erasure.records = records.sorted().map { $0.bytes.field }
+        (erasure.ground, erasure.reason) = (ErasureGround.sharedCopy.rawValue, "source-erased")
+        (erasure.askedMs, erasure.decidedMs) = (context.timeMs, context.timeMs)
+        erasure.standing = .approved
+        state.set(.erasure(id), erasure)
+    }
+
+    /// Marks a party's file as erased, and returns the erasure that it follows from.
+    private static func close(
+        _ file: WireInsuranceErasure, of member: Identifier, _ state: inout StateOverlay
+    ) throws -> WireErasureState {
+        guard let id = Identifier(file.id), var entry = try state.insurance(id) else {
+            throw Refusal(.unknownCase)
+        }
+        guard Identifier(file.isInsurers ? entry.insurer : entry.member) == member else {
+            throw Refusal(.notCustodian)
+        }
+        guard let record = Identifier(entry.record),
+            let source = try state.value(.record(record), as: WireRecordState.self),
+            let erasure = Digest(source.erasure),
+            let cause = try state.value(.erasure(erasure), as: WireErasureState.self)
+        else { throw Refusal(.unknownErasure) }
+        let flag: WritableKeyPath<WireInsuranceEntry, Bool> =
+            file.isInsurers ? \.isInsurersFileErased : \.isMembersFileErased
+        guard !entry[keyPath: flag] else { throw Refusal(.caseClosed) }
+        entry[keyPath: flag] = true
+        state.set(.insurance(id), entry)
+        return cause
+    }
+}
+
+extension StateOverlay {
+    /// A record that a member keeps and has not erased.
+    @discardableResult
+    func requireRecord(_ record: Identifier, of member: Identifier) throws -> WireRecordState {
+        guard let entry = try value(.record(record), as: WireRecordState.self) else {
+            throw Refusal(.unknownRecord)
+        }
+        guard Identifier(entry.custodian) == member else { throw Refusal(.notCustodian) }
+        guard entry.erasure.isEmpty else { throw Refusal(.recordErased) }
+        return entry
+    }
+}

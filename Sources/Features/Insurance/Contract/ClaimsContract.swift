@@ -1,0 +1,56 @@
+package import Contracts
+package import LedgerCore
+
+/// Policies, claims and payments (docs/guides/insurance.md).
+///
+/// Amounts stay off the ledger. A payable decision commits to its amount, and the one payment that
+/// it allows must name that commitment. A service token is held by one claim at a time, and for
+/// good once that claim was paid.
+package enum ClaimsContract: LedgerContract {
+    package static let name = Contracts.Name.claims
+    package static let admitsNodes = true
+
+    /// Tokens of one claim: three for each of its lines.
+    package static let servicesMax = 4_096
+    /// Case files in one erasure, well within the size of an intent.
+    package static let erasedMax = 1_024
+
+    package static let stateKinds = [
+        StateEntryKind("insurance", prefix: StateKey.insurancePrefix, idBytes: Identifier.size) {
+            (entry: WireInsuranceEntry, _) in
+            entry.isPolicy
+                ? "policy, \(entry.isSigned ? "signed by both parties" : "awaits a signature")"
+                : "claim, \(entry.status), payment: \(entry.payment)"
+        }
+    ]
+
+    package static func apply(
+        _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
+        state: inout StateOverlay
+    ) throws {
+        let command: WireInsuranceCommand = try Contracts.command(transaction.intent.command)
+        guard let step = command.command else { throw Refusal(.malformed) }
+        // The patient signs in person. In all other steps a member is the party, and its node signs.
+        let isAcceptance = if case .accept = step { true } else { false }
+        guard isAcceptance == (authority.author != authority.node) else {
+            throw Refusal(.policyNotMet)
+        }
+        if case .erase(let erasure) = step {
+            return try CaseErasure.apply(erasure, transaction.id, authority, context, &state)
+        }
+        guard let id = Identifier(command.id),
+            let person = isAcceptance ? authority.author : Identifier(command.person)
+        else { throw Refusal(.malformed) }
+        var change = CaseChange(id: id, member: authority.member, person: person)
+        switch step {
+        case .request(let request): try change.request(request, context, state)
+        case .submit(let submission): try change.submit(submission, context, &state)
+        default:
+            guard let entry = try state.insurance(id) else { throw Refusal(.unknownCase) }
+            change.entry = entry
+            try entry.isPolicy
+                ? change.applyToPolicy(step, context, state) : change.applyToClaim(step, &state)
+        }
+        change.save(&state)
+    }
+}

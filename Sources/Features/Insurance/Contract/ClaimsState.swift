@@ -1,0 +1,69 @@
+package import Contracts
+package import LedgerCore
+
+extension Contracts.Name {
+    package static let claims = Contracts.Name(rawValue: "claims")
+}
+
+extension RefusalReason {
+    package static let unknownCase = RefusalReason("unknown-case")
+
+    /// The step was based on an earlier state of the claim or of its policy.
+    package static let caseChanged = RefusalReason("case-changed")
+
+    /// The state of the claim or policy does not allow the step.
+    package static let caseClosed = RefusalReason("case-closed")
+
+    package static let serviceClaimed = RefusalReason("service-claimed")
+
+    package static let notApproved = RefusalReason("not-approved")
+}
+
+extension StateKey {
+    /// How the keys of policies and claims begin.
+    package static let insurancePrefix = StateKey(contract: .claims, [UInt8(ascii: "c")]).bytes
+
+    /// A policy or a claim.
+    package static func insurance(_ id: Identifier) -> StateKey {
+        StateKey(contract: .claims, [UInt8(ascii: "c")] + id.bytes)
+    }
+
+    /// The claim that holds a service token or a turn token.
+    package static func insuranceToken(_ token: Digest) -> StateKey {
+        StateKey(contract: .claims, [UInt8(ascii: "t")] + token.bytes)
+    }
+}
+
+extension StateOverlay {
+    /// A policy or a claim.
+    package func insurance(_ id: Identifier) throws -> WireInsuranceEntry? {
+        try value(.insurance(id), as: WireInsuranceEntry.self)
+    }
+
+    /// The claim that holds a token; `nil` if it is free.
+    package func claim(holding token: Digest) throws -> Identifier? {
+        try value(.insuranceToken(token), as: WireInsuranceToken.self)
+            .flatMap { Identifier($0.claim) }
+    }
+}
+
+/// What a claim's state allows. The contract enforces it, and nodes offer the same.
+extension WireInsuranceEntry {
+    /// Whether a decision is awaited.
+    package var isOpen: Bool { [.submitted, .pending, .appealed, .disputed].contains(status) }
+
+    /// A patient appeals once. An approval can be appealed too, since it may leave them a share.
+    package var isAppealable: Bool { !isOpen && status != .cancelled && !wasAppealed }
+
+    /// A patient disputes once, at any time after the first decision.
+    package var isDisputable: Bool { ![.submitted, .cancelled].contains(status) && !wasDisputed }
+
+    /// An appeal or a dispute holds a payment back.
+    package var isPayable: Bool { payment == .due && [.approved, .partial].contains(status) }
+
+    /// Whether the provider can still cancel or correct it.
+    package var isCancellable: Bool { status != .cancelled && payments == 0 }
+
+    /// Whether both parties have signed a policy.
+    package var isSigned: Bool { !officer.isEmpty && !holder.isEmpty }
+}

@@ -1,0 +1,24 @@
+package import FHIR
+package import FeatureKit
+import NodeSupport
+package import RecordStore
+package import SearchIndex
+
+/// Policies, claims and payments between providers, patients and insurers.
+package enum InsuranceFeature: NodeFeature {
+    package static func open(_ context: NodeContext) {
+        context.services.add(InsuranceService(context))
+    }
+}
+
+extension InsuranceFeature: IndexContributor {
+    package static func indexEntries(of resource: JSONView?, _ row: VersionRow, isCopy: Bool)
+        -> [SearchEntry]
+    {
+        row.type == CaseStore.type ? CaseStore.indexEntries(of: resource) : []
+    }
+}
+
+extension CairnNode {
+    var insurance: InsuranceService { services[InsuranceService.self] }
+}

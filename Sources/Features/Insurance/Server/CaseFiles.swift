@@ -1,0 +1,176 @@
+import FHIR
+import FHIRAPI
+import FoundationEssentials
+import LedgerCore
+
+/// What an insurer learns of a patient.
+struct Insured: Codable, Sendable {
+    /// More identifiers than any real Patient has.
+    private static let identifiersMax = 32
+
+    /// The same in all that one member sends to one insurer about this patient.
+    let pseudonym: String
+    var name = ""
+    var birthDate, deathDate: String?
+    /// Each as `system|value`.
+    var identifiers: [String] = []
+    /// The number of the policy that the claim's Coverage names.
+    var policy: String?
+
+    /// - Parameters:
+    ///   - reference: the claim's `patient`.
+    ///   - coverage: the Coverage that is to pay.
+    init(pseudonym: String, _ patient: JSONView?, reference: JSONView?, coverage: JSONView?) {
+        self.pseudonym = pseudonym
+        let first = patient?.items("name").first
+        let parts = ((first?.items("given") ?? []) + (first?.items("family") ?? []))
+            .compactMap(\.string)
+        name =
+            first?["text"]?.string
+            ?? (parts.isEmpty ? reference?["display"]?.string ?? "" : parts.joined(separator: " "))
+        birthDate = patient?["birthDate"]?.string
+        deathDate = patient?["deceasedDateTime"]?.string
+        let all = (patient?.items("identifier") ?? []) + (reference?.items("identifier") ?? [])
+        identifiers = all.prefix(Self.identifiersMax).compactMap { identifier in
+            guard let system = identifier["system"]?.string, let value = identifier["value"]?.string
+            else { return nil }
+            return "\(system)|\(value)"
+        }
+        policy = coverage?["subscriberId"]?.string
+    }
+
+    /// By which an insurer finds the patient's policies.
+    func searchKeys(_ key: InsuranceKey) -> [String] {
+        ([pseudonym] + identifiers.prefix(Self.identifiersMax)).map {
+            "\(key.token("insured", $0))"
+        }
+    }
+}
+
+/// What both parties of a policy sign, by its hash.
+struct PolicyTerms: Codable, Sendable {
+    let salt: String
+    let plan: Data
+    let start: String
+    let end: String?
+}
+
+/// A policy as it travels to the insurer, and as it is kept. The patient's member keeps the terms
+/// alone.
+struct PolicyFile: Codable, Sendable {
+    let id: String
+    /// `PolicyTerms`, in the bytes to which the ledger commits.
+    let terms: Data
+    var insured: Insured?
+}
+
+/// A version of a record with what opens its commitment on the ledger.
+struct Opening: Codable, Sendable {
+    /// `Type/id` at the provider.
+    let reference: String
+    let record, transaction, secret: String
+    let version: UInt32
+    let content: Data
+}
+
+/// All that an insurer gets of a claim.
+struct ClaimSubmission: Codable, Sendable {
+    /// A service's tokens under the provider's key.
+    struct Tokens: Codable, Sendable { let primary, secondary: String }
+
+    let id: String
+    let claim: Opening
+    let cited: [Opening]
+    let insured: Insured
+    /// By line.
+    let tokens: [Int: Tokens]
+    /// What the primary insurer granted, by line; `nil` where the provider's node does not know.
+    let paidByOthers: [Int: Int64]?
+}
+
+/// What the insurer tells the provider. The ledger has the hash of its encoding.
+struct ClaimOutcome: Codable, Sendable {
+    let salt: String
+    let patientName: String
+    let policy: String?
+    let planName: String
+    let officer: String
+    let adjudication: Adjudication
+    var events: [ClaimEvent]
+}
+
+/// An outcome in its committed bytes, with the revision of the ledger's entry. It is also the
+/// provider's file.
+struct ClaimReport: Codable, Sendable {
+    var revision: UInt32
+    var outcome: Data?
+}
+
+/// The insurer's file on a claim.
+struct ClaimFile: Codable, Sendable {
+    let submission: ClaimSubmission
+    /// For each of `submission.cited`, whether it opens its commitment.
+    let verified: [Bool]
+    /// A `ClaimOutcome`.
+    var outcome = Data()
+    /// The patient's words, by the raw value of `ClaimEvent.Kind`.
+    var statements: [String: String] = [:]
+    /// The newest decision of an officer.
+    var review: OfficerReview?
+    var usage = Account.Usage()
+}
+
+/// The names of the calls from a provider or a patient's member to an insurer, and one back.
+enum InsuranceCall: String {
+    /// Answered with the plans, as `[Data]`.
+    case plans = "insurance.plans"
+    /// A `PolicyFile`.
+    case enrol = "insurance.enrol"
+    /// An `Eligibility`, answered with a CoverageEligibilityResponse.
+    case eligibility = "insurance.eligibility"
+    /// A `ClaimSubmission`, answered with a `ClaimReport`.
+    case submit = "insurance.submit"
+    /// A claim's id, answered with a `ClaimReport`.
+    case report = "insurance.report"
+    /// A `PolicyClaims`, answered with `[ClaimView]`.
+    case claims = "insurance.claims"
+    /// An `Objection`, answered with a `ClaimReport`.
+    case object = "insurance.object"
+    /// A `Proof`, from the insurer; answered with a proof file that has no content.
+    case proof = "insurance.proof"
+
+    struct Eligibility: Codable {
+        let insured: Insured
+        let request: Data
+    }
+
+    struct PolicyClaims: Codable {
+        let policy: String
+        /// `nil` for all.
+        var claim: String?
+    }
+
+    struct Objection: Codable {
+        let claim: String
+        /// By which the patient's member speaks, where it is not the provider.
+        let policy: String?
+        let isDispute: Bool
+        let text: String
+    }
+
+    struct Proof: Codable {
+        let claim, record: String
+        let version: UInt32
+    }
+}
+
+extension Data {
+    /// The commitment to salted bytes.
+    var commitment: Data { Digest.sha256([UInt8](self)).bytes.field }
+
+    func decoded<Value: Decodable>() throws -> Value {
+        try JSONDecoder().decode(Value.self, from: self)
+    }
+
+    var json: JSONView { get throws { try JSONDocument(parsing: [UInt8](self)).root } }
+}

@@ -1,0 +1,353 @@
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import FHIRSearch
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+/// Reads the body of `$submit`, and makes of each Claim in it one that this member can store.
+///
+/// Of a Bundle, only the Patient becomes a record. Other entries that a Claim cites become its
+/// contained resources, so that a claim adds nothing to the clinical record.
+struct ClaimIntake {
+    /// One request waits for all of them.
+    static let resourcesMax = 1_000
+
+    private let reader: RecordReader
+    private let base: ServerBase?
+    /// The resources of the type that the operation takes.
+    private(set) var wanted: [JSONView] = []
+    /// The parameter `insurer`.
+    private(set) var insurer: String?
+    /// By `fullUrl` and by `Type/id`.
+    private var entries: [String: JSONView] = [:]
+    /// The targets of conditional references and of the Bundle's Patients, once looked up.
+    private var resolved: [String: String?] = [:]
+
+    init(_ reader: RecordReader, base: ServerBase? = nil) {
+        (self.reader, self.base) = (reader, base)
+    }
+
+    /// Takes a resource of a type, or a Bundle or Parameters with some.
+    mutating func read(_ body: [UInt8], type: String) throws {
+        add(try readable { try JSONDocument(input: body).root }, type: type)
+        guard !wanted.isEmpty else {
+            throw NodeError(
+                .badRequest, "the body has no \(type)",
+                hint: "send a \(type), or a Bundle or Parameters that contains one")
+        }
+        guard wanted.count <= Self.resourcesMax else {
+            throw NodeError(
+                .tooLarge, "the body has more than \(Self.resourcesMax) of type \(type)",
+                hint: "split it")
+        }
+    }
+
+    private mutating func add(_ resource: JSONView, type: String) {
+        switch resource["resourceType"]?.string {
+        case type: wanted.append(resource)
+        case "Parameters":
+            for parameter in resource.items("parameter") {
+                if parameter["name"]?.string == "insurer" {
+                    insurer = parameter.choiceValue?.value.string
+                }
+                if let inner = parameter["resource"] { add(inner, type: type) }
+            }
+        case "Bundle":
+            for entry in resource.items("entry") {
+                guard let inner = entry["resource"] else { continue }
+                if let url = entry["fullUrl"]?.string { entries[url] = inner }
+                add(inner, type: type)
+            }
+        default: if let name = resource.typeAndID { entries[name] = resource }
+        }
+    }
+
+    // MARK: Following references
+
+    /// The `Type/id` at this member that a reference which names no entry stands for.
+    private mutating func local(_ text: String) async throws -> String? {
+        switch ReferenceTarget(base?.resource(text) ?? text) {
+        case .relative(let type, let id, _): return "\(type)/\(id)"
+        case .conditional(let type, let query):
+            if let known = resolved[text] { return known }
+            let search = try reader.records.index.condition(
+                type: type, QueryString.pairs(query), base: base)
+            let found = try await reader.list(matching: search).filter { $0.data.share == nil }
+            resolved[text] = .some(found.count == 1 ? found[0].row.reference : nil)
+            return found.count == 1 ? found[0].row.reference : nil
+        default: return nil
+        }
+    }
+
+    /// What a reference points to: contained, in the Bundle, or stored and readable.
+    mutating func follow(_ reference: JSONView?, in resource: JSONView) async throws -> JSONView? {
+        guard let text = reference?["reference"]?.string else { return nil }
+        if case .contained(let id) = ReferenceTarget(text) {
+            return resource.items("contained").first { $0["id"]?.string == id }
+        }
+        if let entry = entries[text] { return entry }
+        guard let found = try reader.cited(try await local(text)) else { return nil }
+        return try JSONDocument(parsing: try await reader.opened(found.row).served()).root
+    }
+
+    /// The Coverage that a Claim or a CoverageEligibilityRequest asks about.
+    mutating func coverage(of resource: JSONView) async throws -> JSONView? {
+        try await follow(ClaimContent.focalInsurance(of: resource)?["coverage"], in: resource)
+    }
+
+    /// Ids and names that may be the insurer's, the most specific first.
+    mutating func insurerNames(of resource: JSONView) async throws -> [String] {
+        var names = try await names(resource["insurer"], in: resource)
+        for payor in try await coverage(of: resource)?.items("payor") ?? [] {
+            names += try await self.names(payor, in: resource)
+        }
+        let coverage = ClaimContent.focalInsurance(of: resource)?["coverage"]
+        return names + [coverage?["display"]?.string].compactMap { $0 }
+    }
+
+    private mutating func names(_ reference: JSONView?, in resource: JSONView) async throws
+        -> [String]
+    {
+        let target = try await follow(reference, in: resource)
+        let identifiers = [reference, target].flatMap { $0?.items("identifier") ?? [] }
+            .filter { $0["system"]?.string == InsurerView.system }.map { $0["value"] }
+        let names = identifiers + [target?["name"], reference?["display"]]
+        let last = reference?["reference"]?.string?.split { "/|".contains($0) }.last
+        return names.compactMap { $0?.string } + (last.map { [String($0)] } ?? [])
+    }
+
+    /// This member's Patient for a Claim or request; `nil` if it names none by reference.
+    ///
+    /// - Parameter request: registers a Patient of the Bundle who is not here yet.
+    mutating func patient(of resource: JSONView, creating request: WriteRequest?) async throws
+        -> String?
+    {
+        guard let text = resource["patient"]?["reference"]?.string else {
+            return try identified(by: resource["patient"]?.items("identifier") ?? [])
+        }
+        guard let entry = entries[text] else { return try await local(text) }
+        if let known = resolved[text] { return known }
+        var found = try identified(by: entry.items("identifier"))
+        // An id alone may be another system's.
+        if found == nil, let same = try reader.cited(entry.typeAndID) {
+            let stored = try JSONDocument(parsing: try await reader.opened(same.row).served()).root
+            let isSame = ["name", "birthDate"].allSatisfy {
+                stored[$0]?.compact == entry[$0]?.compact
+            }
+            if isSame { found = same.row.reference }
+        }
+        if found == nil, let request {
+            let json = try await rewritten(entry, dropping: ["id"]).bytes
+            let store = CaseStore(records: reader.records)
+            let id = try store.key.token("patient", String(decoding: json, as: UTF8.self))
+            found = try await register(entry, id: "\(try id.identifier())", request)
+        }
+        resolved[text] = .some(found)
+        return found
+    }
+
+    private mutating func register(_ patient: JSONView, id: String, _ request: WriteRequest)
+        async throws -> String
+    {
+        if try reader.records.index.current(type: "Patient", fhirID: id) == nil {
+            var resource = try await rewritten(patient, dropping: ["id"])
+            resource.add("id", id)
+            _ = try await reader.records.update(
+                type: "Patient", id: id, body: resource.bytes, request)
+        }
+        return "Patient/\(id)"
+    }
+
+    /// The one Patient in use here that has one of these identifiers.
+    private func identified(by identifiers: [JSONView]) throws -> String? {
+        for identifier in identifiers.prefix(Self.resourcesMax) {
+            guard let system = identifier["system"]?.string, let value = identifier["value"]?.string
+            else { continue }
+            let clause = IndexClause.token(
+                parameter: "identifier", anyOf: [.exact(system: system, code: value)])
+            let query = IndexQuery(type: "Patient", clauses: [clause, ReplacedMark.absent], limit: 8)
+            let found = try reader.records.index.rows(query, in: .whole).filter {
+                try $0.data.share == nil && reader.cited($0.row.reference) != nil
+            }
+            if found.count == 1 { return found[0].row.reference }
+        }
+        return nil
+    }
+
+    // MARK: Rewriting
+
+    /// The Claim as it is stored, without an id.
+    mutating func prepared(_ claim: JSONView, patient: String?, insurer: InsurerView) async throws
+        -> JSONObject
+    {
+        var targets: [String: String] = [:]
+        if let text = claim["patient"]?["reference"]?.string { targets[text] = patient }
+        let subject = try reader.cited(patient)?.data.subject
+        var attached: [(id: String, resource: JSONView)] = []
+        for text in claim.references where targets[text] == nil {
+            guard let entry = entries[text], entry["resourceType"]?.string != "Claim" else {
+                continue
+            }
+            if let same = try reader.cited(entry.typeAndID), subject != nil,
+                same.data.subject == subject
+            {
+                targets[text] = same.row.reference
+            } else {
+                let id = "cited-\(Digest.sha256(Array(text.utf8)))".prefix(24)
+                attached.append((String(id), entry))
+                targets[text] = "#\(id)"
+            }
+        }
+        var contained = [JSONObject]()
+        for resource in claim.items("contained") {
+            contained.append(try await rewritten(resource, targets))
+        }
+        for (id, resource) in attached {
+            var object = try await rewritten(
+                resource, targets, dropping: ["id", "meta", "text", "contained"])
+            object.add("id", id)
+            // Sensitivity labels go along.
+            object.add("meta", JSONObject(["security": resource["meta"]?["security"]]))
+            contained.append(object)
+        }
+        let isLogical = patient != nil && claim["patient"]?["reference"] == nil
+        var object = try await rewritten(
+            claim, targets, dropping: ["id", "insurer", "contained"] + (isLogical ? ["patient"] : []))
+        if isLogical { object.add("patient", JSONObject(["reference": patient])) }
+        object.add("insurer", insurer.reference)
+        object.add("contained", contained)
+        return object
+    }
+
+    /// A resource whose references point to these targets, to what is stored, or, where they would
+    /// point nowhere, only name what was meant.
+    private mutating func rewritten(
+        _ resource: JSONView, _ targets: [String: String] = [:], dropping: [String] = []
+    ) async throws -> JSONObject {
+        var targets = targets
+        let keepsContained =
+            !dropping.contains("contained") || resource["resourceType"]?.string == "Claim"
+        for text in resource.references where targets[text] == nil && entries[text] == nil {
+            switch ReferenceTarget(text) {
+            case .conditional: targets[text] = try await local(text)
+            case .urn: break
+            case .contained: if keepsContained { targets[text] = text }
+            default: targets[text] = base?.resource(text) ?? text
+            }
+        }
+        var object = JSONObject([:])
+        for (key, value) in resource.members {
+            guard let name = key.string, !dropping.contains(name) else { continue }
+            object.add(name, Rewritten(value: value, targets: targets))
+        }
+        return object
+    }
+}
+
+/// A value whose references are replaced; one without a target becomes a logical reference.
+private struct Rewritten: JSONWritable {
+    let value: JSONView
+    let targets: [String: String]?
+
+    var isEmptyJSON: Bool { false }
+
+    func write(to writer: inout JSONWriter) {
+        switch value.kind {
+        case .array: value.elements.map { Self(value: $0, targets: targets) }.write(to: &writer)
+        case .object:
+            writer.beginObject()
+            for (key, member) in value.members {
+                if let targets, key.isString("reference"), let text = member.string {
+                    write(text, as: targets[text], to: &writer)
+                } else {
+                    writer.key(key.string ?? "")
+                    Self(value: member, targets: targets).write(to: &writer)
+                }
+            }
+            writer.endObject()
+        default: writer.raw(value.rawBytes)
+        }
+    }
+
+    private func write(_ text: String, as target: String?, to writer: inout JSONWriter) {
+        if let target { return writer.member("reference", target) }
+        guard value["identifier"] == nil else { return }
+        var identifier = JSONObject(["value": text])
+        if case .conditional(_, let query) = ReferenceTarget(text),
+            let parts = (try? QueryString.pairs(query))?.first(where: { $0.name == "identifier" })?
+                .value.split(separator: "|").map(String.init), parts.count == 2
+        {
+            identifier = JSONObject(["system": parts[0], "value": parts[1]])
+        }
+        writer.key("identifier")
+        identifier.write(to: &writer)
+    }
+}
+
+extension JSONView {
+    /// The texts of all literal references in it, in order, each once.
+    var references: [String] {
+        var (all, seen) = ([String](), Set<String>())
+        func visit(_ view: JSONView) {
+            for element in view.elements { visit(element) }
+            for (key, value) in view.members {
+                if key.isString("reference"), let text = value.string {
+                    if seen.insert(text).inserted { all.append(text) }
+                } else {
+                    visit(value)
+                }
+            }
+        }
+        visit(self)
+        return all
+    }
+
+    fileprivate var typeAndID: String? {
+        guard let type = self["resourceType"]?.string, let id = self["id"]?.string else {
+            return nil
+        }
+        return "\(type)/\(id)"
+    }
+
+    /// Without white space.
+    fileprivate var compact: [UInt8] {
+        JSONObject(["value": Rewritten(value: self, targets: nil)]).bytes
+    }
+
+    /// A copy of an object with other values for some members; `nil` removes one.
+    func replacing(_ changes: KeyValuePairs<String, (any JSONWritable)?>) -> [UInt8] {
+        var object = JSONObject([:])
+        for (key, value) in members {
+            guard let name = key.string, !changes.contains(where: { $0.key == name }) else {
+                continue
+            }
+            object.add(name, value)
+        }
+        object.add(contentsOf: JSONObject(changes))
+        return object.bytes
+    }
+}
+
+extension RecordReader {
+    /// The record behind `Type/id`, if the caller may read it; that is audited.
+    func cited(_ reference: String?) throws -> FoundRecord? {
+        guard let reference, case .relative(let type, let id, _) = ReferenceTarget(reference),
+            let found = try referenced(type: type, id: id), try note(.opening, found)
+        else { return nil }
+        return found
+    }
+}
+
+extension InsurerView {
+    static let system = "urn:cairn:member"
+
+    /// A logical reference.
+    var reference: JSONObject {
+        JSONObject([
+            "identifier": JSONObject(["system": Self.system, "value": "\(id)"]), "display": name,
+        ])
+    }
+}

@@ -1,0 +1,313 @@
+import AccessAudit
+import AccessPolicy
+import ClaimsContract
+import Contracts
+import FHIR
+import FoundationEssentials
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// What each role sees of claims, and the steps of providers and patients.
+extension InsuranceService {
+    /// The longest list.
+    static let listMax = 1_000
+    /// Claims on a policy in one answer to the patient's member.
+    private static let policyClaimsMax = 200
+
+    func view(_ id: Identifier, _ entry: WireInsuranceEntry, claim: Data, outcome: Data?) throws
+        -> ClaimView
+    {
+        var view = ClaimView(
+            id: "\(id)", status: ClaimStatus(entry),
+            provider: try name(of: Identifier(entry.member)),
+            insurer: try name(of: Identifier(entry.insurer)), submittedMs: entry.sinceMs,
+            claim: claim)
+        guard let outcome: ClaimOutcome = try outcome?.decoded() else {
+            view.patientName = try view.resource["patient"]?["display"]?.string ?? ""
+            return view
+        }
+        (view.patientName, view.policy) = (outcome.patientName, outcome.policy)
+        (view.planName, view.officer) = (outcome.planName, outcome.officer)
+        (view.adjudication, view.events) = (outcome.adjudication, outcome.events)
+        return view
+    }
+
+    func staffActions(_ entry: WireInsuranceEntry) -> Set<ClaimAction> {
+        entry.payment == .sent ? [.confirm] : entry.isCancellable ? [.cancel, .correct] : []
+    }
+
+    private func patientActions(_ entry: WireInsuranceEntry) -> Set<ClaimAction> {
+        Set((entry.isAppealable ? [.appeal] : []) + (entry.isDisputable ? [.dispute] : []))
+    }
+
+    /// The insurer's view, with the patient's statements.
+    private func view(_ id: Identifier, _ entry: WireInsuranceEntry, _ file: ClaimFile) throws
+        -> ClaimView
+    {
+        var view = try view(id, entry, claim: file.submission.claim.content, outcome: file.outcome)
+        for (place, event) in view.events.enumerated() {
+            view.events[place].text = file.statements[event.kind.rawValue] ?? event.text
+        }
+        return view
+    }
+
+    /// A claim of this member as provider or insurer; `nil` if the caller may not see it.
+    ///
+    /// - Parameter fetches: whether to ask the insurer for an outcome that has not arrived yet.
+    private func localView(
+        _ id: Identifier, _ entry: WireInsuranceEntry, _ reader: RecordReader, fetches: Bool = false
+    ) async throws -> ClaimView? {
+        var found: ClaimView?
+        if isOfficer(reader), let file = try await file(id, entry) {
+            try noteOpening(id, reader)
+            found = try view(id, entry, file)
+            found?.cited = zip(file.submission.cited, file.verified).map {
+                CitedRecord(reference: $0.reference, json: $0.content, isVerified: $1)
+            }
+            found?.actions = entry.isOpen ? [.decide] : entry.isPayable ? [.pay] : []
+        }
+        guard let record = try source(of: entry, reader) else { return found }
+        var entry = entry
+        if found == nil {
+            let claim = try await submitted(entry)
+            var report: ClaimReport? = try await store.read(id.fileName(isInsurers: false))
+            if fetches, report?.revision != entry.revision, entry.status != .submitted {
+                report = (try? await catchUp(claim: id)) ?? report
+                entry = try await self.entry(id)
+            }
+            found = try view(id, entry, claim: Data(claim.content), outcome: report?.outcome)
+            if !isStaff(reader) {
+                let plain = found?.adjudication?.withoutIndicators
+                found?.adjudication = plain
+            }
+        }
+        if isStaff(reader) { found?.actions.formUnion(staffActions(entry)) }
+        if try await speaks(reader, for: record.data.subject) {
+            found?.actions.formUnion(patientActions(entry))
+        }
+        return found
+    }
+
+    /// This member's Claim or Coverage, if the caller is staff or its patient and may read it.
+    func source(of entry: WireInsuranceEntry, _ reader: RecordReader) throws -> FoundRecord? {
+        guard isOwn(entry.member), let record = Identifier(entry.record), try !isErased(entry),
+            let found = try records.index.found(record: record),
+            isStaff(reader) || found.data.subject.map(reader.request.own.contains) == true,
+            try reader.judge(found, .read).decision.isPermitted, try reader.note(.opening, found)
+        else { return nil }
+        return found
+    }
+
+    /// Whether the caller is the patient, or a guardian who decides for them.
+    func speaks(_ reader: RecordReader, for subject: Identifier?) async throws -> Bool {
+        guard let subject, reader.request.own.contains(subject) else { return false }
+        let speaker = try await records.speaker(reader.request.caller.person, for: subject)
+        return speaker.map { $0.capacity != .witnessed } ?? false
+    }
+
+    /// The entries whose Claim or Coverage is about one of these patients, newest first.
+    func entries(about subjects: some Sequence<Identifier>, isPolicy: Bool) throws
+        -> [(id: Identifier, entry: WireInsuranceEntry)]
+    {
+        let type = isPolicy ? "Coverage" : "Claim"
+        return try subjects.flatMap { try records.index.records(ofSubject: $0, type: type) }
+            .compactMap { row -> (id: Identifier, entry: WireInsuranceEntry)? in
+                guard let (id, entry) = try? entry(row.fhirID, isPolicy: isPolicy),
+                    Identifier(entry.record) == row.record
+                else { return nil }
+                return (id, entry)
+            }.sorted { $0.entry.sinceMs > $1.entry.sinceMs }
+    }
+
+    /// The patients that a list is about; `nil` for all that the caller's roles reach.
+    func subjects(_ patient: String?, _ reader: RecordReader) throws -> Set<Identifier>? {
+        guard let patient else {
+            return isStaff(reader) || isOfficer(reader) ? nil : reader.request.own
+        }
+        let found = try reader.cited(patient.hasPrefix("Patient/") ? patient : "Patient/" + patient)
+        return Set([found?.data.subject].compactMap { $0 })
+    }
+
+    /// The newest claims that the caller may see.
+    ///
+    /// - Parameter status: empty for all.
+    func claims(
+        _ reader: RecordReader, status: Set<ClaimStatus> = [], patient: String? = nil,
+        limit: Int = 100
+    ) async throws -> [ClaimView] {
+        func isWanted(_ entry: WireInsuranceEntry) -> Bool {
+            !entry.isPolicy && (status.isEmpty || status.contains(ClaimStatus(entry)))
+        }
+        let subjects = try subjects(patient, reader)
+        let all =
+            try subjects.map { try entries(about: $0, isPolicy: false) } ?? entries(where: isWanted)
+        var views = [ClaimView]()
+        for (id, entry) in all where isWanted(entry) && views.count < limit {
+            if let view = try await localView(id, entry, reader) { views.append(view) }
+        }
+        // An insurer that cannot be reached hides no local claim.
+        for (id, policy) in try ownPolicies(reader, about: subjects) {
+            let more = (try? await claims(on: id, policy, reader)) ?? []
+            let known = Set(views.map(\.id))
+            views += more.filter {
+                !known.contains($0.id) && (status.isEmpty || status.contains($0.status))
+            }
+        }
+        return Array(views.sorted { $0.submittedMs > $1.submittedMs }.prefix(limit))
+    }
+
+    func claim(_ reader: RecordReader, _ text: String) async throws -> ClaimView {
+        let (id, entry) = try entry(text, isPolicy: false)
+        if let view = try await localView(id, entry, reader, fetches: true) { return view }
+        for (policy, signed) in try ownPolicies(reader) where signed.insurer == entry.insurer {
+            if let view = try await claims(on: policy, signed, reader, only: id).first {
+                return view
+            }
+        }
+        reader.noteAbsence()
+        throw Self.missing(isPolicy: false)
+    }
+
+    // MARK: Other providers' claims on a patient's policy
+
+    /// The signed policies of the caller and their wards. Other providers' claims have no labels
+    /// here, so a guardian from whom a class of data is kept gets none.
+    private func ownPolicies(_ reader: RecordReader, about subjects: Set<Identifier>? = nil) throws
+        -> [(id: Identifier, entry: WireInsuranceEntry)]
+    {
+        let own = reader.request.own.filter {
+            reader.request.unseen[$0] == nil && subjects?.contains($0) != false
+        }
+        return try entries(about: own, isPolicy: true).filter(\.entry.isSigned)
+    }
+
+    private func claims(
+        on id: Identifier, _ policy: WireInsuranceEntry, _ reader: RecordReader,
+        only claim: Identifier? = nil
+    ) async throws -> [ClaimView] {
+        guard let coverage = try source(of: policy, reader) else { return [] }
+        let question = InsuranceCall.PolicyClaims(policy: "\(id)", claim: claim.map { "\($0)" })
+        let views: [ClaimView] = try await ask(policy.insurer, .claims, question)
+        let decides = try await speaks(reader, for: coverage.data.subject)
+        return views.map { view in
+            var view = view
+            view.actions.formIntersection(decides ? [.appeal, .dispute] : [])
+            view.policy = "\(id)"
+            return view
+        }
+    }
+
+    /// At the insurer: the other providers' claims on a policy, for the patient's member.
+    func claims(_ asked: InsuranceCall.PolicyClaims, for asker: Identifier) async throws
+        -> [ClaimView]
+    {
+        let (policy, _) = try await addressed(asked.policy, by: asker, isPolicy: true)
+        let all = try await account("\(policy)").claims.keys
+            .filter { asked.claim == nil || asked.claim == "\($0)" }
+            .compactMap { id in try state.overlay.insurance(id).map { (id, $0) } }
+            .filter { Identifier($0.1.member) != asker }.sorted { $0.1.sinceMs > $1.1.sinceMs }
+        var views = [ClaimView]()
+        for (id, entry) in all.prefix(Self.policyClaimsMax) {
+            guard let file = try await file(id, entry) else { continue }
+            var view = try view(id, entry, file)
+            view.claim = Data(try view.resource.replacing(["contained": nil]))
+            view.adjudication = view.adjudication?.withoutIndicators
+            view.actions = patientActions(entry)
+            views.append(view)
+        }
+        return views
+    }
+
+    // MARK: Steps
+
+    /// The patient asks an officer to look at a decision again.
+    @discardableResult
+    func appeal(_ reader: RecordReader, _ id: String, text: String) async throws -> ClaimView {
+        try await object(reader, id, text: text, isDispute: false)
+    }
+
+    /// The patient says that they never received the service.
+    @discardableResult
+    func dispute(_ reader: RecordReader, _ id: String, text: String) async throws -> ClaimView {
+        try await object(reader, id, text: text, isDispute: true)
+    }
+
+    private func object(_ reader: RecordReader, _ id: String, text: String, isDispute: Bool)
+        async throws -> ClaimView
+    {
+        let view = try await claim(reader, id)
+        let (id, entry) = try entry(id, isPolicy: false)
+        let about = isOwn(entry.member) ? entry : try view.policy.map { try self.entry($0, isPolicy: true).1 }
+        guard let about, try await speaks(reader, for: source(of: about, reader)?.data.subject)
+        else {
+            throw NodeError(.forbidden, "only the patient or their guardian can appeal or dispute")
+        }
+        guard entry.status != .submitted else {
+            throw Self.conflict(entry, "the insurer has not answered yet")
+        }
+        let objection = InsuranceCall.Objection(
+            claim: view.id, policy: view.policy, isDispute: isDispute,
+            text: try Self.checked(text, "statement"))
+        let report: ClaimReport = try await ask(entry.insurer, .object, objection)
+        _ = try await self.entry(id, revision: report.revision)
+        return try await claim(reader, view.id)
+    }
+
+    /// The provider withdraws a claim that was not paid, which frees its services.
+    @discardableResult
+    func cancel(_ reader: RecordReader, _ text: String) async throws -> ClaimView {
+        let (id, entry) = try providers(text, reader)
+        if entry.status != .cancelled {
+            guard entry.isCancellable else {
+                throw Self.conflict(entry, "a claim that was paid cannot be cancelled")
+            }
+            try await act(.cancel(true), on: id, for: reader.request.caller.person)
+        }
+        return try await claim(reader, text)
+    }
+
+    /// The payee signs that the payment has arrived.
+    @discardableResult
+    func confirmPayment(_ reader: RecordReader, _ text: String) async throws -> ClaimView {
+        let (id, entry) = try providers(text, reader)
+        if entry.payment != .received {
+            guard entry.payment == .sent else {
+                throw Self.conflict(entry, "the insurer has signed no payment")
+            }
+            try await act(.confirm(entry.approval), on: id, for: reader.request.caller.person)
+        }
+        return try await claim(reader, text)
+    }
+
+    private func providers(_ text: String, _ reader: RecordReader) throws
+        -> (Identifier, WireInsuranceEntry)
+    {
+        try requireStaff(reader)
+        let (id, entry) = try entry(text, isPolicy: false)
+        guard try source(of: entry, reader) != nil else { throw Self.missing(isPolicy: false) }
+        return (id, entry)
+    }
+
+    /// A proof file that verifies offline: of the Claim (0), or of a cited record (from 1).
+    func proof(_ reader: RecordReader, _ text: String, number: Int) async throws -> [UInt8] {
+        try requireOfficer(reader)
+        let (id, entry) = try entry(text, isPolicy: false)
+        guard let sent = try await file(id, entry)?.submission else {
+            throw Self.missing(isPolicy: false)
+        }
+        guard (0...sent.cited.count).contains(number) else {
+            throw NodeError(.notFound, "the claim cites \(sent.cited.count) records")
+        }
+        try noteOpening(id, reader)
+        let opening = ([sent.claim] + sent.cited)[number]
+        let question = InsuranceCall.Proof(
+            claim: "\(id)", record: opening.record, version: opening.version)
+        let bare: Data = try await ask(entry.member, .proof, question)
+        var proof = try ProofFile.read([UInt8](bare))
+        proof.opening.secret = Data(Hex.decode(opening.secret) ?? [])
+        proof.opening.content = opening.content
+        return ProofFile.bytes(proof)
+    }
+}

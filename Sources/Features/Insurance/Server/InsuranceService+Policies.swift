@@ -1,0 +1,308 @@
+import AccessPolicy
+import ClaimsContract
+import Contracts
+import FHIR
+import FHIRAPI
+import FeatureKit
+import FoundationEssentials
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// A policy whose terms are those on the ledger.
+struct Policy: Sendable {
+    let id: Identifier
+    let entry: WireInsuranceEntry
+    let file: PolicyFile
+    let terms: PolicyTerms
+    let plan: InsurancePlan
+
+    /// The last day, also of a policy that a party ended early.
+    var end: String? {
+        [terms.end, entry.endedMs > 0 ? InsuranceService.day(entry.endedMs) : nil]
+            .compactMap { $0 }.min()
+    }
+
+    var status: PolicyView.Status {
+        entry.endedMs > 0 ? .ended : entry.isSigned ? .active : .requested
+    }
+
+    var facts: ClaimFacts {
+        var facts = ClaimFacts()
+        (facts.coverageStart, facts.coverageEnd) = (terms.start, end)
+        facts.deathDay = file.insured?.deathDate
+        return facts
+    }
+
+    func covers(_ day: String) -> Bool { terms.start <= day && day <= end ?? day }
+}
+
+/// Requesting, signing and finding policies.
+extension InsuranceService {
+    /// Policies of one person at one insurer, over a lifetime.
+    private static let policiesMax = 256
+
+    func policy(_ id: Identifier, _ entry: WireInsuranceEntry, isInsurers: Bool) async throws
+        -> Policy?
+    {
+        guard try !isErased(entry),
+            let file: PolicyFile = try await store.read(id.fileName(isInsurers: isInsurers)),
+            file.terms.commitment == entry.commitment
+        else { return nil }
+        let terms: PolicyTerms = try file.terms.decoded()
+        let plan = try readable { try InsurancePlan(json: [UInt8](terms.plan)) }
+        return Policy(id: id, entry: entry, file: file, terms: terms, plan: plan)
+    }
+
+    // MARK: At the patient's member
+
+    /// Writes a draft Coverage and sends it to the insurer. A repeated request returns the first.
+    func requestPolicy(_ reader: RecordReader, _ request: PolicyRequest) async throws -> PolicyView {
+        try requireStaff(reader)
+        try requireActive()
+        let start = request.start ?? Self.day(clock())
+        for day in [start, request.end ?? start]
+        where day.utf8.count != 10 || FHIRTime.range(day) == nil || day < start {
+            throw NodeError(
+                .unprocessable, "a policy's start and end must be dates such as 2027-01-31, in order"
+            )
+        }
+        let text = request.patient.hasPrefix("Patient/") ? request.patient : "Patient/" + request.patient
+        guard let patient = try reader.cited(text), patient.data.share == nil,
+            let subject = patient.data.subject
+        else { throw NodeError(.notFound, "this member has no Patient with this id") }
+        let insurer = try insurer(named: [request.insurer])
+        let offered = try await plans(reader, insurer: "\(insurer.id)")
+        guard let plan = offered.first(where: { $0.id == request.plan }) else {
+            throw NodeError(
+                .unprocessable, "\(insurer.name) has no such plan",
+                hint: "its plans are " + offered.map(\.id).joined(separator: ", "))
+        }
+        let name = "\(subject) \(insurer.id) \(plan.id) \(start) \(request.end ?? "")"
+        var id = try store.key.token("policy", name).identifier()
+        while let earlier = try state.overlay.insurance(id),
+            try earlier.endedMs > 0 || isErased(earlier)
+        {
+            id = try store.key.token("policy", "\(id)").identifier()
+        }
+        let terms = PolicyTerms(
+            salt: Self.salt(), plan: Data(plan.json), start: start, end: request.end)
+        let draft = Self.coverage(id, terms, plan, patient: patient.row.reference, insurer: insurer)
+        try await open(id, terms, draft, at: insurer.id, reader)
+        do { try await catchUp(policy: id) } catch { putOff(id) }
+        return try await policy(reader, "\(id)")
+    }
+
+    private func open(
+        _ id: Identifier, _ terms: PolicyTerms, _ coverage: JSONObject, at insurer: Identifier,
+        _ reader: RecordReader
+    ) async throws {
+        let (name, caller) = (id.fileName(isInsurers: false), reader.request.caller)
+        let turn = await turns.take([name])
+        defer { turn.end() }
+        guard try state.overlay.insurance(id) == nil else { return }
+        let file = PolicyFile(id: "\(id)", terms: try JSONEncoder().encode(terms))
+        let written = try await records.update(
+            type: "Coverage", id: "\(id)", body: coverage.bytes,
+            WriteRequest(caller: caller, reader: reader))
+        try await store.write([try store.file(name, file)], by: caller)
+        var command = WireInsuranceRequest()
+        (command.insurer, command.terms) = (insurer.bytes.field, file.terms.commitment)
+        command.record = written.row?.record.bytes.field ?? Data()
+        try await act(.request(command), on: id, for: caller.person)
+    }
+
+    private static func coverage(
+        _ id: Identifier, _ terms: PolicyTerms, _ plan: InsurancePlan, patient: String,
+        insurer: InsurerView
+    ) -> JSONObject {
+        let kind = JSONObject.concept("http://terminology.hl7.org/CodeSystem/coverage-class", "plan")
+        return JSONObject([
+            "resourceType": "Coverage", "id": "\(id)",
+            "identifier": [JSONObject(["system": PolicyView.system, "value": "\(id)"])],
+            "status": "draft", "subscriberId": "\(id)",
+            "beneficiary": JSONObject.reference(patient),
+            "period": JSONObject(["start": terms.start, "end": terms.end]),
+            "payor": [insurer.reference],
+            "class": [JSONObject(["type": kind, "value": plan.id, "name": plan.name])],
+        ])
+    }
+
+    /// Sends a policy that the insurer has yet to sign, and gives the Coverage the ledger's status.
+    func catchUp(policy id: Identifier) async throws {
+        let turn = await turns.take([id.fileName(isInsurers: false)])
+        defer { turn.end() }
+        let entry = try await entry(id)
+        guard let policy = try await policy(id, entry, isInsurers: false),
+            let row = try Identifier(entry.record).flatMap(records.index.current(record:)),
+            !row.deleted
+        else { return }
+        let stored = try await records.open(row)
+        let coverage = try JSONDocument(parsing: stored.content).root
+        let status = [.active: "active", .ended: "cancelled"][policy.status] ?? "draft"
+        if coverage["status"]?.string != status {
+            let period = JSONObject(["start": policy.terms.start, "end": policy.end])
+            let isInOrder = policy.terms.start <= policy.end ?? policy.terms.start
+            let json = coverage.replacing(["status": status, "period": isInOrder ? period : nil])
+            try await store.write(
+                [.init(type: row.type, id: row.fhirID, json: json, like: stored.sidecar)],
+                by: try reader(for: entry).request.caller)
+        }
+        guard entry.officer.isEmpty, entry.endedMs == 0, let subject = stored.sidecar.patient
+        else { return }
+        var file = policy.file
+        file.insured = try insured("\(subject)", try await patient(subject)?.json, at: entry.insurer)
+        let _: Bool = try await ask(entry.insurer, .enrol, file)
+    }
+
+    private func patient(_ subject: Identifier?) async throws -> (id: String, json: JSONView)? {
+        let rows = try subject.map { try records.index.records(ofSubject: $0, type: "Patient") }
+        guard let row = rows?.first(where: { !$0.deleted }) else { return nil }
+        return (row.fhirID, try JSONDocument(parsing: try await records.open(row).content).root)
+    }
+
+    // MARK: At the insurer
+
+    /// Files a request for an officer to sign, if its plan is one of this insurer's.
+    func enrol(_ file: PolicyFile, from asker: Identifier) async throws {
+        let (id, entry) = try await addressed(file.id, by: asker, isPolicy: true)
+        let name = id.fileName(isInsurers: true)
+        let turn = await turns.take([name])
+        defer { turn.end() }
+        guard try store.row(name) == nil else { return }
+        guard file.terms.commitment == entry.commitment, let insured = file.insured,
+            let terms: PolicyTerms = try? file.terms.decoded()
+        else { throw NodeError(.badRequest, "the policy does not match its commitment") }
+        let officer = try responsibleOfficer(Data())
+        guard try await ownPlans().contains(where: { Data($0.json) == terms.plan }) else {
+            // The plan was replaced meanwhile.
+            _ = try await attempt(.end(true), on: id, for: officer.person)
+            return
+        }
+        try await store.write(
+            [try store.file(name, file, keys: insured.searchKeys(try store.key))], by: officer)
+    }
+
+    /// The signed policy that a claim or an eligibility request is for: the one that it names, else
+    /// one that covers the day, else the newest.
+    ///
+    /// - Parameter kept: the policy under which the claim was decided before.
+    func policy(of insured: Insured, on day: String, kept: String? = nil) async throws -> Policy? {
+        let keys = insured.searchKeys(try store.key)
+        let matching = try store.names(withKeys: keys, atMost: Self.policiesMax)
+            .compactMap { $0.split(separator: "-").last.map(String.init) }
+        var found = [Policy]()
+        for text in Set(matching + [kept, insured.policy].compactMap { $0 }) {
+            guard let (id, entry) = try? entry(text, isPolicy: true), entry.isSigned,
+                isOwn(entry.insurer), let policy = try await policy(id, entry, isInsurers: true)
+            else { continue }
+            if text == kept { return policy }
+            // A policy's number alone is not enough, and an identifier may be mistyped.
+            let dates = [policy.file.insured?.birthDate, insured.birthDate].compactMap { $0 }
+            let isSame = matching.contains(text) ? Set(dates).count < 2 : dates.count == 2 && dates[0] == dates[1]
+            if isSame { found.append(policy) }
+        }
+        return found.first { "\($0.id)" == insured.policy }
+            ?? found.max {
+                ($0.covers(day) ? 1 : 0, $0.entry.sinceMs, $0.id)
+                    < ($1.covers(day) ? 1 : 0, $1.entry.sinceMs, $1.id)
+            }
+    }
+
+    /// An officer signs a policy for the insurer.
+    @discardableResult
+    func issuePolicy(_ reader: RecordReader, _ text: String) async throws -> PolicyView {
+        try requireOfficer(reader)
+        let view = try await policy(reader, text)
+        let (id, entry) = try entry(text, isPolicy: true)
+        guard entry.endedMs == 0 else { throw NodeError(.conflict, "the policy has ended") }
+        guard !view.isSignedByInsurer else { return view }
+        try await act(.issue(entry.commitment), on: id, for: reader.request.caller.person)
+        return try await policy(reader, text)
+    }
+
+    // MARK: For both
+
+    /// Either party ends a policy today, or declines a request.
+    @discardableResult
+    func endPolicy(_ reader: RecordReader, _ text: String) async throws -> PolicyView {
+        let view = try await policy(reader, text)
+        guard view.status != .ended else { return view }
+        guard view.actions.contains(.end) else {
+            throw NodeError(.forbidden, "a guardian who only reads cannot end a policy")
+        }
+        let (id, _) = try entry(text, isPolicy: true)
+        try await act(.end(true), on: id, for: reader.request.caller.person)
+        return try await policy(reader, text)
+    }
+
+    func policy(_ reader: RecordReader, _ text: String) async throws -> PolicyView {
+        let (id, entry) = try entry(text, isPolicy: true)
+        guard let view = try await view(ofPolicy: id, entry, reader) else {
+            reader.noteAbsence()
+            throw Self.missing(isPolicy: true)
+        }
+        return view
+    }
+
+    /// The newest policies that the caller may see.
+    func policies(_ reader: RecordReader, patient: String? = nil, limit: Int = 200) async throws
+        -> [PolicyView]
+    {
+        let all =
+            try subjects(patient, reader).map { try entries(about: $0, isPolicy: true) }
+            ?? entries(where: \.isPolicy)
+        var views = [PolicyView]()
+        for (id, entry) in all where views.count < limit {
+            if let view = try await view(ofPolicy: id, entry, reader) { views.append(view) }
+        }
+        return views
+    }
+
+    private func view(ofPolicy id: Identifier, _ entry: WireInsuranceEntry, _ reader: RecordReader)
+        async throws -> PolicyView?
+    {
+        let (coverage, isInsurers) = (try source(of: entry, reader), isOfficer(reader) && isOwn(entry.insurer))
+        guard coverage != nil || isInsurers,
+            let policy = try await policy(id, entry, isInsurers: coverage == nil)
+        else { return nil }
+        if coverage == nil { try noteOpening(id, reader) }
+        let patient = try await patient(coverage?.data.subject)
+        let speaks = try await speaks(reader, for: coverage?.data.subject)
+        var actions = Set<PolicyView.Action>()
+        if isInsurers, entry.officer.isEmpty { actions.insert(.issue) }
+        if speaks, entry.holder.isEmpty { actions.insert(.sign) }
+        if isInsurers || speaks || isStaff(reader) { actions.insert(.end) }
+        var command = WireInsuranceCommand()
+        (command.id, command.accept) = (id.bytes.field, entry.commitment)
+        let insured =
+            policy.file.insured ?? Insured(pseudonym: "", patient?.json, reference: nil, coverage: nil)
+        return PolicyView(
+            id: "\(id)", status: policy.status, isSignedByInsurer: !entry.officer.isEmpty,
+            isSignedByPatient: !entry.holder.isEmpty, member: try name(of: Identifier(entry.member)),
+            insurer: try name(of: Identifier(entry.insurer)), patientName: insured.name,
+            patient: patient?.id, plan: policy.plan, start: policy.terms.start, end: policy.end,
+            signCommand: Hex.encode(Wire.encode(command)), actions: entry.endedMs > 0 ? [] : actions)
+    }
+}
+
+extension InsuranceService: IntentValidator {
+    /// The contract knows that a patient or guardian signs; only this node knows whose policy it is.
+    func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
+        guard intent.contract == Contracts.Name.claims.rawValue else { return }
+        let command = try Wire.decode(
+            WireInsuranceCommand.self, from: intent.command, what: "command",
+            limitBytes: WireLimit.intentBytes)
+        guard case .accept = command.command, let id = Identifier(command.id),
+            let record = try state.overlay.insurance(id).flatMap({ Identifier($0.record) }),
+            let subject = try records.index.subject(of: record),
+            let speaker = try await records.speaker(intent.author, for: subject),
+            speaker.capacity != .witnessed
+        else {
+            throw NodeError(
+                .forbidden, "only the patient or their guardian can sign this policy",
+                hint: "`cairn policy list` shows your policies")
+        }
+    }
+}

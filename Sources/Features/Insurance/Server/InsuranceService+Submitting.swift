@@ -1,0 +1,372 @@
+import AccessAudit
+import AccessPolicy
+import ClaimsContract
+import Contracts
+import FHIR
+import FHIRAPI
+import FoundationEssentials
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Vault
+
+/// The provider's side of a claim.
+extension InsuranceService {
+    /// A claim with all that it cites must fit a call between members, in base64.
+    private static let submissionBytesMax = 2 << 20
+    /// As many as an order may attach.
+    private static let citedMax = 256
+
+    static let insurerHint =
+        #"set "insurer": {"display": NAME} or {"identifier": {"system": "urn:cairn:member", "#
+        + #""value": ID}}, or add ?insurer=NAME (`cairn claim submit --insurer NAME`)"#
+
+    /// Stores each Claim of a body, sends it to its insurer, and waits for the answer. If the
+    /// insurer cannot be reached, the claim is `submitted` and is sent later.
+    ///
+    /// - Parameter insurer: for claims that name no member.
+    func submit(
+        _ reader: RecordReader, body: [UInt8], insurer: String? = nil,
+        idempotencyKey: String? = nil, base: ServerBase? = nil
+    ) async throws -> [ClaimView] {
+        try requireStaff(reader)
+        try requireActive()
+        var intake = ClaimIntake(reader, base: base)
+        try intake.read(body, type: "Claim")
+        var checked: [(claim: JSONView, insurer: InsurerView)] = []
+        for claim in intake.wanted {
+            _ = try readable { try ClaimContent(claim) }
+            guard !["cancelled", "entered-in-error"].contains(claim["status"]?.string) else {
+                throw NodeError(
+                    .unprocessable, "Claim.status must be active",
+                    hint: "withdraw a submitted claim with `cairn claim cancel ID`")
+            }
+            let names = try await intake.insurerNames(of: claim)
+            let given = [insurer, intake.insurer].compactMap { $0 }
+            checked.append((claim, try self.insurer(named: names + given, hint: Self.insurerHint)))
+        }
+        let request = WriteRequest(caller: reader.request.caller, base: base, reader: reader)
+        var views = [ClaimView]()
+        var unreachable = Set<Identifier>()
+        for (position, (claim, insurer)) in checked.enumerated() {
+            let patient = try await intake.patient(of: claim, creating: request)
+            var resource = try await intake.prepared(claim, patient: patient, insurer: insurer)
+            // The same content is the same claim if it has an identifier or an idempotency key.
+            let sender =
+                claim.items("identifier").isEmpty
+                ? "\(request.caller.person) \(idempotencyKey ?? Self.salt()) \(position)" : ""
+            let text = String(decoding: resource.bytes, as: UTF8.self)
+            let id = try store.key.token("claim", sender, text).identifier()
+            resource.add("id", "\(id)")
+            let view = try await submit(
+                id, resource.bytes, to: insurer.id, waits: !unreachable.contains(insurer.id),
+                request, reader)
+            if view.status == .submitted { unreachable.insert(insurer.id) }
+            views.append(view)
+        }
+        return views
+    }
+
+    private func submit(
+        _ id: Identifier, _ json: [UInt8], to insurer: Identifier, waits: Bool,
+        _ request: WriteRequest, _ reader: RecordReader
+    ) async throws -> ClaimView {
+        let turn = await turns.take([id.fileName(isInsurers: false)])
+        defer { turn.end() }
+        var isDone = false
+        // Also a command whose answer was lost may have been accepted.
+        defer { if !isDone { putOff(id) } }
+        var stored: StoredVersion?
+        var cited: [Opening]?
+        if try state.overlay.insurance(id) == nil {
+            let claim = try JSONDocument(parsing: json).root
+            var command = WireInsuranceSubmission()
+            command.replaces =
+                try await corrected(by: claim, at: insurer, reader)?.bytes.field ?? Data()
+            cited = try await openings(citedBy: claim, reader)
+            let written = try await records.update(type: "Claim", id: "\(id)", body: json, request)
+            guard let row = written.row else { throw Self.missing(isPolicy: false) }
+            (command.insurer, command.record) = (insurer.bytes.field, row.record.bytes.field)
+            (command.version, stored) = (row.version, written.written)
+            try await act(.submit(command), on: id, for: request.caller.person)
+        }
+        let entry = try await entry(id)
+        let claim = if let stored { stored } else { try await submitted(entry) }
+        guard try reader.cited(claim.row.reference) != nil || stored != nil else {
+            throw Self.missing(isPolicy: false)
+        }
+        var report: ClaimReport?
+        if waits { report = try? await update(id, claim, reader, cited: cited) }
+        isDone = report != nil
+        if report == nil { report = try await store.read(id.fileName(isInsurers: false)) }
+        var view = try view(
+            id, try await self.entry(id), claim: Data(claim.content), outcome: report?.outcome)
+        view.actions = staffActions(try await self.entry(id))
+        return view
+    }
+
+    /// The Claim in the version that the ledger's entry names.
+    func submitted(_ entry: WireInsuranceEntry) async throws -> StoredVersion {
+        guard let record = Identifier(entry.record),
+            let row = try records.index.version(record: record, entry.version)
+        else { throw Self.missing(isPolicy: false) }
+        return try await records.open(row)
+    }
+
+    /// The earlier claim that `Claim.related` names, if this one replaces it: it is for the same
+    /// patient, insurer and use.
+    private func corrected(by claim: JSONView, at insurer: Identifier, _ reader: RecordReader)
+        async throws -> Identifier?
+    {
+        for related in claim.items("related") {
+            let codes = related["relationship"]?.items("coding").map { $0["code"]?.string }
+            guard codes?.contains("associated") != true else { continue }
+            for row in try await claims(named: related, reader) {
+                guard let (id, entry) = try? entry(row.fhirID, isPolicy: false),
+                    Identifier(entry.record) == row.record, Identifier(entry.insurer) == insurer,
+                    entry.status != .cancelled
+                else { continue }
+                let earlier = try JSONDocument(parsing: try await submitted(entry).content).root
+                guard earlier["use"]?.string == claim["use"]?.string,
+                    earlier["patient"]?["reference"]?.string
+                        == claim["patient"]?["reference"]?.string,
+                    try readable({
+                        try ClaimContent(earlier).isSecondary == ClaimContent(claim).isSecondary
+                    })
+                else { continue }
+                guard entry.isCancellable else {
+                    throw NodeError(
+                        .conflict, "Claim/\(id) was paid, so it cannot be corrected",
+                        hint: "bill further services in a new claim")
+                }
+                return id
+            }
+        }
+        return nil
+    }
+
+    private func claims(named related: JSONView, _ reader: RecordReader) async throws
+        -> [VersionRow]
+    {
+        if let found = try reader.cited(related["claim"]?["reference"]?.string) {
+            return [found.row]
+        }
+        guard let identifier = related["claim"]?["identifier"] ?? related["reference"],
+            let value = identifier["value"]?.string
+        else { return [] }
+        let text = (identifier["system"]?.string.map { $0 + "|" } ?? "") + value
+        let search = try records.index.condition(type: "Claim", [("identifier", text)], base: nil)
+        return try await reader.list(matching: search).map(\.row)
+    }
+
+    // MARK: What the insurer gets
+
+    /// The records that a claim cites itself, if they are this member's and its submitter may read
+    /// them. What these refer to in turn stays here, as do the Patient and other claims.
+    private func openings(citedBy claim: JSONView, _ reader: RecordReader) async throws -> [Opening]
+    {
+        let patient = claim["patient"]?["reference"]?.string
+        let subject = try reader.cited(patient)?.data.subject
+        let texts = claim.members.filter { !$0.key.isString("contained") }
+            .flatMap(\.value.references)
+        var (all, bytes) = ([Opening](), claim.rawBytes.count)
+        for text in texts where !all.contains(where: { $0.reference == text }) {
+            guard !["Patient", "Claim", "Binary"].contains(ReferenceTarget(text).typeName),
+                let found = try reader.cited(text), found.data.share == nil,
+                try reader.note(.export, found, .export)
+            else { continue }
+            // A pharmacy files a dispense under a name that is no Patient of its own.
+            if let other = found.data.subject, other != subject,
+                try !records.index.records(ofSubject: other, type: "Patient").isEmpty
+            {
+                throw NodeError(
+                    .unprocessable, "the claim cites \(text), which is another patient's",
+                    hint: "cite only records of the claim's patient")
+            }
+            all.append(try await opening(found.row))
+            bytes += all.last?.content.count ?? 0
+            guard all.count <= Self.citedMax, bytes <= Self.submissionBytesMax else { break }
+        }
+        guard all.count <= Self.citedMax, bytes <= Self.submissionBytesMax else {
+            throw NodeError(
+                .tooLarge,
+                "a claim may cite \(Self.citedMax) records, with \(Self.submissionBytesMax) bytes "
+                    + "in all", hint: "split the claim")
+        }
+        return all
+    }
+
+    private func opening(_ row: VersionRow) async throws -> Opening {
+        let opened: OpenedVersion
+        do { opened = try await records.vault.open(row.locator) } catch {
+            throw VaultProblem.error(error)
+        }
+        return Opening(
+            reference: row.reference, record: "\(row.record)",
+            transaction: "\(try records.index.transaction(of: row) ?? .zero)",
+            secret: "\(opened.secret)", version: row.version, content: Data(opened.content))
+    }
+
+    /// - Parameter name: what this member calls the patient.
+    func insured(
+        _ name: String, _ patient: JSONView?, reference: JSONView? = nil, coverage: JSONView? = nil,
+        at insurer: Data
+    ) throws -> Insured {
+        let pseudonym = try store.key.token("pseudonym", name, Hex.encode(insurer))
+        return Insured(pseudonym: "\(pseudonym)", patient, reference: reference, coverage: coverage)
+    }
+
+    private func submission(
+        _ id: Identifier, _ entry: WireInsuranceEntry, _ stored: StoredVersion,
+        _ reader: RecordReader, cited: [Opening]?
+    ) async throws -> ClaimSubmission {
+        let claim = try JSONDocument(parsing: stored.content).root
+        var intake = ClaimIntake(reader)
+        let patient = try await intake.follow(claim["patient"], in: claim)
+        let named = try insured(
+            "", patient, reference: claim["patient"], at: entry.insurer)
+        // A contained or logical patient has no name here but what the claim says.
+        let name =
+            stored.sidecar.patient.map { "\($0)" } ?? named.identifiers.min()
+            ?? "\(named.name) \(named.birthDate ?? "") \(claim["patient"]?.references ?? [])"
+        let (key, content) = (try store.key, try ClaimContent(claim))
+        var tokens: [Int: ClaimSubmission.Tokens] = [:]
+        var paid: [Int: Int64]? = content.isSecondary ? [:] : nil
+        for line in content.lines where content.use == .claim {
+            guard let identity = line.identity else { continue }
+            let primary = key.token("service", name, identity)
+            tokens[line.sequence] = .init(
+                primary: "\(primary)", secondary: "\(key.token("secondary", name, identity))")
+            guard paid != nil else { continue }
+            let granted = try await benefit(for: identity, heldBy: primary)
+            if let granted { paid?[line.sequence] = granted } else { paid = nil }
+        }
+        let openings = if let cited { cited } else { try await openings(citedBy: claim, reader) }
+        return ClaimSubmission(
+            id: "\(id)", claim: try await opening(stored.row), cited: openings,
+            insured: try insured(
+                name, patient, reference: claim["patient"],
+                coverage: try await intake.coverage(of: claim), at: entry.insurer),
+            tokens: tokens, paidByOthers: paid)
+    }
+
+    /// What the primary insurer has granted for a service; `nil` if none has decided on it.
+    private func benefit(for identity: String, heldBy token: Digest) async throws -> Int64? {
+        guard let id = try state.overlay.claim(holding: token),
+            let entry = try state.overlay.insurance(id), isOwn(entry.member), !entry.isOpen,
+            let report: ClaimReport = try await store.read(id.fileName(isInsurers: false)),
+            report.outcome?.commitment == entry.commitment,
+            let outcome: ClaimOutcome = try report.outcome?.decoded()
+        else { return nil }
+        let claim = try JSONDocument(parsing: try await submitted(entry).content).root
+        let line = try ClaimContent(claim).lines.first { $0.identity == identity }
+        return outcome.adjudication.lines.first { $0.sequence == line?.sequence }?.benefit
+    }
+
+    // MARK: Following the ledger
+
+    /// Brings the provider's records of a claim up to the ledger: sends it if the insurer has not
+    /// answered, fetches the newest outcome, and writes ClaimResponse and ExplanationOfBenefit.
+    ///
+    /// The caller has the claim's turn.
+    func update(
+        _ id: Identifier, _ claim: StoredVersion, _ reader: RecordReader, cited: [Opening]? = nil
+    ) async throws -> ClaimReport {
+        let name = id.fileName(isInsurers: false)
+        var entry = try await entry(id)
+        var report: ClaimReport = try await store.read(name) ?? ClaimReport(revision: 0)
+        guard report.revision < entry.revision else { return report }
+        if entry.status == .submitted {
+            let submission = try await submission(id, entry, claim, reader, cited: cited)
+            try await reader.trail.settle(reader.request)
+            report = try await ask(entry.insurer, .submit, submission)
+            entry = try await self.entry(id, revision: report.revision)
+        }
+        if report.outcome?.commitment ?? Data() != entry.commitment {
+            report = try await ask(entry.insurer, .report, "\(id)")
+            entry = try await self.entry(id, revision: report.revision)
+        }
+        guard report.outcome?.commitment ?? Data() == entry.commitment, entry.status != .submitted
+        else {
+            throw NodeError(.unavailable, "the insurer's answer is not the one on the ledger")
+        }
+        report.revision = entry.revision
+        let view = try view(id, entry, claim: Data(claim.content), outcome: report.outcome)
+        var writes = [try store.file(name, report)]
+        func add(_ type: String, _ json: [UInt8]) {
+            writes.append(.init(type: type, id: view.id, json: json, like: claim.sidecar))
+        }
+        if let adjudication = view.adjudication {
+            let resources = try view.resources()
+            add("ClaimResponse", resources.claimResponse(adjudication).bytes)
+            add("ExplanationOfBenefit", resources.explanationOfBenefit(adjudication).bytes)
+        }
+        if entry.status == .cancelled {
+            add("Claim", try view.resource.replacing(["status": "cancelled"]))
+        }
+        try await store.write(writes, by: reader.request.caller)
+        return report
+    }
+}
+
+extension ClaimView {
+    /// Writes the decision as FHIR resources.
+    func resources() throws -> ClaimResources {
+        let claim = try resource
+        var resources = ClaimResources(
+            claim: claim, created: Instant.format(Int64(clamping: decision?.atMs ?? submittedMs)),
+            patient: patientReference(claim), insurer: claim["insurer"] ?? JSONObject([:]),
+            request: JSONObject.reference("Claim/\(id)"))
+        resources.id = id
+        resources.isCancelled = status == .cancelled
+        resources.coverage = policy.map {
+            JSONObject([
+                "identifier": JSONObject(["system": PolicyView.system, "value": $0]),
+                "display": planName,
+            ])
+        }
+        if adjudication?.use == .preauthorization, [.approved, .partial].contains(status) {
+            resources.preAuthRef = id
+        }
+        if let payment = events.last(where: { $0.kind == .paid }) {
+            resources.paidDay = InsuranceService.day(payment.atMs)
+            resources.paymentReference = payment.text
+        }
+        if let officer {
+            resources.notes.append(
+                isAutomatic
+                    ? "Adjudicated by the rules of \(insurer), for its officer \(officer)."
+                    : "Decided by officer \(officer) of \(insurer).")
+        }
+        if status == .appealed || status == .disputed {
+            resources.notes.append("The patient has \(status) this claim.")
+        }
+        return resources
+    }
+
+    /// A contained Patient stays in the Claim.
+    private func patientReference(_ claim: JSONView) -> any JSONWritable {
+        guard let patient = claim["patient"], patient["reference"]?.string?.first != "#" else {
+            return JSONObject(["display": patientName.isEmpty ? "The patient" : patientName])
+        }
+        return patient
+    }
+
+    /// The answer to `$submit`.
+    func claimResponse() throws -> JSONObject {
+        if let adjudication { return try resources().claimResponse(adjudication) }
+        let claim = try resource
+        return JSONObject([
+            "resourceType": "ClaimResponse", "id": id,
+            "status": status == .cancelled ? "cancelled" : "active", "type": claim["type"],
+            "use": claim["use"], "patient": patientReference(claim),
+            "created": Instant.format(Int64(clamping: submittedMs)), "insurer": claim["insurer"],
+            "request": JSONObject.reference("Claim/\(id)"), "outcome": "queued",
+            "disposition": status == .cancelled
+                ? "The claim was cancelled."
+                : "\(insurer) has not answered. The claim is stored, and is sent again until it does.",
+        ])
+    }
+}

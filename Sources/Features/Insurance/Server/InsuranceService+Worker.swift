@@ -1,0 +1,158 @@
+import ClaimsContract
+import Contracts
+import Erasure
+import FeatureKit
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import Ordering
+import RecordStore
+import Synchronization
+
+/// What the worker has yet to look at.
+struct Backlog: Sendable {
+    /// Claims and policies whose records here may be behind the ledger.
+    var cases = Set<Identifier>()
+    /// Whether a Claim or Coverage may have been erased.
+    var hasErasure = false
+    /// Whether to look at all cases, as after a start.
+    var isComplete = false
+
+    var isEmpty: Bool { cases.isEmpty && !hasErasure && isComplete }
+}
+
+extension InsuranceService: BlockObserver {
+    var stage: BlockStage { .workers }
+
+    func note(_ blocks: [ExecutedBlock]) throws {
+        var (cases, hasErasure) = (Set<Identifier>(), false)
+        for block in blocks {
+            for outcome in block.outcomes where outcome.refusal == nil {
+                let intent = outcome.transaction.intent
+                if intent.contract == Contracts.Name.erasure.rawValue { hasErasure = true }
+                guard intent.contract == Contracts.Name.claims.rawValue,
+                    let command: WireInsuranceCommand = try? Contracts.command(intent.command)
+                else { continue }
+                switch command.command {
+                case .erase: services[Eraser.self].carryOutSoon(outcome.transaction.id)
+                // The request that submits a claim waits for its first decision, or puts it off.
+                case .submit(let submission):
+                    if let id = Identifier(submission.replaces) { cases.insert(id) }
+                case .decide(let decision) where decision.file.revision == 1: break
+                default: if let id = Identifier(command.id) { cases.insert(id) }
+                }
+            }
+        }
+        cases = try cases.filter { try state.overlay.insurance($0).map { isOwn($0.member) } ?? false }
+        guard hasErasure || !cases.isEmpty else { return }
+        backlog.change { [cases, hasErasure] in
+            // A replica only collects, and a start looks at everything anyway.
+            if $0.isComplete { $0.cases.formUnion(cases) }
+            $0.hasErasure = $0.hasErasure || hasErasure
+        }
+    }
+}
+
+extension InsuranceService: PrimaryWorker {
+    /// Between two attempts while a member cannot be reached; it doubles up to the last.
+    private static let pauses = (first: Duration.milliseconds(250), last: Duration.seconds(15))
+
+    /// Leaves a claim or policy to the worker.
+    func putOff(_ id: Identifier) { backlog.change { _ = $0.cases.insert(id) } }
+
+    func run(_ environment: WorkerEnvironment) async {
+        var (failed, pause) = (Backlog(isComplete: true), Self.pauses.first)
+        while !Task.isCancelled {
+            var work = backlog.withLock { backlog in
+                defer { backlog = Backlog(isComplete: true) }
+                return backlog
+            }
+            work.cases.formUnion(failed.cases)
+            work.hasErasure = work.hasErasure || failed.hasErasure
+            work.isComplete = work.isComplete && failed.isComplete
+            failed = environment.servesRecords() ? await carryOut(work) : work
+            if failed.isEmpty {
+                pause = Self.pauses.first
+                await backlog.wait { $0.isEmpty }
+            } else {
+                await backlog.wait(atMost: pause) { $0.isEmpty }
+                pause = min(pause * 2, Self.pauses.last)
+            }
+        }
+    }
+
+    /// Returns what has to be tried again.
+    private func carryOut(_ work: Backlog) async -> Backlog {
+        var (cases, failed) = (work.cases, Backlog(isComplete: true))
+        if work.hasErasure || !work.isComplete {
+            do { try await eraseFiles() } catch { failed.hasErasure = true }
+        }
+        if !work.isComplete {
+            let all = try? entries { isOwn($0.member) && !$0.isMembersFileErased }
+            cases.formUnion(all?.map(\.id) ?? [])
+            failed.isComplete = all != nil
+        }
+        var unreachable = Set<Data>()
+        for id in cases where !Task.isCancelled {
+            var insurer = Data()
+            do {
+                guard let entry = try state.overlay.insurance(id), try !isErased(entry) else {
+                    continue
+                }
+                insurer = entry.insurer
+                guard !unreachable.contains(insurer) else {
+                    failed.cases.insert(id)
+                    continue
+                }
+                if entry.isPolicy { try await catchUp(policy: id) } else { try await catchUp(claim: id) }
+            } catch {
+                failed.cases.insert(id)
+                if (error as? NodeError)?.code == .unavailable { unreachable.insert(insurer) }
+            }
+        }
+        return failed
+    }
+
+    /// Brings the provider's records of a claim up to the ledger.
+    @discardableResult
+    func catchUp(claim id: Identifier) async throws -> ClaimReport {
+        let name = id.fileName(isInsurers: false)
+        let turn = await turns.take([name])
+        defer { turn.end() }
+        let entry = try await entry(id)
+        if let report: ClaimReport = try await store.read(name), report.revision == entry.revision {
+            return report
+        }
+        return try await update(id, try await submitted(entry), try reader(for: entry))
+    }
+
+    /// Erases this member's files on claims and policies whose record was erased. A file under a
+    /// legal hold waits for the transaction that lifts it.
+    private func eraseFiles() async throws {
+        var files = [WireInsuranceErasure]()
+        for (id, entry) in try entries(where: isErased) {
+            for isInsurers in [false, true] {
+                let name = id.fileName(isInsurers: isInsurers)
+                // A step that began before the erasure may still be writing.
+                await turns.take([name]).end()
+                guard !(isInsurers ? entry.isInsurersFileErased : entry.isMembersFileErased),
+                    let record = try store.row(name)?.record, try state.erasure(of: record) == nil,
+                    case let kept = try state.recordGuard(record), kept.holds.isEmpty,
+                    kept.asked.isEmpty
+                else { continue }
+                var file = WireInsuranceErasure()
+                (file.id, file.record) = (id.bytes.field, record.bytes.field)
+                file.isInsurers = isInsurers
+                files.append(file)
+            }
+        }
+        guard !files.isEmpty else { return }
+        accounts.withLock { $0.accounts = [:] }
+        for start in stride(from: 0, to: files.count, by: ClaimsContract.erasedMax) {
+            var command = WireInsuranceCommand()
+            command.erase.files = Array(files[start...].prefix(ClaimsContract.erasedMax))
+            try await services[Eraser.self].submit(.claims, Wire.encode(command))
+        }
+    }
+}

@@ -1,0 +1,152 @@
+import ClaimsContract
+import FHIR
+import FoundationEssentials
+import LedgerCore
+
+/// Where a claim stands.
+enum ClaimStatus: String, Codable, Sendable, CaseIterable {
+    /// The insurer has not answered yet.
+    case submitted
+    /// It waits for an officer, as do the next two.
+    case pending, appealed, disputed
+    case approved, partial, denied, cancelled
+    /// The payer has signed the payment.
+    case paid
+    /// The payee has signed too.
+    case settled
+
+    /// The officer's queue.
+    static let queue: Set<ClaimStatus> = [.pending, .appealed, .disputed]
+
+    init(_ entry: WireInsuranceEntry) {
+        self =
+            switch (entry.status, entry.payment) {
+            case (.approved, .sent), (.partial, .sent): .paid
+            case (.approved, .received), (.partial, .received): .settled
+            case (.approved, _): .approved
+            case (.partial, _): .partial
+            case (.pending, _): .pending
+            case (.denied, _): .denied
+            case (.appealed, _): .appealed
+            case (.disputed, _): .disputed
+            case (.cancelled, _): .cancelled
+            case (.submitted, _), (.UNRECOGNIZED, _): .submitted
+            }
+    }
+}
+
+/// What the caller can do with a claim now.
+enum ClaimAction: String, Codable, Sendable, CaseIterable {
+    case decide, pay, confirm, cancel, correct, appeal, dispute
+}
+
+/// A step that the insurer recorded.
+struct ClaimEvent: Codable, Sendable {
+    enum Kind: String, Codable, Sendable { case adjudicated, decided, appealed, disputed, paid }
+
+    let kind: Kind
+    let atMs: UInt64
+    /// The officer's note, the patient's statement or the payment's reference. Providers do not get
+    /// the patient's statements.
+    var text: String?
+    /// Of a payment, in minor units.
+    var amount: Int64?
+}
+
+/// A record that a claim cites, as the insurer got it.
+struct CitedRecord: Codable, Sendable {
+    /// `Type/id` at the provider.
+    let reference: String
+    let json: Data
+    /// Whether it opens the commitment that the ledger has of it.
+    let isVerified: Bool
+}
+
+/// A claim as one caller sees it.
+struct ClaimView: Codable, Sendable {
+    let id: String
+    let status: ClaimStatus
+    /// The members' names.
+    let provider, insurer: String
+    let submittedMs: UInt64
+    /// The FHIR Claim.
+    var claim: Data
+    var patientName = ""
+    /// The id of the patient's policy; `nil` if the insurer found none.
+    var policy: String?
+    var planName: String?
+    /// `nil` until the insurer has answered. Only its officers get the fraud indicators.
+    var adjudication: Adjudication?
+    /// The id of the officer who is responsible for the decision.
+    var officer: String?
+    /// Oldest first.
+    var events: [ClaimEvent] = []
+    /// For officers only.
+    var cited: [CitedRecord] = []
+    var actions: Set<ClaimAction> = []
+
+    /// The FHIR Claim.
+    var resource: JSONView { get throws { try JSONDocument(parsing: [UInt8](claim)).root } }
+    /// The newest decision.
+    var decision: ClaimEvent? { events.last { $0.kind == .adjudicated || $0.kind == .decided } }
+    /// Whether rules made the newest decision, and no officer.
+    var isAutomatic: Bool { decision?.kind == .adjudicated }
+    /// In minor units.
+    var paid: Int64 { events.paid }
+    /// Negative where a dispute was upheld after the payment, so that the provider owes a refund.
+    var due: Int64 { (status == .cancelled ? 0 : adjudication?.benefit ?? 0) - paid }
+}
+
+extension [ClaimEvent] {
+    /// The sum of all payments. It saturates, since a provider has it from another member.
+    var paid: Int64 {
+        compactMap(\.amount).reduce(0) { sum, amount in
+            let (next, overflow) = sum.addingReportingOverflow(Swift.max(0, amount))
+            return overflow ? .max : next
+        }
+    }
+}
+
+/// A member that has an insurer officer.
+struct InsurerView: Sendable {
+    let id: Identifier
+    let name: String
+}
+
+/// What staff at the patient's member ask an insurer for.
+struct PolicyRequest: Sendable {
+    /// `Patient/41` or `41`.
+    var patient: String
+    /// A member's name or id.
+    var insurer: String
+    /// A plan's id.
+    var plan: String
+    /// `YYYY-MM-DD`; today where it is `nil`.
+    var start: String?
+    /// The last day; `nil` for none.
+    var end: String?
+}
+
+/// A policy as one caller sees it.
+struct PolicyView: Sendable {
+    /// Of the identifier that is a policy's number.
+    static let system = "urn:cairn:policy"
+
+    enum Status: String, Sendable { case requested, active, ended }
+    enum Action: String, Sendable, CaseIterable { case issue, sign, end }
+
+    let id: String
+    let status: Status
+    let isSignedByInsurer, isSignedByPatient: Bool
+    /// The members' names.
+    let member, insurer: String
+    let patientName: String
+    /// The Patient's FHIR id; `nil` at the insurer.
+    let patient: String?
+    let plan: InsurancePlan
+    let start: String
+    let end: String?
+    /// The command of the contract `claims` that the patient signs, in hexadecimal digits.
+    let signCommand: String
+    let actions: Set<Action>
+}
