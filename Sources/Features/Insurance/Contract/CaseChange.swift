@@ -145,7 +145,8 @@ struct CaseChange {
         else { throw Refusal(.malformed) }
         // The payee signs for one payment before there can be another.
         try note(
-            decision.file, if: entry.isOpen && !(decision.isPayable && entry.payment == .sent), state)
+            decision.file, if: entry.isOpen && !(decision.isPayable && entry.payment == .sent),
+            state)
         guard try state.claim(holding: turn) == nil else { throw Refusal(.caseChanged) }
         state.set(.insuranceToken(turn), token)
         try hold(decision.services, &state)

@@ -30,7 +30,8 @@ package enum ClaimsContract: LedgerContract {
     ) throws {
         let command: WireInsuranceCommand = try Contracts.command(transaction.intent.command)
         guard let step = command.command else { throw Refusal(.malformed) }
-        // The patient signs in person. In all other steps a member is the party, and its node signs.
+        // The patient signs in person. In all other steps a member is the party, and its node
+        // signs.
         let isAcceptance = if case .accept = step { true } else { false }
         guard isAcceptance == (authority.author != authority.node) else {
             throw Refusal(.policyNotMet)

@@ -1,4 +1,4 @@
-import ClaimsContract
+import InsuranceContract
 import LedgerCore
 import Synchronization
 

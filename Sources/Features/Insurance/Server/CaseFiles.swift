@@ -9,19 +9,16 @@ struct Insured: Codable, Sendable {
     private static let identifiersMax = 32
 
     /// The same in all that one member sends to one insurer about this patient.
-    let pseudonym: String
+    var pseudonym = ""
     var name = ""
     var birthDate, deathDate: String?
     /// Each as `system|value`.
     var identifiers: [String] = []
-    /// The number of the policy that the claim's Coverage names.
+    /// The number of the policy that the claim names.
     var policy: String?
 
-    /// - Parameters:
-    ///   - reference: the claim's `patient`.
-    ///   - coverage: the Coverage that is to pay.
-    init(pseudonym: String, _ patient: JSONView?, reference: JSONView?, coverage: JSONView?) {
-        self.pseudonym = pseudonym
+    /// - Parameter reference: the claim's `patient`.
+    init(_ patient: JSONView?, reference: JSONView? = nil) {
         let first = patient?.items("name").first
         let parts = ((first?.items("given") ?? []) + (first?.items("family") ?? []))
             .compactMap(\.string)
@@ -36,7 +33,14 @@ struct Insured: Codable, Sendable {
             else { return nil }
             return "\(system)|\(value)"
         }
-        policy = coverage?["subscriberId"]?.string
+    }
+
+    /// Whether this can be the holder of a policy. Its number is on the ledger, so that alone is
+    /// not enough, and an identifier may be mistyped.
+    func resembles(_ holder: Insured, sharesKey: Bool) -> Bool {
+        if let birthDate, let other = holder.birthDate { return birthDate == other }
+        let words = [name, holder.name].map { Set($0.lowercased().split { !$0.isLetter }) }
+        return sharesKey || words[0].intersection(words[1]).count >= max(1, min(2, words[1].count))
     }
 
     /// By which an insurer finds the patient's policies.

@@ -168,7 +168,8 @@ struct ClaimIntake {
             else { continue }
             let clause = IndexClause.token(
                 parameter: "identifier", anyOf: [.exact(system: system, code: value)])
-            let query = IndexQuery(type: "Patient", clauses: [clause, ReplacedMark.absent], limit: 8)
+            let query = IndexQuery(
+                type: "Patient", clauses: [clause, ReplacedMark.absent], limit: 8)
             let found = try reader.records.index.rows(query, in: .whole).filter {
                 try $0.data.share == nil && reader.cited($0.row.reference) != nil
             }
@@ -215,7 +216,8 @@ struct ClaimIntake {
         }
         let isLogical = patient != nil && claim["patient"]?["reference"] == nil
         var object = try await rewritten(
-            claim, targets, dropping: ["id", "insurer", "contained"] + (isLogical ? ["patient"] : []))
+            claim, targets,
+            dropping: ["id", "insurer", "contained"] + (isLogical ? ["patient"] : []))
         if isLogical { object.add("patient", JSONObject(["reference": patient])) }
         object.add("insurer", insurer.reference)
         object.add("contained", contained)

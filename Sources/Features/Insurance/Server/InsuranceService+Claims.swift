@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import ClaimsContract
+import InsuranceContract
 import Contracts
 import FHIR
 import FoundationEssentials
@@ -239,7 +239,9 @@ extension InsuranceService {
     {
         let view = try await claim(reader, id)
         let (id, entry) = try entry(id, isPolicy: false)
-        let about = isOwn(entry.member) ? entry : try view.policy.map { try self.entry($0, isPolicy: true).1 }
+        let about =
+            isOwn(entry.member)
+            ? entry : try view.policy.map { try self.entry($0, isPolicy: true).1 }
         guard let about, try await speaks(reader, for: source(of: about, reader)?.data.subject)
         else {
             throw NodeError(.forbidden, "only the patient or their guardian can appeal or dispute")

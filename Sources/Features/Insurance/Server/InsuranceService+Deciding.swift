@@ -1,5 +1,5 @@
 import AccessPolicy
-import ClaimsContract
+import InsuranceContract
 import Contracts
 import FHIR
 import FHIRAPI
@@ -44,7 +44,8 @@ extension InsuranceService {
 
     /// Whether the ledger has this content as a version that the provider wrote.
     private func opens(_ opening: Opening, of provider: Identifier) -> Bool {
-        guard let record = Identifier(hex: opening.record), let secret = Digest(hex: opening.secret),
+        guard let record = Identifier(hex: opening.record),
+            let secret = Digest(hex: opening.secret),
             let id = Digest(hex: opening.transaction),
             let entry = try? state.record(record), Identifier(entry.custodian) == provider,
             let intent = try? records.reader.accepted(id)?.transaction.intent,
@@ -242,7 +243,8 @@ extension InsuranceService {
             var (file, outcome): (ClaimFile, ClaimOutcome) = (file, try file.outcome.decoded())
             guard entry.isPayable else { throw Self.conflict(entry, "nothing is due") }
             let due = outcome.adjudication.money(outcome.adjudication.benefit - outcome.events.paid)
-            if let amount, try readable({ try Money(parsing: amount, currency: due.currency) }) != due
+            if let amount,
+                try readable({ try Money(parsing: amount, currency: due.currency) }) != due
             {
                 throw Self.conflict(entry, "exactly \(due) is due")
             }
@@ -318,7 +320,9 @@ private struct DecisionDraft {
         for line in result.lines where line.isAccepted {
             if result.use == .claim {
                 usage.services[line.day, default: []].append(line.code)
-                if facts.authorisedCodes.contains(line.code) { usage.authorisations[line.code] = -1 }
+                if facts.authorisedCodes.contains(line.code) {
+                    usage.authorisations[line.code] = -1
+                }
             } else if result.use == .preauthorization, result.status != .pending {
                 usage.authorisations[line.code, default: 0] += 1
             }

@@ -26,14 +26,18 @@ extension InsuranceService {
                 plans.append(plan)
             }
         }
-        if !plans.contains(where: { $0.id == InsurancePlan.standard.id }) { plans.append(.standard) }
+        if !plans.contains(where: { $0.id == InsurancePlan.standard.id }) {
+            plans.append(.standard)
+        }
         return plans.sorted { $0.id < $1.id }
     }
 
     /// - Parameter insurer: `nil` for the officer's own.
-    func plans(_ reader: RecordReader, insurer name: String? = nil) async throws -> [InsurancePlan] {
+    func plans(_ reader: RecordReader, insurer name: String? = nil) async throws -> [InsurancePlan]
+    {
         let own = isOfficer(reader) ? "\(member)" : ""
-        let insurer = try insurer(named: [name ?? own], hint: "name one with --insurer or ?insurer=")
+        let insurer = try insurer(
+            named: [name ?? own], hint: "name one with --insurer or ?insurer=")
         let all: [Data] = try await ask(insurer.id.bytes.field, .plans, true)
         return try all.map { json in try readable { try InsurancePlan(json: [UInt8](json)) } }
     }
@@ -77,10 +81,13 @@ extension InsuranceService {
             named: names + [given, intake.insurer].compactMap { $0 }, hint: Self.insurerHint)
         let local = try reader.cited(try await intake.patient(of: request, creating: nil))
         var patient = try await intake.follow(reference, in: request)
-        if let local { patient = try JSONDocument(parsing: try await reader.opened(local.row).content).root }
-        let insured = try insured(
-            local?.data.subject.map { "\($0)" } ?? "", patient, reference: reference,
-            coverage: try await intake.coverage(of: request), at: insurer.id.bytes.field)
+        if let local {
+            patient = try JSONDocument(parsing: try await reader.opened(local.row).content).root
+        }
+        var insured = Insured(patient, reference: reference)
+        insured.policy = policyNumber(in: request, coverage: try await intake.coverage(of: request))
+        insured.pseudonym = try pseudonym(
+            local?.data.subject.map { "\($0)" } ?? "", at: insurer.id.bytes.field)
         let asked = JSONObject([
             "purpose": request["purpose"], "servicedDate": request["servicedDate"],
             "servicedPeriod": request["servicedPeriod"], "item": request["item"],

@@ -1,5 +1,5 @@
 import AccessPolicy
-import ClaimsContract
+import InsuranceContract
 import Contracts
 import FHIR
 import FHIRAPI
@@ -58,17 +58,20 @@ extension InsuranceService {
     // MARK: At the patient's member
 
     /// Writes a draft Coverage and sends it to the insurer. A repeated request returns the first.
-    func requestPolicy(_ reader: RecordReader, _ request: PolicyRequest) async throws -> PolicyView {
+    func requestPolicy(_ reader: RecordReader, _ request: PolicyRequest) async throws -> PolicyView
+    {
         try requireStaff(reader)
         try requireActive()
         let start = request.start ?? Self.day(clock())
         for day in [start, request.end ?? start]
         where day.utf8.count != 10 || FHIRTime.range(day) == nil || day < start {
             throw NodeError(
-                .unprocessable, "a policy's start and end must be dates such as 2027-01-31, in order"
+                .unprocessable,
+                "a policy's start and end must be dates such as 2027-01-31, in order"
             )
         }
-        let text = request.patient.hasPrefix("Patient/") ? request.patient : "Patient/" + request.patient
+        let text =
+            request.patient.hasPrefix("Patient/") ? request.patient : "Patient/" + request.patient
         guard let patient = try reader.cited(text), patient.data.share == nil,
             let subject = patient.data.subject
         else { throw NodeError(.notFound, "this member has no Patient with this id") }
@@ -117,7 +120,8 @@ extension InsuranceService {
         _ id: Identifier, _ terms: PolicyTerms, _ plan: InsurancePlan, patient: String,
         insurer: InsurerView
     ) -> JSONObject {
-        let kind = JSONObject.concept("http://terminology.hl7.org/CodeSystem/coverage-class", "plan")
+        let kind = JSONObject.concept(
+            "http://terminology.hl7.org/CodeSystem/coverage-class", "plan")
         return JSONObject([
             "resourceType": "Coverage", "id": "\(id)",
             "identifier": [JSONObject(["system": PolicyView.system, "value": "\(id)"])],
@@ -152,7 +156,8 @@ extension InsuranceService {
         guard entry.officer.isEmpty, entry.endedMs == 0, let subject = stored.sidecar.patient
         else { return }
         var file = policy.file
-        file.insured = try insured("\(subject)", try await patient(subject)?.json, at: entry.insurer)
+        file.insured = Insured(try await patient(subject)?.json)
+        file.insured?.pseudonym = try pseudonym("\(subject)", at: entry.insurer)
         let _: Bool = try await ask(entry.insurer, .enrol, file)
     }
 
@@ -198,10 +203,10 @@ extension InsuranceService {
                 isOwn(entry.insurer), let policy = try await policy(id, entry, isInsurers: true)
             else { continue }
             if text == kept { return policy }
-            // A policy's number alone is not enough, and an identifier may be mistyped.
-            let dates = [policy.file.insured?.birthDate, insured.birthDate].compactMap { $0 }
-            let isSame = matching.contains(text) ? Set(dates).count < 2 : dates.count == 2 && dates[0] == dates[1]
-            if isSame { found.append(policy) }
+            guard let holder = policy.file.insured,
+                insured.resembles(holder, sharesKey: matching.contains(text))
+            else { continue }
+            found.append(policy)
         }
         return found.first { "\($0.id)" == insured.policy }
             ?? found.max {
@@ -263,7 +268,9 @@ extension InsuranceService {
     private func view(ofPolicy id: Identifier, _ entry: WireInsuranceEntry, _ reader: RecordReader)
         async throws -> PolicyView?
     {
-        let (coverage, isInsurers) = (try source(of: entry, reader), isOfficer(reader) && isOwn(entry.insurer))
+        let (coverage, isInsurers) = (
+            try source(of: entry, reader), isOfficer(reader) && isOwn(entry.insurer)
+        )
         guard coverage != nil || isInsurers,
             let policy = try await policy(id, entry, isInsurers: coverage == nil)
         else { return nil }
@@ -277,18 +284,21 @@ extension InsuranceService {
         var command = WireInsuranceCommand()
         (command.id, command.accept) = (id.bytes.field, entry.commitment)
         let insured =
-            policy.file.insured ?? Insured(pseudonym: "", patient?.json, reference: nil, coverage: nil)
+            policy.file.insured ?? Insured(patient?.json)
         return PolicyView(
             id: "\(id)", status: policy.status, isSignedByInsurer: !entry.officer.isEmpty,
-            isSignedByPatient: !entry.holder.isEmpty, member: try name(of: Identifier(entry.member)),
+            isSignedByPatient: !entry.holder.isEmpty,
+            member: try name(of: Identifier(entry.member)),
             insurer: try name(of: Identifier(entry.insurer)), patientName: insured.name,
             patient: patient?.id, plan: policy.plan, start: policy.terms.start, end: policy.end,
-            signCommand: Hex.encode(Wire.encode(command)), actions: entry.endedMs > 0 ? [] : actions)
+            signCommand: Hex.encode(Wire.encode(command)), actions: entry.endedMs > 0 ? [] : actions
+        )
     }
 }
 
 extension InsuranceService: IntentValidator {
-    /// The contract knows that a patient or guardian signs; only this node knows whose policy it is.
+    /// The contract knows that a patient or guardian signs; only this node knows whose policy it
+    /// is.
     func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?) async throws {
         guard intent.contract == Contracts.Name.claims.rawValue else { return }
         let command = try Wire.decode(

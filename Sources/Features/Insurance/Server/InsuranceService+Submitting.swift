@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import ClaimsContract
+import InsuranceContract
 import Contracts
 import FHIR
 import FHIRAPI
@@ -76,8 +76,11 @@ extension InsuranceService {
         let turn = await turns.take([id.fileName(isInsurers: false)])
         defer { turn.end() }
         var isDone = false
-        // Also a command whose answer was lost may have been accepted.
-        defer { if !isDone { putOff(id) } }
+        submitting.withLock { _ = $0.insert(id) }
+        defer {
+            submitting.withLock { _ = $0.remove(id) }
+            if !isDone { putOff(id) }
+        }
         var stored: StoredVersion?
         var cited: [Opening]?
         if try state.overlay.insurance(id) == nil {
@@ -92,18 +95,17 @@ extension InsuranceService {
             (command.version, stored) = (row.version, written.written)
             try await act(.submit(command), on: id, for: request.caller.person)
         }
-        let entry = try await entry(id)
-        let claim = if let stored { stored } else { try await submitted(entry) }
-        guard try reader.cited(claim.row.reference) != nil || stored != nil else {
+        let claim = if let stored { stored } else { try await submitted(entry(id)) }
+        guard try stored != nil || reader.cited(claim.row.reference) != nil else {
             throw Self.missing(isPolicy: false)
         }
         var report: ClaimReport?
         if waits { report = try? await update(id, claim, reader, cited: cited) }
-        isDone = report != nil
         if report == nil { report = try await store.read(id.fileName(isInsurers: false)) }
-        var view = try view(
-            id, try await self.entry(id), claim: Data(claim.content), outcome: report?.outcome)
-        view.actions = staffActions(try await self.entry(id))
+        let newest = try await self.entry(id)
+        isDone = report?.revision == newest.revision
+        var view = try view(id, newest, claim: Data(claim.content), outcome: report?.outcome)
+        view.actions = staffActions(newest)
         return view
     }
 
@@ -210,12 +212,18 @@ extension InsuranceService {
     }
 
     /// - Parameter name: what this member calls the patient.
-    func insured(
-        _ name: String, _ patient: JSONView?, reference: JSONView? = nil, coverage: JSONView? = nil,
-        at insurer: Data
-    ) throws -> Insured {
-        let pseudonym = try store.key.token("pseudonym", name, Hex.encode(insurer))
-        return Insured(pseudonym: "\(pseudonym)", patient, reference: reference, coverage: coverage)
+    func pseudonym(_ name: String, at insurer: Data) throws -> String {
+        "\(try store.key.token("pseudonym", name, Hex.encode(insurer)))"
+    }
+
+    /// The policy that a Claim or a request names, or its Coverage.
+    func policyNumber(in resource: JSONView, coverage: JSONView?) -> String? {
+        let named = [
+            ClaimContent.focalInsurance(of: resource)?["coverage"], coverage, resource["patient"],
+        ]
+        let values = named.flatMap { $0?.items("identifier") ?? [] }.map { $0["value"] }
+        return ([coverage?["subscriberId"]] + values).compactMap { $0?.string }
+            .first { (try? entry($0, isPolicy: true)) != nil }
     }
 
     private func submission(
@@ -225,12 +233,19 @@ extension InsuranceService {
         let claim = try JSONDocument(parsing: stored.content).root
         var intake = ClaimIntake(reader)
         let patient = try await intake.follow(claim["patient"], in: claim)
-        let named = try insured(
-            "", patient, reference: claim["patient"], at: entry.insurer)
-        // A contained or logical patient has no name here but what the claim says.
+        let openings = if let cited { cited } else { try await openings(citedBy: claim, reader) }
+        var insured = Insured(patient, reference: claim["patient"])
+        insured.policy = policyNumber(in: claim, coverage: try await intake.coverage(of: claim))
+        // A pharmacy may know its patient by the dispense alone.
+        let subject =
+            try stored.sidecar.patient
+            ?? openings.compactMap {
+                try Identifier(hex: $0.record).flatMap(records.index.subject(of:))
+            }.first
         let name =
-            stored.sidecar.patient.map { "\($0)" } ?? named.identifiers.min()
-            ?? "\(named.name) \(named.birthDate ?? "") \(claim["patient"]?.references ?? [])"
+            subject.map { "\($0)" } ?? insured.identifiers.min() ?? insured.policy
+            ?? "\(insured.name) \(insured.birthDate ?? "") \(claim["patient"]?.references ?? [])"
+        insured.pseudonym = try pseudonym(name, at: entry.insurer)
         let (key, content) = (try store.key, try ClaimContent(claim))
         var tokens: [Int: ClaimSubmission.Tokens] = [:]
         var paid: [Int: Int64]? = content.isSecondary ? [:] : nil
@@ -243,12 +258,8 @@ extension InsuranceService {
             let granted = try await benefit(for: identity, heldBy: primary)
             if let granted { paid?[line.sequence] = granted } else { paid = nil }
         }
-        let openings = if let cited { cited } else { try await openings(citedBy: claim, reader) }
         return ClaimSubmission(
-            id: "\(id)", claim: try await opening(stored.row), cited: openings,
-            insured: try insured(
-                name, patient, reference: claim["patient"],
-                coverage: try await intake.coverage(of: claim), at: entry.insurer),
+            id: "\(id)", claim: try await opening(stored.row), cited: openings, insured: insured,
             tokens: tokens, paidByOthers: paid)
     }
 
@@ -308,65 +319,5 @@ extension InsuranceService {
         }
         try await store.write(writes, by: reader.request.caller)
         return report
-    }
-}
-
-extension ClaimView {
-    /// Writes the decision as FHIR resources.
-    func resources() throws -> ClaimResources {
-        let claim = try resource
-        var resources = ClaimResources(
-            claim: claim, created: Instant.format(Int64(clamping: decision?.atMs ?? submittedMs)),
-            patient: patientReference(claim), insurer: claim["insurer"] ?? JSONObject([:]),
-            request: JSONObject.reference("Claim/\(id)"))
-        resources.id = id
-        resources.isCancelled = status == .cancelled
-        resources.coverage = policy.map {
-            JSONObject([
-                "identifier": JSONObject(["system": PolicyView.system, "value": $0]),
-                "display": planName,
-            ])
-        }
-        if adjudication?.use == .preauthorization, [.approved, .partial].contains(status) {
-            resources.preAuthRef = id
-        }
-        if let payment = events.last(where: { $0.kind == .paid }) {
-            resources.paidDay = InsuranceService.day(payment.atMs)
-            resources.paymentReference = payment.text
-        }
-        if let officer {
-            resources.notes.append(
-                isAutomatic
-                    ? "Adjudicated by the rules of \(insurer), for its officer \(officer)."
-                    : "Decided by officer \(officer) of \(insurer).")
-        }
-        if status == .appealed || status == .disputed {
-            resources.notes.append("The patient has \(status) this claim.")
-        }
-        return resources
-    }
-
-    /// A contained Patient stays in the Claim.
-    private func patientReference(_ claim: JSONView) -> any JSONWritable {
-        guard let patient = claim["patient"], patient["reference"]?.string?.first != "#" else {
-            return JSONObject(["display": patientName.isEmpty ? "The patient" : patientName])
-        }
-        return patient
-    }
-
-    /// The answer to `$submit`.
-    func claimResponse() throws -> JSONObject {
-        if let adjudication { return try resources().claimResponse(adjudication) }
-        let claim = try resource
-        return JSONObject([
-            "resourceType": "ClaimResponse", "id": id,
-            "status": status == .cancelled ? "cancelled" : "active", "type": claim["type"],
-            "use": claim["use"], "patient": patientReference(claim),
-            "created": Instant.format(Int64(clamping: submittedMs)), "insurer": claim["insurer"],
-            "request": JSONObject.reference("Claim/\(id)"), "outcome": "queued",
-            "disposition": status == .cancelled
-                ? "The claim was cancelled."
-                : "\(insurer) has not answered. The claim is stored, and is sent again until it does.",
-        ])
     }
 }

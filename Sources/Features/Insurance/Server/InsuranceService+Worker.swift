@@ -1,4 +1,4 @@
-import ClaimsContract
+import InsuranceContract
 import Contracts
 import Erasure
 import FeatureKit
@@ -34,17 +34,17 @@ extension InsuranceService: BlockObserver {
                 guard intent.contract == Contracts.Name.claims.rawValue,
                     let command: WireInsuranceCommand = try? Contracts.command(intent.command)
                 else { continue }
-                switch command.command {
-                case .erase: services[Eraser.self].carryOutSoon(outcome.transaction.id)
-                // The request that submits a claim waits for its first decision, or puts it off.
-                case .submit(let submission):
-                    if let id = Identifier(submission.replaces) { cases.insert(id) }
-                case .decide(let decision) where decision.file.revision == 1: break
-                default: if let id = Identifier(command.id) { cases.insert(id) }
+                if case .erase = command.command {
+                    services[Eraser.self].carryOutSoon(outcome.transaction.id)
                 }
+                cases.formUnion(
+                    [command.id, command.submit.replaces].compactMap { Identifier($0) })
             }
         }
-        cases = try cases.filter { try state.overlay.insurance($0).map { isOwn($0.member) } ?? false }
+        submitting.withLock { cases.subtract(cases.filter($0.contains)) }
+        cases = try cases.filter {
+            try state.overlay.insurance($0).map { isOwn($0.member) } ?? false
+        }
         guard hasErasure || !cases.isEmpty else { return }
         backlog.change { [cases, hasErasure] in
             // A replica only collects, and a start looks at everything anyway.
@@ -105,7 +105,11 @@ extension InsuranceService: PrimaryWorker {
                     failed.cases.insert(id)
                     continue
                 }
-                if entry.isPolicy { try await catchUp(policy: id) } else { try await catchUp(claim: id) }
+                if entry.isPolicy {
+                    try await catchUp(policy: id)
+                } else {
+                    try await catchUp(claim: id)
+                }
             } catch {
                 failed.cases.insert(id)
                 if (error as? NodeError)?.code == .unavailable { unreachable.insert(insurer) }

@@ -1,6 +1,6 @@
 import AccessAudit
 import AccessPolicy
-import ClaimsContract
+import InsuranceContract
 import Contracts
 import FHIR
 import FeatureKit
@@ -30,6 +30,8 @@ final class InsuranceService: Sendable {
     /// One step at a time on a claim, and one decision at a time on a policy.
     let turns = KeyedMutex()
     let backlog = Watched(Backlog())
+    /// Claims that a request is seeing through, so that the worker need not.
+    let submitting = Mutex(Set<Identifier>())
     let accounts = Mutex(AccountCache())
     /// Set once the node serves HTTP.
     let proofs = Mutex<ProofMaker?>(nil)
@@ -208,7 +210,9 @@ final class InsuranceService: Sendable {
             person.member == member && !person.knownRoles.isDisjoint(with: Permissions.authors)
         }
         var person = try Identifier(entry.person).flatMap(people.person)
-        if person.map(isAuthor) != true { person = try people.staff(and: []).first(where: isAuthor) }
+        if person.map(isAuthor) != true {
+            person = try people.staff(and: []).first(where: isAuthor)
+        }
         guard let person, let reader = try access.listener(person.id, .hpaymt) else {
             throw NodeError(.unavailable, "this member has nobody who may write records")
         }

@@ -1,4 +1,4 @@
-import ClaimsContract
+import InsuranceContract
 import FHIR
 import FoundationEssentials
 import LedgerCore

@@ -1,0 +1,252 @@
+import ArgumentParser
+import CLIKit
+import CairnClient
+import FHIR
+import FHIRAPI
+
+/// `cairn claim`
+struct ClaimCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "claim", abstract: "Submit, decide and pay insurance claims.",
+        discussion: "docs/guides/insurance.md describes a claim's way.\n\n"
+            + CommandStatus.discussion(
+                examples: """
+                      cairn claim submit claim.json
+                      cairn claim list --status queue
+                    """),
+        subcommands: [
+            Submit.self, List.self, Show.self, Decide.self, Pay.self, Confirm.self, Cancel.self,
+            Appeal.self, Dispute.self, Proof.self,
+        ])
+
+    private static func line(_ claim: JSONView) -> String {
+        let amounts = claim["billed"]?.string.map { "  \(claim.columns("benefit")) of \($0) " }
+        return claim.columns("id", "status", "patient", "provider", "insurer") + (amounts ?? "")
+            + claim.columns("currency", "reasons")
+    }
+
+    private static func lines(_ claim: JSONView) -> [String] {
+        var lines = ["claim \(claim.columns("id")): \(claim.columns("status"))"]
+        lines += claim.items("summary").compactMap(\.string)
+        for name in ["patient", "provider", "insurer", "policy", "plan", "paid", "due", "reasons"]
+        where claim[name] != nil {
+            lines.append("\(name): \(claim.columns(name))")
+        }
+        lines += claim.items("lines").map {
+            "line \($0.columns("sequence", "date", "code", "display")): billed "
+                + "\($0.columns("billed")), insurer \($0.columns("benefit")), patient "
+                + $0.columns("patientShare", "reasons")
+        }
+        lines += claim.items("cited").enumerated().map { place, record in
+            "cited \(place + 1)  \(record.columns("reference")): "
+                + (record["verified"]?.bool == true ? "matches the ledger" : "NOT verified")
+        }
+        return lines + claim.items("history").map { $0.columns("time", "event", "amount", "text") }
+    }
+
+    private static func step(
+        _ id: String, _ name: String, _ body: JSONObject,
+        _ options: InsuranceOptions
+    ) async throws {
+        let target = try InsuranceOptions.path("claims", id, "/" + name)
+        try await options.send(InsuranceOptions.post(target, body.bytes)) { lines($0) }
+    }
+
+    struct Submit: AsyncParsableCommand {
+        static let configuration = CommandConfiguration.insurance(
+            "claim submit", "Submit claims, or requests for prior authorisation, to their insurer.",
+            examples: "claim.json", #"synthea-patient.json --insurer "Meridian Health""#)
+
+        @Argument(help: "A Claim, or a Bundle or Parameters with claims, in JSON or XML.")
+        var file: String
+        @Option(help: "The insurer's name or id, for claims that name no member.")
+        var insurer: String?
+        @Option(help: "Repeat a key to get the first answers again instead of new claims.")
+        var idempotencyKey: String?
+        @OptionGroup var options: InsuranceOptions
+
+        func validate() throws {
+            guard idempotencyKey?.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) != false else {
+                throw ValidationError("--idempotency-key must be visible ASCII characters")
+            }
+        }
+
+        func run() async throws {
+            var request = try InsuranceOptions.operation("Claim", file: file, insurer: insurer)
+            request.headers.append(("Idempotency-Key", idempotencyKey ?? InsuranceService.salt()))
+            try await options.send(request) { answer in
+                let entries = answer.items("entry").compactMap { $0["resource"] }
+                return (entries.isEmpty ? [answer] : entries).map { response in
+                    let codes = response.items("adjudication").flatMap {
+                        $0["reason"]?.items("coding").compactMap { $0["code"]?.string } ?? []
+                    }
+                    let reasons = codes.dropFirst().joined(separator: ", ")
+                    return "Claim/\(response.columns("id"))  \(codes.first ?? "submitted")  "
+                        + response.columns("disposition")
+                        + (reasons.isEmpty ? "" : "  (\(reasons))")
+                }
+            }
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = CommandConfiguration.insurance(
+            "claim list", "List the newest claims that you may see.", examples: "--status queue")
+
+        @Option(
+            help: """
+                Statuses, separated by commas: submitted, pending, appealed, disputed, approved, \
+                partial, denied, cancelled, paid, settled, or queue for all that await an officer.
+                """)
+        var status: String?
+        @Option(help: "Only this Patient's.") var patient: String?
+        @Option(help: "The most to list, up to 1000.") var count = 100
+        @OptionGroup var options: InsuranceOptions
+
+        func run() async throws {
+            let query = InsuranceOptions.query([
+                "status": status, "patient": patient, "count": "\(count)",
+            ])
+            try await options.server.list(
+                "claims", at: "/api/v1/claims" + query, options.output, nothing: "no claims"
+            ) { line($0) }
+        }
+    }
+
+    struct Show: AsyncParsableCommand {
+        static let configuration = CommandConfiguration.insurance(
+            "claim show", "Show a claim line by line, with its history.", examples: "5be1…")
+
+        @Argument(help: "The claim's id.") var id: String
+        @OptionGroup var options: InsuranceOptions
+
+        func run() async throws {
+            let request = ClientRequest(.get, try InsuranceOptions.path("claims", id))
+            try await options.send(request) { lines($0) }
+        }
+    }
+
+    struct Decide: AsyncParsableCommand {
+        static let configuration = CommandConfiguration.insurance(
+            "claim decide", "Decide on a pending, appealed or disputed claim, as an officer.",
+            examples: "5be1… --approve", "5be1… --line 1=80.00 --line 2=0",
+            #"5be1… --deny --note "No such visit""#)
+
+        @Flag(help: "Accept what the plan allows, or uphold the last decision.") var approve = false
+        @Flag(help: "Deny every line.") var deny = false
+        @Flag(help: "Allow lines as billed, whatever the plan says.") var asBilled = false
+        @Option(help: "LINE=AMOUNT: the amount to allow for a line.") var line: [String] = []
+        @Option(help: "The most that the insurer pays for the claim.") var amount: String?
+        @Option(help: "A note for the provider and the patient.") var note: String?
+        @OptionGroup var options: InsuranceOptions
+        @Argument(help: "The claim's id.") var id: String
+
+        func validate() throws {
+            guard deny != (approve || asBilled || amount != nil || !line.isEmpty) else {
+                throw ValidationError(
+                    "use either --deny, or --approve, --line, --amount, --as-billed")
+            }
+            guard line.allSatisfy({ $0.split(separator: "=").count == 2 }) else {
+                throw ValidationError("--line must look like 1=80.00")
+            }
+        }
+
+        func run() async throws {
+            var lines = JSONObject([:])
+            for parts in line.map({ $0.split(separator: "=").map(String.init) }) {
+                lines.add(parts[0], parts[1])
+            }
+            guard amount?.isEmpty != true else { throw ValidationError("--amount is empty") }
+            let body = JSONObject([
+                "approve": !deny, "asBilled": asBilled, "lines": lines, "amount": amount,
+                "note": note,
+            ])
+            try await step(id, "decision", body, options)
+        }
+    }
+
+    struct Pay: AsyncParsableCommand {
+        static let configuration = CommandConfiguration.insurance(
+            "claim pay", "Sign, as the insurer, for paying the amount that is due.",
+            examples: "5be1… --reference SEPA-20417")
+
+        @Argument(help: "The claim's id.") var id: String
+        @Option(help: "The reference of the bank transfer.") var reference: String?
+        @Option(help: "Refuse unless exactly this amount is due.") var amount: String?
+        @OptionGroup var options: InsuranceOptions
+
+        func run() async throws {
+            try await step(
+                id, "payment", JSONObject(["reference": reference, "amount": amount]), options)
+        }
+    }
+
+    struct Confirm: AsyncParsableCommand {
+        static let configuration = CommandConfiguration.insurance(
+            "claim confirm", "Sign, as the provider, that a payment has arrived.", examples: "5be1…"
+        )
+
+        @Argument(help: "The claim's id.") var id: String
+        @OptionGroup var options: InsuranceOptions
+
+        func run() async throws { try await step(id, "confirmation", JSONObject([:]), options) }
+    }
+
+    struct Cancel: AsyncParsableCommand {
+        static let configuration = CommandConfiguration.insurance(
+            "claim cancel", "Withdraw a claim that was not paid.", examples: "5be1…")
+
+        @Argument(help: "The claim's id.") var id: String
+        @OptionGroup var options: InsuranceOptions
+
+        func run() async throws { try await step(id, "cancellation", JSONObject([:]), options) }
+    }
+
+    struct Appeal: AsyncParsableCommand {
+        static let configuration = CommandConfiguration.insurance(
+            "claim appeal", "Ask, as the patient, that an officer looks at a decision again.",
+            examples: #"5be1… --reason "It was an emergency""#)
+
+        @Argument(help: "The claim's id.") var id: String
+        @Option(help: "Your words to the insurer.") var reason: String?
+        @OptionGroup var options: InsuranceOptions
+
+        func run() async throws {
+            try await step(id, "appeal", JSONObject(["text": reason]), options)
+        }
+    }
+
+    struct Dispute: AsyncParsableCommand {
+        static let configuration = CommandConfiguration.insurance(
+            "claim dispute", "Tell the insurer that you never received a billed service.",
+            examples: #"5be1… --reason "I was abroad that week""#)
+
+        @Argument(help: "The claim's id.") var id: String
+        @Option(help: "Your words to the insurer.") var reason: String?
+        @OptionGroup var options: InsuranceOptions
+
+        func run() async throws {
+            try await step(id, "dispute", JSONObject(["text": reason]), options)
+        }
+    }
+
+    struct Proof: AsyncParsableCommand {
+        static let configuration = CommandConfiguration.insurance(
+            "claim proof", "Save the proof of a claim or of a record that it cites, as an officer.",
+            examples: "5be1… --cited 1 --out visit.proof")
+
+        @Argument(help: "The claim's id.") var id: String
+        @Option(help: "The record's number in `cairn claim show`; 0 is the claim.") var cited = 0
+        @Option(help: "The file to write.") var out: String
+        @OptionGroup var options: InsuranceOptions
+
+        func run() async throws {
+            let target = try InsuranceOptions.path("claims", id, "/proofs/\(cited)")
+            let proof = try await options.server.withClient { client, _ in
+                try await client.send(ClientRequest(.get, target)).body
+            }
+            try FileWriting.write(proof, to: out, isPrivate: true)
+            options.output.tell("wrote \(out)", [("file", out)])
+        }
+    }
+}

@@ -1,0 +1,63 @@
+import FHIR
+import FHIRAPI
+
+extension ClaimView {
+    /// Writes the decision as FHIR resources.
+    func resources() throws -> ClaimResources {
+        let claim = try resource
+        var resources = ClaimResources(
+            claim: claim, created: Instant.format(Int64(clamping: decision?.atMs ?? submittedMs)),
+            patient: patientReference(claim), insurer: claim["insurer"] ?? JSONObject([:]),
+            request: JSONObject.reference("Claim/\(id)"))
+        resources.id = id
+        resources.isCancelled = status == .cancelled
+        resources.coverage = policy.map {
+            JSONObject([
+                "identifier": JSONObject(["system": PolicyView.system, "value": $0]),
+                "display": planName,
+            ])
+        }
+        if adjudication?.use == .preauthorization, [.approved, .partial].contains(status) {
+            resources.preAuthRef = id
+        }
+        if let payment = events.last(where: { $0.kind == .paid }) {
+            resources.paidDay = InsuranceService.day(payment.atMs)
+            resources.paymentReference = payment.text
+        }
+        if let officer {
+            resources.notes.append(
+                isAutomatic
+                    ? "Adjudicated by the rules of \(insurer), for its officer \(officer)."
+                    : "Decided by officer \(officer) of \(insurer).")
+        }
+        if status == .appealed || status == .disputed {
+            resources.notes.append("The patient has \(status) this claim.")
+        }
+        return resources
+    }
+
+    /// A contained Patient stays in the Claim.
+    private func patientReference(_ claim: JSONView) -> any JSONWritable {
+        guard let patient = claim["patient"], patient["reference"]?.string?.first != "#" else {
+            return JSONObject(["display": patientName.isEmpty ? "The patient" : patientName])
+        }
+        return patient
+    }
+
+    /// The answer to `$submit`.
+    func claimResponse() throws -> JSONObject {
+        if let adjudication { return try resources().claimResponse(adjudication) }
+        let claim = try resource
+        return JSONObject([
+            "resourceType": "ClaimResponse", "id": id,
+            "status": status == .cancelled ? "cancelled" : "active", "type": claim["type"],
+            "use": claim["use"], "patient": patientReference(claim),
+            "created": Instant.format(Int64(clamping: submittedMs)), "insurer": claim["insurer"],
+            "request": JSONObject.reference("Claim/\(id)"), "outcome": "queued",
+            "disposition": status == .cancelled
+                ? "The claim was cancelled."
+                : "\(insurer) has not answered. The claim is stored, and is sent again until it does."
+                ,
+        ])
+    }
+}
