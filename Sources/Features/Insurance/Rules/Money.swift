@@ -1,5 +1,5 @@
 package import FHIR
-package import FHIRAPI
+import FHIRAPI
 
 /// Why a claim, a plan or an amount cannot be read. It names the element, never a patient's data.
 package struct RuleError: Error, Equatable, CustomStringConvertible {

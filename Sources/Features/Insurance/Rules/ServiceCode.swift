@@ -91,11 +91,13 @@ struct ServiceMarks: Sendable {
 
     /// The codes of these concepts, and the longer words of their texts.
     private static func terms(_ concepts: [JSONView]) -> Set<String> {
-        Set(
-            concepts.flatMap { concept in
-                let words = (ServiceCode.words(of: concept) ?? "").uppercased()
-                    .split { !$0.isLetter }.filter { $0.count > 3 }
-                return ServiceCode.all(in: concept).map(\.code) + words.map(String.init)
-            })
+        var terms: Set<String> = []
+        for concept in concepts {
+            for coding in ServiceCode.all(in: concept) { terms.insert(coding.code) }
+            let text: String = ServiceCode.words(of: concept) ?? ""
+            let words: [Substring] = text.uppercased().split(whereSeparator: { !$0.isLetter })
+            for word in words where word.count > 3 { terms.insert(String(word)) }
+        }
+        return terms
     }
 }
