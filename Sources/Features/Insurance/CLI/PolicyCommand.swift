@@ -166,16 +166,16 @@ struct PolicyCommand: ParsableCommand {
             try await options.send(try request()) { response in
                 let items = response.items("insurance").flatMap { $0.items("item") }
                 return [response.columns("disposition")]
-                    + items.flatMap { item in
-                        [item.columns("name", "description")]
-                            + item.items("benefit").map { benefit in
-                                let kind = benefit["type"]?.items("coding").first?.columns("code")
-                                return
-                                    "  \(kind ?? ""): \(benefit["usedMoney"]?.columns("value") ?? "")"
-                                    + " used of \(benefit["allowedMoney"]?.columns("value") ?? "")"
-                            }
+                    + items.flatMap {
+                        [$0.columns("name", "description")] + $0.items("benefit").map(Self.line)
                     }
             }
+        }
+
+        private static func line(_ benefit: JSONView) -> String {
+            let kind = benefit["type"]?.items("coding").first?.columns("code") ?? ""
+            let amounts = ["usedMoney", "allowedMoney"].compactMap { benefit[$0]?.columns("value") }
+            return "  \(kind): " + amounts.joined(separator: " used of ")
         }
 
         private func request() throws -> ClientRequest {

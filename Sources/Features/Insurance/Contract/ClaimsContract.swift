@@ -29,6 +29,13 @@ package enum ClaimsContract: LedgerContract {
         state: inout StateOverlay
     ) throws {
         let command: WireInsuranceCommand = try Contracts.command(transaction.intent.command)
+        try apply(command, transaction.id, authority, context, &state)
+    }
+
+    static func apply(
+        _ command: WireInsuranceCommand, _ transaction: Digest, _ authority: Authority,
+        _ context: BlockContext, _ state: inout StateOverlay
+    ) throws {
         guard let step = command.command else { throw Refusal(.malformed) }
         // The patient signs in person. In all other steps a member is the party, and its node
         // signs.
@@ -37,7 +44,7 @@ package enum ClaimsContract: LedgerContract {
             throw Refusal(.policyNotMet)
         }
         if case .erase(let erasure) = step {
-            return try CaseErasure.apply(erasure, transaction.id, authority, context, &state)
+            return try CaseErasure.apply(erasure, transaction, authority, context, &state)
         }
         guard let id = Identifier(command.id),
             let person = isAcceptance ? authority.author : Identifier(command.person)

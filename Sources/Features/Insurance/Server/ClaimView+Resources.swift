@@ -56,8 +56,7 @@ extension ClaimView {
             "request": JSONObject.reference("Claim/\(id)"), "outcome": "queued",
             "disposition": status == .cancelled
                 ? "The claim was cancelled."
-                : "\(insurer) has not answered. The claim is stored, and is sent again until it does."
-                ,
+                : "\(insurer) has not answered. The claim is sent again until it does.",
         ])
     }
 }

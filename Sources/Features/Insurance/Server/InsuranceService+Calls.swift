@@ -2,6 +2,7 @@ import InsuranceContract
 import FeatureKit
 import FoundationEssentials
 import LedgerCore
+import LedgerRuntime
 import MemberCalls
 import NodeSupport
 import Proofs

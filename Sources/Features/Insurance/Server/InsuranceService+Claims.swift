@@ -6,6 +6,7 @@ import FHIR
 import FoundationEssentials
 import Identity
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 

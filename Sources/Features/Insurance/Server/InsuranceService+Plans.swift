@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 import FHIR
 import FHIRAPI
@@ -55,7 +56,7 @@ extension InsuranceService {
         else {
             throw NodeError(
                 .tooLarge,
-                "an insurer can have \(Self.plansMax) plans, with \(Self.plansBytesMax) bytes in all",
+                "an insurer can have \(Self.plansMax) plans of \(Self.plansBytesMax) bytes in all",
                 hint: "replace a plan by using its id")
         }
         try await store.write(

@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 import InsuranceContract
 import Contracts
@@ -7,6 +8,7 @@ import FeatureKit
 import FoundationEssentials
 import Identity
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 

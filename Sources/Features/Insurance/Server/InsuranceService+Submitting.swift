@@ -10,6 +10,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import Synchronization
 import Vault
 
 /// The provider's side of a claim.
