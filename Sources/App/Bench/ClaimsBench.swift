@@ -1,0 +1,205 @@
+import CLIKit
+import CairnClient
+import FHIR
+import Identity
+import LedgerCore
+import LocalEtcd
+import Synchronization
+
+/// Claims from a provider to an insurer, in a network of three member processes.
+///
+/// Each claim has two lines and cites a visit. It counts once the insurer's rules have approved it
+/// under a signed policy, and the provider has stored the ClaimResponse.
+enum ClaimsBench {
+    /// As many as one guardian may sign at once.
+    private static let policies = 200
+    private static let connections = 96
+    private static let plan = """
+        {"id":"bench","currency":"USD","deductible":"200.00","annualLimit":"1000000.00",\
+        "copayment":{"percent":20},"services":[{"code":"99213","tariff":"110.00"}]}
+        """
+
+    static func run(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
+        do {
+            return try await BenchNetwork.with(folder: folder.path + "/members", etcd: nil) {
+                try await measure($0.members, seconds: seconds, folder: folder)
+            }
+        } catch let error as LocalProcessError {
+            throw CommandFailure(.server, "cannot-start", error.message, hint: error.hint)
+        }
+    }
+
+    private static func measure(_ members: [BenchMember], seconds: Int, folder: BenchFolder)
+        async throws -> BenchResult
+    {
+        let (insurer, provider) = (members[0], members[1])
+        try await insure(at: insurer, patientsOf: provider, members)
+        let token = try await provider.withClient { try await $0.token().token }
+        let requests = PreparedRequests(
+            server: provider.address,
+            headers: [("Authorization", "Bearer \(token)"), ("Content-Type", "application/json")])
+        let name = "\(insurer.wallet.member)"
+        let bound = try await send(requests, to: "/fhir/Claim", name, seconds: max(1, seconds / 4))
+        let before = members.map { ProcessUsage.processorSeconds($0.process.id) }
+        let claims = try await send(requests, to: "/fhir/Claim/$submit", name, seconds: seconds)
+        let details = zip(["insurer", "provider", "third"], zip(members, before)).map {
+            name, used in
+            BenchResult.Detail(
+                name: name + "_cpu_ms", words: "processor time of the \(name) member:",
+                value: 1_000 * (ProcessUsage.processorSeconds(used.0.process.id) - used.1)
+                    / Double(max(1, claims.done)), unit: "ms per claim")
+        }
+        return BenchResult(
+            name: "claims", value: claims.perSecond, unit: "claims/s", bound: bound.perSecond,
+            boundName: "storing the Claim", p50Ms: claims.latencies.percentile(0.5),
+            p99Ms: claims.latencies.percentile(0.99),
+            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
+            sample: claims.done, seconds: claims.seconds, details: details)
+    }
+
+    /// Registers patients with a visit each, and has their policies signed.
+    private static func insure(
+        at insurer: BenchMember, patientsOf provider: BenchMember, _ members: [BenchMember]
+    ) async throws {
+        let guardian = try Wallet(
+            network: provider.wallet.network, person: Fresh.identifier(),
+            member: provider.wallet.member, label: "guardian", server: nil,
+            keys: [WalletKey.generate()])
+        try await govern(
+            insurer, .grantRole(person: insurer.wallet.person, role: Role.insurerOfficer.rawValue))
+        try await govern(
+            provider,
+            .enrol(
+                person: guardian.person, member: guardian.member,
+                keys: [try guardian.defaultKey.signingKey.publicKey()],
+                roles: [Role.guardian.rawValue]))
+        _ = try await insurer.withClient { try await post($0, "/api/v1/insurance-plans", plan) }
+        try await BenchNetwork.settle(members)
+        let signings = try await provider.withClient { client in
+            _ = try await post(client, "/fhir", patients(of: guardian.person))
+            return try await each(Array(0..<policies)) {
+                try await post(
+                    client, "/api/v1/policies",
+                    #"{"patient":"p\#($0)","insurer":"\#(insurer.wallet.member)","#
+                        + #""plan":"bench","start":"1900-01-01"}"#)
+            }
+        }
+        _ = try await insurer.withClient { client in
+            try await each(signings) {
+                try await post(client, "/api/v1/policies/\($0["id"]?.string ?? "")/issue", "{}")
+            }
+        }
+        _ = try await CairnHTTPClient.with(server: provider.address, credentials: .wallet(guardian))
+        { client in
+            try await each(signings) {
+                try await client.submit(
+                    Hex.decode($0["signCommand"]?.string ?? "") ?? [], to: "claims", guardian,
+                    channel: "main")
+            }
+        }
+        try await BenchNetwork.settle(members)
+    }
+
+    private static func govern(_ member: BenchMember, _ command: PeopleCommand) async throws {
+        _ = try await member.withClient {
+            try await $0.submit(
+                command.bytes, to: "people", version: command.version, member.wallet,
+                channel: "main")
+        }
+    }
+
+    /// A few at a time.
+    private static func each<Item: Sendable, Result: Sendable>(
+        _ items: [Item], _ body: @escaping @Sendable (Item) async throws -> Result
+    ) async throws -> [Result] {
+        try await withThrowingTaskGroup(of: Result.self) { group in
+            var results = [Result]()
+            for (place, item) in items.enumerated() {
+                if place >= 8, let result = try await group.next() { results.append(result) }
+                group.addTask { try await body(item) }
+            }
+            for try await result in group { results.append(result) }
+            return results
+        }
+    }
+
+    private static func post(_ client: CairnHTTPClient, _ target: String, _ body: String)
+        async throws -> JSONView
+    {
+        let request = ClientRequest(
+            .post, target, headers: [("Content-Type", "application/json")],
+            body: .bytes(Array(body.utf8), digest: nil))
+        return try JSONDocument(parsing: try await client.send(request).body).root
+    }
+
+    private static func patients(of guardian: Identifier) -> String {
+        let entries = (0..<policies).flatMap { number in
+            let patient = #"{"reference":"Patient/p\#(number)"}"#
+            return [
+                "Patient": #""name":[{"family":"Patient \#(number)"}],"birthDate":"1900-01-01""#,
+                "Encounter": """
+                "status":"in-progress","class":{"code":"AMB"},"subject":\(patient),\
+                "period":{"start":"1900-01-01"}
+                """,
+                "RelatedPerson": """
+                "identifier":[{"system":"urn:cairn:person","value":"\(guardian)"}],\
+                "patient":\(patient),"period":{"end":"2999-01-01"},"relationship":[{"coding":[{\
+                "system":"http://terminology.hl7.org/CodeSystem/v3-RoleCode","code":"GUARD"}]}]
+                """,
+            ].map { type, members in
+                #"{"resource":{"resourceType":"\#(type)","id":"p\#(number)",\#(members)},"#
+                    + #""request":{"method":"PUT","url":"\#(type)/p\#(number)"}}"#
+            }
+        }
+        return #"{"resourceType":"Bundle","type":"transaction","entry":["#
+            + entries.joined(separator: ",") + "]}"
+    }
+
+    /// Each round over all patients is for another day.
+    private static func claim(_ number: Int, to insurer: String) -> String {
+        let (patient, day) = (number % policies, Int64(number / policies))
+        let date = Instant.format(day * 86_400_000).prefix(10)
+        let items = [("99213", "125.00"), ("85025", "31.50")].enumerated().map { place, item in
+            """
+            {"sequence":\(place + 1),"productOrService":{"coding":[{"system":\
+            "http://www.ama-assn.org/go/cpt","code":"\(item.0)"}]},"servicedDate":"\(date)",\
+            "net":{"value":\(item.1),"currency":"USD"},\
+            "encounter":[{"reference":"Encounter/p\(patient)"}]}
+            """
+        }
+        return """
+            {"resourceType":"Claim","status":"active","use":"claim","type":{"coding":[{"system":\
+            "http://terminology.hl7.org/CodeSystem/claim-type","code":"professional"}]},\
+            "patient":{"reference":"Patient/p\(patient)"},"created":"\(date)","insurer":{\
+            "identifier":{"system":"urn:cairn:member","value":"\(insurer)"}},\
+            "provider":{"display":"Clinic"},"priority":{"coding":[{"code":"normal"}]},\
+            "insurance":[{"sequence":1,"focal":true,"coverage":{"display":"bench"}}],\
+            "item":[\(items.joined(separator: ","))],"total":{"value":156.50,"currency":"USD"}}
+            """
+    }
+
+    private static func send(
+        _ requests: PreparedRequests, to target: String, _ insurer: String, seconds: Int
+    ) async throws -> Measured {
+        let (results, start) = (Results(), ContinuousClock.now)
+        let next = Atomic(0)
+        try await requests.send(connections: connections) { _ in
+            guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
+            let number = next.add(1, ordering: .relaxed).oldValue
+            return .init(target, body: Array(claim(number, to: insurer).utf8))
+        } take: { _, answer in
+            let words = try JSONDocument(parsing: answer.body).root["disposition"]?.string
+            guard answer.status == 201 || words?.hasPrefix("Approved") == true else {
+                throw CommandFailure(
+                    .checkFailed, "not-approved",
+                    "a claim was not approved: \(words ?? "status \(answer.status)")",
+                    hint: "run it again; if it persists, this is a bug in Cairn")
+            }
+            results.measured.withLock { measured in
+                measured.done += 1
+                measured.latencies.add(answer.took)
+            }
+        }
+        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+    }
+}
