@@ -252,7 +252,8 @@ private func findings(_ resource: JSONObject) -> [String] {
             let terms = try plan(
                 #","deductible":\#(amount()),"annualLimit":\#(amount()),"#
                     + #""copayment":{"amount":\#(amount()),"percent":\#(cents() % 100).33},"#
-                    + #""services":[{"code":"0","tariff":\#(amount())},{"code":"1","coverage":"excluded"}]"#
+                    + #""services":[{"code":"0","tariff":\#(amount())},"#
+                    + #"{"code":"1","coverage":"excluded"}]"#
             )
             let items = (0...cents() % 6).map { _ in
                 item("\(cents() % 7)", chance() ? nil : amount())
