@@ -10,7 +10,8 @@ import NodeSupport
 import Synchronization
 
 extension InsuranceFeature: EndpointProvider {
-    package static let endpoints: [Endpoint] = operations + claimRoutes + policyRoutes
+    package static let endpoints: [Endpoint] =
+        operations + claimRoutes + policyRoutes + InsurancePages.endpoints
 
     package static func prepare(_ handlers: Handlers) {
         handlers.node.insurance.proofs.withLock { $0 = handlers.node.proofs }

@@ -1,0 +1,153 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import FHIRSearch
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import RecordStore
+
+/// A provider's pages about one patient.
+extension InsurancePages {
+    /// Visits and dispenses that are offered for billing.
+    private static let recentMax = 20
+
+    func read(_ type: String, _ id: String) async throws -> JSONView {
+        try JSONDocument(parsing: try await reader.read(type: type, id: id).served()).root
+    }
+
+    /// This member's own records: a provider bills only what it did itself.
+    func recent(_ type: String, _ parameters: [(name: String, value: String)]) async throws
+        -> [JSONView]
+    {
+        let paging = [("_count", "\(Self.recentMax)"), ("_total", "none")]
+        return try await reader.search(try SearchQuery(type: type, parameters: parameters + paging))
+            .versions.filter { $0.sidecar.origin == nil }
+            .map { try JSONDocument(parsing: try $0.served()).root }
+    }
+
+    func dispenses(_ parameters: [(name: String, value: String)]) async throws -> [WorkItem] {
+        try await recent(
+            "MedicationDispense",
+            parameters + [("status", "completed"), ("_sort", "-_lastUpdated")]
+        )
+        .map { billable($0, at: "/bill-dispense", when: $0["whenHandedOver"]) }
+    }
+
+    private func billable(_ record: JSONView, at path: String, when: JSONView?) -> WorkItem {
+        WorkItem(
+            Reading(resource: record).title, path: "\(path)/\(record["id"]?.string ?? "")",
+            detail: when?.string.map(FHIRTime.words) ?? "", badge: "Submit a claim")
+    }
+
+    func billingPage() async throws -> Response {
+        let (patient, path) = (try await read("Patient", id), "/billing/\(id)")
+        let visits = try await recent("Encounter", [("patient", id), ("_sort", "-date")])
+            .map { billable($0, at: "/bill-visit", when: $0["period"]?["start"]) }
+        let sections: [PageSection?] = [
+            { html in
+                html.element("p", [("class", "buttons")]) { html in
+                    html.linkButton("Check eligibility", path + "/eligibility")
+                    html.linkButton("Request authorisation", path + "/authorisation")
+                    html.linkButton("Request a policy", path + "/policy")
+                }
+            },
+            list(
+                "Policies", "policies", try await service.policies(reader, patient: id).map(item),
+                empty:
+                    "No policy was requested here. An eligibility check finds one from elsewhere."),
+            list(
+                "Claims", "claims", try await claims([], patient: id).map(item),
+                empty: "No claim yet."),
+            list("Recent visits", "visits", visits, empty: "No visit to bill."),
+            list("Recent dispenses", "dispenses", try await dispenses([("patient", id)])),
+        ]
+        return await page("Billing: \(patient.personName)", sections.compactMap { $0 })
+    }
+
+    /// A choice of insurer, which starts at that of the patient's policy.
+    func insurerField(_ policies: [PolicyView], except: String? = nil) throws -> Field {
+        let insurers = try service.insurers().filter { $0.name != except }
+        let likely = insurers.first { insurer in
+            insurers.count == 1
+                || policies.contains { $0.status == .active && $0.insurer == insurer.name }
+        }
+        return Field(
+            "insurer", "Insurer", .select(insurers.map { ("\($0.id)", $0.name) }), isRequired: true,
+            initial: likely.map { "\($0.id)" } ?? "")
+    }
+
+    /// A Reference to a member.
+    static func member(_ id: String?) -> JSONObject {
+        JSONObject(["identifier": JSONObject(["system": InsurerView.system, "value": id])])
+    }
+
+    func eligibilityForm() async throws -> Response {
+        let (patient, path) = (try await read("Patient", id), "/billing/\(id)")
+        let fields = [
+            try insurerField(try await service.policies(reader, patient: id)),
+            Field("day", "Day of the service", .date, isRequired: true, initial: today),
+            Field("code", "Service code", hint: "To learn whether one service is covered."),
+        ]
+        var form = Form(
+            "Check eligibility", action: path + "/eligibility", fields: fields, button: "Check",
+            cancel: path
+        ) {
+            $0.element("p", [("class", "lead")], patient.personName)
+        }
+        return try await handlers.answer(call, form: form) { values in
+            let request = JSONObject([
+                "resourceType": "CoverageEligibilityRequest", "status": "active",
+                "purpose": ["validation", "benefits", "auth-requirements"],
+                "patient": JSONObject.reference("Patient/\(id)"), "servicedDate": values["day"],
+                "created": today, "insurer": Self.member(values["insurer"]),
+                "item": values["code"].map {
+                    [
+                        JSONObject([
+                            "productOrService": JSONObject(["coding": [JSONObject(["code": $0])]])
+                        ])
+                    ]
+                },
+            ])
+            let response = try JSONDocument(
+                parsing: try await service.eligibility(reader, request.bytes, insurer: nil)
+            ).root
+            form.introduction = { html in
+                html.styleSheet("insurance.css")
+                html.element("p", [("class", "lead"), ("id", "outcome"), ("role", "status")]) {
+                    html in
+                    html.element(
+                        "strong", "\(patient.personName): \(response["disposition"]?.string ?? "")")
+                }
+                html.facts(
+                    response.items("insurance").flatMap { $0.items("item") }.flatMap(Self.facts))
+            }
+            return await handlers.page(call, form: form, draft: values)
+        }
+    }
+
+    /// What an item of a CoverageEligibilityResponse says.
+    private static func facts(_ item: JSONView) -> [(name: String, value: String?)] {
+        guard item["description"] == nil else {
+            return [("Service \(item["name"]?.string ?? "")", item["description"]?.string)]
+        }
+        return [("Plan", item["name"]?.string)]
+            + item.items("benefit").map { benefit in
+                let amounts = [
+                    benefit["usedMoney"]?["value"], benefit["allowedMoney"]?["value"],
+                    benefit["allowedMoney"]?["currency"],
+                ]
+                .map { $0?.scalarText ?? "" }
+                let name =
+                    benefit["type"]?.hasCode(["deductible"]) == true ? "Deductible" : "Annual limit"
+                return (name, "\(amounts[0]) of \(amounts[1]) \(amounts[2]) used")
+            }
+    }
+}
+
+extension JSONView {
+    /// Of a Patient.
+    var personName: String { self["name"]?.humanName ?? "No name" }
+}

@@ -1,0 +1,212 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+
+/// The forms that submit a Claim. Each starts from a draft, which a clerk completes.
+extension InsurancePages {
+    func visitForm() async throws -> Response {
+        let visit = try await read("Encounter", id)
+        let procedures = try await recent(
+            "Procedure", [("encounter", id), ("status", "completed")])
+        let day = ServiceDay.first(of: visit["period"]?["start"]?.string) ?? today
+        let common = JSONObject(["encounter": [JSONObject.reference("Encounter/\(id)")]])
+        var items = [
+            JSONObject([
+                "productOrService": visit["type"]?.first ?? JSONObject(["text": "Visit"]),
+                "servicedDate": day,
+            ])
+        ]
+        items += procedures.map { procedure in
+            JSONObject([
+                "productOrService": procedure["code"], "bodySite": procedure["bodySite"]?.first,
+                "servicedDate": ServiceDay.first(of: Reading(resource: procedure).time.start)
+                    ?? day,
+            ])
+        }
+        for index in items.indices { items[index].add(contentsOf: common) }
+        let type =
+            visit["class"]?["code"]?.isString("IMP") == true ? "institutional" : "professional"
+        let draft = try draft(type, patient: visit["subject"], JSONObject(["item": items]))
+        return try await claimForm("Submit a claim", "/bill-visit/\(id)", draft)
+    }
+
+    func dispenseForm() async throws -> Response {
+        let dispense = try await read("MedicationDispense", id)
+        let item = JSONObject([
+            "productOrService": dispense["medicationCodeableConcept"]
+                ?? JSONObject(["text": Reading(resource: dispense).title]),
+            "servicedDate": ServiceDay.first(of: dispense["whenHandedOver"]?.string) ?? today,
+            "quantity": dispense["quantity"],
+        ])
+        let evidence = JSONObject([
+            "sequence": 1,
+            "category": ClaimResources.coded(
+                ClaimResources.hl7 + "claiminformationcategory", "info"),
+            "valueReference": JSONObject.reference("MedicationDispense/\(id)"),
+        ])
+        let draft = try draft(
+            "pharmacy", patient: dispense["subject"],
+            JSONObject(["supportingInfo": [evidence], "item": [item]]))
+        return try await claimForm("Submit a claim", "/bill-dispense/\(id)", draft)
+    }
+
+    func authorisationForm() async throws -> Response {
+        _ = try await read("Patient", id)
+        let draft = try draft(
+            "professional", use: .preauthorization, patient: JSONObject.reference("Patient/\(id)"),
+            JSONObject([:]))
+        return try await claimForm("Request authorisation", "/billing/\(id)/authorisation", draft)
+    }
+
+    func correctionForm() async throws -> Response {
+        let claim = try await claim(for: .correct, "corrected")
+        let related = JSONObject([
+            "claim": JSONObject.reference("Claim/\(id)"),
+            "relationship": ClaimResources.coded(
+                ClaimResources.hl7 + "ex-relatedclaimrelationship", "prior"),
+        ])
+        let draft = try claim.resource.changed(JSONObject(["related": [related]]))
+        return try await claimForm(
+            "Correct a claim", claim.path + "/correct", draft, corrected: claim)
+    }
+
+    func secondaryForm() async throws -> Response {
+        let claim = try await service.claim(reader, id)
+        guard claim.hasRest else {
+            throw NodeError(
+                .conflict, "this claim leaves no share for a second insurer",
+                hint: "wait for the first insurer's decision")
+        }
+        let draft = try claim.resource.changed(JSONObject([:]), removing: ["related"])
+        return try await claimForm(
+            "Bill a second insurer", claim.path + "/secondary", draft, primary: claim)
+    }
+
+    private func draft(
+        _ type: String, use: ClaimContent.Use = .claim, patient: (any JSONWritable)?,
+        _ members: JSONObject
+    ) throws -> JSONView {
+        var claim = JSONObject([
+            "resourceType": "Claim", "status": "active",
+            "type": ClaimResources.coded(ClaimResources.hl7 + "claim-type", type),
+            "use": use.rawValue,
+            "patient": patient, "created": today,
+            "provider": Self.member("\(handlers.node.identity.member)"),
+            "priority": ClaimResources.coded(ClaimResources.hl7 + "processpriority", "normal"),
+        ])
+        claim.add(contentsOf: members)
+        return try JSONDocument(parsing: claim.bytes).root
+    }
+
+    /// The Patient that a draft names; `nil` at a pharmacy that has no record of them.
+    private func patient(of draft: JSONView) async throws -> (id: String, name: String)? {
+        guard let text = draft["patient"]?["reference"]?.string,
+            case .relative("Patient", let id, _) = ReferenceTarget(text)
+        else { return nil }
+        do {
+            return (id, try await read("Patient", id).personName)
+        } catch let error as NodeError where error.code == .notFound {
+            return nil
+        }
+    }
+
+    private func claimForm(
+        _ title: String, _ path: String, _ draft: JSONView, corrected: ClaimView? = nil,
+        primary: ClaimView? = nil
+    ) async throws -> Response {
+        let patient = try await patient(of: draft)
+        let lines = ClaimLineFields(draft, today: today)
+        let policies =
+            patient == nil ? [] : try await service.policies(reader, patient: patient?.id)
+        var fields = corrected == nil ? [try insurerField(policies, except: primary?.insurer)] : []
+        if patient == nil, corrected == nil {
+            fields += [
+                Field(
+                    "name", "Patient's full name", isRequired: true,
+                    initial: draft["patient"]?["display"]?.string ?? ""),
+                Field(
+                    "policy", "Policy number", isRequired: true,
+                    hint: "On the patient's policy page."),
+            ]
+        }
+        let currency =
+            (corrected ?? primary)?.content?.currency
+            ?? policies.lazy.compactMap(\.plan.currency).first
+        fields.append(Field("currency", "Currency", isRequired: true, initial: currency ?? "USD"))
+        let back = (corrected ?? primary)?.path ?? patient.map { "/billing/\($0.id)" } ?? "/claims"
+        let form = Form(
+            title, action: path, fields: fields + lines.fields, button: "Send to insurer",
+            cancel: back
+        ) { html in
+            html.styleSheet("insurance.css")
+            html.element("p", [("class", "lead claim-entry")]) { html in
+                if let patient { html.element("strong", patient.name + ". ") }
+                html.text(
+                    lines.isClaim
+                        ? "A line without an amount is left out." : "Amounts are optional.")
+            }
+        }
+        return try await answer(form) { values in
+            var members = try lines.members(values)
+            let key = values.idempotencyKey.map {
+                JSONObject(["system": "urn:cairn:form", "value": $0])
+            }
+            members.add("identifier", key.map { [$0] })
+            if corrected == nil {
+                members.add(contentsOf: try parties(values, isSecondary: primary != nil))
+            }
+            let stale = ["id", "meta", "text", "identifier", "total"]
+            let claim = try draft.changed(members, removing: stale)
+            return try await service.submit(reader, body: Array(claim.rawBytes), insurer: nil)
+                .first?.path ?? back
+        }
+    }
+
+    /// `insurer` and `insurance`, and `patient` where a policy number stands for them.
+    private func parties(_ values: FormValues, isSecondary: Bool) throws -> JSONObject {
+        let policy = try values["policy"].map { typed -> JSONObject in
+            let number = typed.lowercased().filter { !$0.isWhitespace }
+            guard (try? service.entry(number, isPolicy: true)) != nil else {
+                throw FormError("policy", "No policy has this number.")
+            }
+            return JSONObject([
+                "identifier": JSONObject(["system": PolicyView.system, "value": number])
+            ])
+        }
+        let first = JSONObject([
+            "sequence": 1, "focal": false, "coverage": JSONObject(["display": "Primary policy"]),
+        ])
+        let focal = JSONObject([
+            "sequence": isSecondary ? 2 : 1, "focal": true,
+            "coverage": policy ?? JSONObject(["display": "The patient's policy"]),
+        ])
+        var patient = policy
+        patient?.add("display", values["name"])
+        return JSONObject([
+            "patient": patient, "insurer": Self.member(values["insurer"]),
+            "insurance": isSecondary ? [first, focal] : [focal],
+        ])
+    }
+}
+
+extension JSONView {
+    /// This object with members replaced or removed.
+    func changed(_ members: JSONObject, removing names: [String] = []) throws -> JSONView {
+        let new = try JSONDocument(parsing: members.bytes).root
+        var object = JSONObject([:])
+        for (key, value) in self.members {
+            if let name = key.string, new[name] == nil, !names.contains(name) {
+                object.add(name, value)
+            }
+        }
+        object.add(contentsOf: members)
+        return try JSONDocument(parsing: object.bytes).root
+    }
+}

@@ -1,0 +1,156 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+
+/// Each role's lists of claims.
+extension InsurancePages {
+    /// What waits for the caller.
+    func home() async throws -> [PageSection] {
+        if isOfficer {
+            let requests = try await service.policies(reader).filter { $0.actions.contains(.issue) }
+            return try await officerWork()
+                + [list("Policies to issue", "to-issue", requests.map(item))].compactMap { $0 }
+        }
+        var sections: [PageSection?] = []
+        if isInsured {
+            let unsigned = try await service.policies(reader).filter { $0.actions.contains(.sign) }
+            sections.append(list("Policies to sign", "to-sign", unsigned.map(item)))
+        }
+        if caller.holds(.registrationClerk) || caller.holds(.pharmacist) {
+            sections.append(
+                list("Payments to confirm", "to-confirm", try await claims([.paid]).map(item)))
+        }
+        return sections.compactMap { $0 }
+    }
+
+    func claimsPage() async throws -> Response {
+        if isOfficer {
+            let done = try await claims([.denied, .paid, .settled, .cancelled])
+            let approved = try await claims([.approved, .partial]).filter {
+                !$0.actions.contains(.pay)
+            }
+            let closed = (done + approved).sorted { $0.submittedMs > $1.submittedMs }
+            let recent = list(
+                "Decided", "decided", closed.map(item), empty: "No claim has been decided yet.")
+            return await page("Claims", try await officerWork() + [recent].compactMap { $0 })
+        }
+        let open = ClaimStatus.queue.union([.submitted, .approved, .partial])
+        let sections: [PageSection?] = [
+            {
+                $0.element(
+                    "p", [("class", "lead")],
+                    "To submit a claim or check a policy, open a patient and choose Billing.")
+            },
+            list("Payments to confirm", "to-confirm", try await claims([.paid]).map(item)),
+            caller.holds(.pharmacist)
+                ? list("Recent dispenses", "dispenses", try await dispenses([])) : nil,
+            list("Denied", "denied", try await claims([.denied]).map(item)),
+            list(
+                "With the insurer", "open", try await claims(open).map(item),
+                empty: "No claim is open."),
+            list("Closed", "closed", try await claims([.settled, .cancelled]).map(item)),
+        ]
+        return await page("Billing", sections.compactMap { $0 })
+    }
+
+    func insurancePage() async throws -> Response {
+        let sections = [
+            list(
+                "Policies", "policies", try await service.policies(reader).map(item),
+                empty: "You have no policy here yet. Ask at reception to add one."),
+            list(
+                "Bills sent to your insurer", "claims", try await claims([]).map(item),
+                empty: "When somebody bills your insurer, you will see here who pays what."),
+        ]
+        return await page("Insurance", sections.compactMap { $0 })
+    }
+
+    private func officerWork() async throws -> [PageSection] {
+        let queue = try await claims(ClaimStatus.queue).sorted { $0.submittedMs < $1.submittedMs }
+        let payable = try await claims([.approved, .partial]).filter { $0.actions.contains(.pay) }
+        return [
+            list("Claims to review", "queue", queue.map(item), empty: "Nothing waits for review."),
+            list("Claims to pay", "to-pay", payable.map(item), empty: "No payment is due."),
+        ].compactMap { $0 }
+    }
+
+    func claims(_ status: Set<ClaimStatus>, patient: String? = nil) async throws -> [ClaimView] {
+        try await service.claims(reader, status: status, patient: patient, limit: Self.listMax)
+    }
+
+    /// A titled list; `nil` if it is empty and has no words for that.
+    func list(_ title: String, _ id: String, _ items: [WorkItem], empty: String? = nil)
+        -> PageSection?
+    {
+        guard !items.isEmpty || empty != nil else { return nil }
+        return { html in
+            html.section(title, id: id) { html in
+                html.worklist(Array(items.prefix(Self.listMax)), empty: empty ?? "")
+                guard items.count >= Self.listMax else { return }
+                html.element("p", [("class", "quiet")], "This list shows at most \(Self.listMax).")
+            }
+        }
+    }
+
+    func item(_ claim: ClaimView) -> WorkItem {
+        let isStaff = isOfficer || isBilling
+        let content = claim.content
+        let flags =
+            isOfficer && claim.status == .pending ? claim.adjudication?.indicators ?? [] : []
+        let parts: [String?] = [
+            isStaff ? claim.title : nil, isOfficer || !isStaff ? claim.provider : claim.insurer,
+            content?.lines.first.map { FHIRTime.words($0.day) },
+            content.flatMap { $0.billed > 0 ? "\($0.money($0.billed))" : nil },
+        ]
+        return WorkItem(
+            isStaff && !claim.patientName.isEmpty ? claim.patientName : claim.title,
+            path: claim.path, detail: parts.compactMap { $0 }.joined(separator: " · "),
+            badge: flags.isEmpty ? claim.statusWords : "Flagged",
+            isUrgent: !flags.isEmpty || isStaff && claim.status == .disputed)
+    }
+
+    func item(_ policy: PolicyView) -> WorkItem {
+        WorkItem(
+            isOfficer ? policy.patientName : policy.insurer, path: policy.path,
+            detail: [
+                policy.plan.name, isOfficer ? policy.member : policy.patientName, policy.period,
+            ]
+            .joined(separator: " · "), badge: policy.statusWords)
+    }
+}
+
+extension ClaimView {
+    var path: String { "/claims/\(id)" }
+    var content: ClaimContent? { try? ClaimContent(try resource) }
+    var isAuthorisation: Bool { (adjudication?.use ?? content?.use) == .preauthorization }
+
+    /// Its first service, and how many follow.
+    var title: String {
+        guard let lines = content?.lines, let first = lines.first else { return "Claim" }
+        return (isAuthorisation ? "Authorisation: " : "") + first.display
+            + (lines.count > 1 ? " and \(lines.count - 1) more" : "")
+    }
+
+    var statusWords: String {
+        switch status {
+        case .submitted: "Sent"
+        case .pending: "In review"
+        case .appealed: "Appealed"
+        case .disputed: "Disputed"
+        case .approved: isAuthorisation ? "Authorised" : "Approved"
+        case .partial: isAuthorisation ? "Authorised in part" : "Approved in part"
+        case .denied: "Denied"
+        case .cancelled: "Cancelled"
+        case .paid: "Payment sent"
+        case .settled: "Paid"
+        }
+    }
+
+    func money(_ minor: Int64) -> Money {
+        Money(minor: minor, currency: adjudication?.currency ?? content?.currency ?? "USD")
+    }
+}

@@ -1,0 +1,226 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import FoundationEssentials
+import HTTPKit
+import Hummingbird
+
+/// GET /claims/{id}: for staff the adjudication, for the patient the explanation of benefit.
+extension InsurancePages {
+    func claimPage() async throws -> Response {
+        let claim = try await service.claim(reader, id)
+        let isStaff = isOfficer || isBilling
+        var buttons: [(action: ClaimAction?, label: String, path: String)] = [
+            (.decide, "Decide", "decide"), (.pay, "Pay", "pay"),
+            (.confirm, "Confirm payment", "confirm"), (.correct, "Correct", "correct"),
+            (.cancel, "Cancel claim", "cancel"), (.appeal, "Appeal", "appeal"),
+            (.dispute, "I did not receive this", "dispute"),
+        ]
+        buttons.removeAll { $0.action.map(claim.actions.contains) == false }
+        if !isOfficer, isBilling, claim.hasRest, try service.insurers().count > 1 {
+            buttons.append((nil, "Bill a second insurer", "secondary"))
+        }
+        let primary: [ClaimAction?] = [.decide, .pay, .confirm]
+        let section: PageSection = { [buttons] html in
+            html.element("p", [("class", "lead"), ("id", "outcome")]) { html in
+                html.element("strong", claim.statusWords + ". ")
+                html.text(claim.sentence(isForPatient: !isStaff))
+            }
+            html.element("p", [("class", "buttons")]) { html in
+                for (action, label, path) in buttons {
+                    html.linkButton(
+                        label, "\(claim.path)/\(path)", isPrimary: primary.contains(action))
+                }
+            }
+            html.claimFacts(claim)
+            html.claimLines(claim, isForPatient: !isStaff)
+            if isOfficer { html.citedRecords(of: claim) }
+            html.claimHistory(claim)
+        }
+        return await page(claim.title, [section])
+    }
+}
+
+extension ClaimView {
+    /// Whether the patient is left with a share that another policy may cover.
+    var hasRest: Bool {
+        [.approved, .partial, .denied, .paid, .settled].contains(status) && !isAuthorisation
+            && adjudication?.patientShare ?? 0 > 0
+    }
+
+    fileprivate func sentence(isForPatient: Bool) -> String {
+        let refund = due < 0 ? " \(provider) owes the insurer a refund of \(money(-due))." : ""
+        switch status {
+        case .submitted: return "\(insurer) has not answered yet."
+        case .pending: return "An officer of \(insurer) will decide."
+        case .appealed: return "An officer of \(insurer) will look at the decision again."
+        case .disputed: return "An officer of \(insurer) will check whether the service was given."
+        case .cancelled: return "\(provider) withdrew or replaced this claim." + refund
+        default: break
+        }
+        guard let result = adjudication, result.use == .claim else {
+            return status == .denied ? "The reasons are below." : "Nothing has been billed yet."
+        }
+        let insurers = result.benefit > 0 ? "\(money(result.benefit))" : "nothing"
+        let patients = result.patientShare > 0 ? "\(money(result.patientShare))" : "nothing"
+        return "\(provider) billed \(money(result.billed)). \(insurer) pays \(insurers). "
+            + (isForPatient ? "You pay" : "The patient pays") + " \(patients)." + refund
+    }
+}
+
+extension HTML {
+    /// A list of names and values, without those that are missing.
+    mutating func facts(_ facts: [(name: String, value: String?)]) {
+        element("dl", [("class", "facts insurance-facts")]) { html in
+            for case (let name, let value?) in facts where !value.isEmpty {
+                html.element("dt", name)
+                html.element("dd", value)
+            }
+        }
+    }
+
+    fileprivate mutating func claimFacts(_ claim: ClaimView) {
+        facts([
+            ("Patient", claim.patientName), ("Provider", claim.provider),
+            ("Insurer", claim.insurer), ("Plan", claim.policy == nil ? nil : claim.planName),
+            (claim.isAuthorisation ? "Request number" : "Claim number", claim.id),
+        ])
+    }
+
+    /// The lines with their shares and reasons.
+    mutating func claimLines(_ claim: ClaimView, isForPatient: Bool) {
+        guard let full = claim.adjudication else { return }
+        let result = isForPatient ? full.withoutIndicators : full
+        let isPending = result.status == .pending
+        var columns: [(name: String, part: (LineOutcome) -> Int64)] = [("Billed", { $0.billed })]
+        if !(isPending && isForPatient), result.use != .preauthorization {
+            let rare: [(name: String, part: (LineOutcome) -> Int64)] = [
+                ("Other insurer", { $0.otherPayer }), ("Not payable", { $0.writtenOff }),
+            ]
+            columns += rare.filter { result.sum($0.part) > 0 }
+            columns.append((isForPatient ? "You pay" : "Patient pays", { $0.patientShare }))
+            columns.append(("Insurer pays", { $0.benefit }))
+        }
+        let title =
+            isPending && columns.count > 1 ? "Services, as the plan would pay them" : "Services"
+        section(title, id: "lines") { html in
+            let general = result.claimReasons.filter { $0 != .totalMismatch }.map(\.words)
+            for note in general + result.notes { html.element("p", [("class", "typed")], note) }
+            html.element("table", [("class", "claim-lines")]) { html in
+                html.element("thead") { html in
+                    html.element("tr") { html in
+                        for name in ["Service"] + columns.map(\.name) {
+                            html.element("th", [("scope", "col")], name)
+                        }
+                    }
+                }
+                func amounts(_ html: inout HTML, _ amount: ((LineOutcome) -> Int64) -> Int64) {
+                    for (name, part) in columns {
+                        html.element(
+                            "td", [("data-label", name)], result.money(amount(part)).decimalText)
+                    }
+                }
+                html.element("tbody") { html in
+                    for line in result.lines {
+                        html.element("tr") { html in
+                            html.element("th", [("scope", "row")]) {
+                                $0.service(line, showsCode: !isForPatient)
+                            }
+                            amounts(&html) { $0(line) }
+                        }
+                    }
+                }
+                html.element("tfoot") { html in
+                    html.element("tr") { html in
+                        html.element("th", [("scope", "row")], "Total in \(result.currency)")
+                        amounts(&html) { result.sum($0) }
+                    }
+                }
+            }
+        }
+    }
+
+    private mutating func service(_ line: LineOutcome, showsCode: Bool) {
+        text(line.display)
+        let code = showsCode && line.code != line.display.uppercased() ? " · \(line.code)" : ""
+        element("p", [("class", "quiet")], FHIRTime.words(line.day) + code)
+        for reason in line.reasons {
+            element("p", [("data-reason", reason.rawValue)]) { html in
+                if reason.isIndicator { html.element("span", [("class", "badge urgent")], "Flag") }
+                html.text(reason.words)
+            }
+        }
+    }
+
+    fileprivate mutating func citedRecords(of claim: ClaimView) {
+        let records = claim.cited
+        section("Cited records", id: "cited") { html in
+            if records.isEmpty {
+                html.element("p", [("class", "quiet")], "The claim cites no record.")
+            }
+            for (index, record) in records.enumerated() {
+                let json = try? JSONDocument(parsing: [UInt8](record.json)).root
+                let reading = json.map(Reading.init)
+                let parts: [String?] = [
+                    json?["resourceType"]?.string.map(Reading.words),
+                    reading?.time.start.map(FHIRTime.words),
+                    record.isVerified
+                        ? "Verified against the ledger" : "Not verified against the ledger",
+                ]
+                html.element("details", [("class", "cited")]) { html in
+                    html.element("summary") { html in
+                        html.element(
+                            "span", [("class", record.isVerified ? "mark full" : "mark bad")], "")
+                        html.element("strong", reading?.title ?? record.reference)
+                        html.element(
+                            "span", [("class", "quiet")],
+                            parts.compactMap { $0 }.joined(separator: " · "))
+                    }
+                    html.element("code", String(decoding: record.json, as: UTF8.self))
+                    let proof = "/api/v1/claims/\(claim.id)/proofs/\(index + 1)"
+                    html.element("p", [("class", "buttons")]) {
+                        $0.element(
+                            "a", [("href", proof), ("download", ""), ("class", "button")],
+                            "Download proof")
+                    }
+                }
+            }
+        }
+    }
+
+    fileprivate mutating func claimHistory(_ claim: ClaimView) {
+        let steps: [(atMs: UInt64, words: String, text: String?)] =
+            [(claim.submittedMs, "Submitted by \(claim.provider)", nil)]
+            + claim.events.map { event in
+                let words =
+                    switch event.kind {
+                    case .adjudicated: "Checked against the plan"
+                    case .decided: "Decided by an officer"
+                    case .appealed: "The patient appealed"
+                    case .disputed: "The patient disputed the service"
+                    case .paid:
+                        "\(claim.insurer) signed a payment of \(claim.money(event.amount ?? 0))"
+                    }
+                return (event.atMs, words, event.text)
+            }
+        section("History", id: "history") { html in
+            html.element("ol", [("class", "claim-history")]) { html in
+                for step in steps {
+                    html.element("li") { html in
+                        html.time(ms: Int64(clamping: step.atMs))
+                        html.element("div") { html in
+                            html.text(step.words)
+                            if let text = step.text, !text.isEmpty {
+                                html.element("p", [("class", "typed quiet")], text)
+                            }
+                        }
+                    }
+                }
+            }
+            if claim.status == .settled {
+                html.element(
+                    "p", [("class", "quiet")], "\(claim.provider) has confirmed the payment.")
+            }
+        }
+    }
+}

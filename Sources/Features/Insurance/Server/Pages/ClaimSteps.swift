@@ -1,0 +1,192 @@
+import ConsoleKit
+import HTTPKit
+import Hummingbird
+import NodeSupport
+
+/// The forms of a claim's later steps.
+extension InsurancePages {
+    func decisionForm() async throws -> Response {
+        let claim = try await claim(for: .decide, "decided")
+        let lines = (claim.adjudication?.lines ?? []).filter { line in
+            !line.reasons.contains { [.duplicate, .noPrice, .currency].contains($0) }
+        }
+        let amounts = lines.map { line in
+            line.billed == 0
+                ? Field(
+                    "line-\(line.sequence)", line.display,
+                    .radio([("yes", "Authorise"), ("no", "Refuse")]),
+                    isRequired: true, initial: line.isAccepted ? "yes" : "no")
+                : Field(
+                    "line-\(line.sequence)", "Allowed for \(line.display)", isRequired: true,
+                    hint:
+                        "Billed: \(claim.money(line.billed)). Cost sharing applies to this amount.",
+                    initial: claim.money(line.allowed).decimalText)
+        }
+        let options: [Field.Option] =
+            claim.status == .disputed
+            ? [
+                ("approve", "The service was given: approve as below"),
+                ("deny", "It was not given: deny"),
+            ]
+            : [("approve", "Approve as below"), ("deny", "Deny")]
+        let fields =
+            [Field("decision", "Decision", .radio(options), isRequired: true)] + amounts
+            + [
+                Field(
+                    "note", "Explanation", .lines,
+                    hint: "The patient and the provider will read it.")
+            ]
+        let statement = claim.events.last { $0.kind == .appealed || $0.kind == .disputed }?.text
+        var form = form("Decide", "decide", claim, "", fields, button: "Save decision")
+        form.introduction = { html in
+            html.styleSheet("insurance.css")
+            html.facts([
+                ("Patient", claim.patientName), ("Provider", claim.provider),
+                ("Patient's statement", statement),
+            ])
+            html.claimLines(claim, isForPatient: false)
+        }
+        return try await answer(form) { values in
+            let review = try Self.review(of: lines, in: claim, values)
+            try await service.decide(reader, id, review)
+            return claim.path
+        }
+    }
+
+    private static func review(of lines: [LineOutcome], in claim: ClaimView, _ values: FormValues)
+        throws -> OfficerReview
+    {
+        var review = OfficerReview(
+            isDenial: values["decision"] == "deny", note: values["note"] ?? "")
+        var (isCut, isRaised) = (review.isDenial, false)
+        for line in lines where !review.isDenial {
+            let name = "line-\(line.sequence)"
+            if line.billed > 0 {
+                let amount = try values.amount(name, atMost: claim.money(line.billed))
+                review.amounts[line.sequence] = amount
+                (isCut, isRaised) = (
+                    isCut || amount < line.allowed, isRaised || amount > line.allowed
+                )
+            } else if values[name] == "no" {
+                review.amounts[line.sequence] = 0
+                isCut = isCut || line.isAccepted
+            } else {
+                isRaised = isRaised || !line.isAccepted
+            }
+        }
+        guard !isCut || !review.note.isEmpty else {
+            throw FormError("note", "Say why the claim is denied or reduced.")
+        }
+        review.allowsAll = !review.isDenial
+        // Unchanged amounts uphold the earlier result, whatever led to it.
+        return isCut || isRaised ? review : OfficerReview(note: review.note)
+    }
+
+    func paymentForm() async throws -> Response {
+        let claim = try await claim(for: .pay, "paid")
+        let sentence =
+            "\(claim.insurer) pays \(claim.money(claim.due)) to \(claim.provider). "
+            + "Make the transfer at your bank; this records it."
+        let fields = [Field("reference", "Reference of the transfer", isRequired: true)]
+        return try await answer(form("Pay", "pay", claim, sentence, fields, button: "Sign payment"))
+        {
+            try await service.pay(reader, id, reference: $0["reference"] ?? "")
+            return claim.path
+        }
+    }
+
+    func confirmationForm() async throws -> Response {
+        let claim = try await claim(for: .confirm, "confirmed")
+        let reference =
+            claim.events.last { $0.kind == .paid }?.text.map { ", reference \($0)" } ?? ""
+        let sentence =
+            "\(claim.provider) has received \(claim.money(claim.paid)) from \(claim.insurer)"
+            + "\(reference)."
+        return try await answer(
+            form("Confirm payment", "confirm", claim, sentence, button: "Sign receipt")
+        ) { _ in
+            try await service.confirmPayment(reader, id)
+            return claim.path
+        }
+    }
+
+    func cancellationForm() async throws -> Response {
+        let claim = try await claim(for: .cancel, "cancelled")
+        let sentence =
+            "\(claim.insurer) will not pay this claim. Its services can then be billed again."
+        return try await answer(
+            form("Cancel claim", "cancel", claim, sentence, button: "Cancel claim")
+        ) { _ in
+            try await service.cancel(reader, id)
+            return claim.path
+        }
+    }
+
+    func appealForm() async throws -> Response {
+        let claim = try await claim(for: .appeal, "appealed")
+        let sentence = "An officer of \(claim.insurer) will look at the decision again."
+        let fields = [Field("text", "Why is the decision wrong?", .lines, isRequired: true)]
+        return try await answer(
+            form("Appeal", "appeal", claim, sentence, fields, button: "Send appeal")
+        ) {
+            try await service.appeal(reader, id, text: $0["text"] ?? "")
+            return claim.path
+        }
+    }
+
+    func disputeForm() async throws -> Response {
+        let claim = try await claim(for: .dispute, "disputed")
+        let sentence =
+            "Tell \(claim.insurer) if \(claim.provider) billed something that you never received."
+        let fields = [Field("text", "What did you not receive?", .lines, isRequired: true)]
+        return try await answer(
+            form("Dispute a bill", "dispute", claim, sentence, fields, button: "Send")
+        ) {
+            try await service.dispute(reader, id, text: $0["text"] ?? "")
+            return claim.path
+        }
+    }
+
+    /// The claim of the path. A POST is left to the service, which knows a repeated one.
+    func claim(for action: ClaimAction, _ done: String) async throws -> ClaimView {
+        let claim = try await service.claim(reader, id)
+        guard call.head.method == .post || claim.actions.contains(action) else {
+            throw NodeError(
+                .conflict,
+                "this claim cannot be \(done) now; its state is \(claim.status.rawValue)",
+                hint: "open the claim to see what can be done")
+        }
+        return claim
+    }
+
+    private func form(
+        _ title: String, _ step: String, _ claim: ClaimView, _ sentence: String,
+        _ fields: [Field] = [], button: String
+    ) -> Form {
+        Form(
+            title, action: "\(claim.path)/\(step)", fields: fields, button: button,
+            cancel: claim.path
+        ) { html in
+            html.element("p", [("class", "lead")], sentence)
+            html.element(
+                "p", [("class", "quiet")],
+                [claim.patientName, claim.title].filter { !$0.isEmpty }.joined(separator: " · "))
+        }
+    }
+}
+
+extension FormValues {
+    /// A typed amount in minor units.
+    func amount(_ name: String, atMost limit: Money) throws -> Int64 {
+        guard let text = number(name)?.text,
+            let money = try? Money(parsing: text, currency: limit.currency),
+            money.minor <= limit.minor
+        else {
+            let example = Money(minor: min(limit.minor, 12_050), currency: limit.currency)
+                .decimalText
+            let bound = limit.minor < Money.minorMax ? ", of at most \(limit)" : ""
+            throw FormError(name, "Enter an amount such as \(example)\(bound).")
+        }
+        return money.minor
+    }
+}

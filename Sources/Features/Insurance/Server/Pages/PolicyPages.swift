@@ -1,0 +1,206 @@
+import ConsoleKit
+import Contracts
+import FHIR
+import HTTPKit
+import Hummingbird
+import InsuranceContract
+import LedgerCore
+import NodeSupport
+
+/// Plans and policies.
+extension InsurancePages {
+    private static let examplePlan = """
+        {
+          "id": "silver",
+          "name": "Silver",
+          "currency": "USD",
+          "deductible": 200,
+          "copayment": {"percent": 20},
+          "annualLimit": 20000,
+          "services": [
+            {"name": "MRI", "code": "113091000", "tariff": 400, "priorAuthorisation": true}
+          ]
+        }
+        """
+
+    func plansPage() async throws -> Response {
+        let plans = try await service.plans(reader, insurer: nil)
+        let section: PageSection = { html in
+            html.element("p", [("class", "buttons")]) {
+                $0.linkButton("Add a plan", "/new-plan", isPrimary: true)
+            }
+            for plan in plans {
+                html.section(plan.name, id: "plan-\(plan.id)") { $0.terms(of: plan) }
+            }
+        }
+        return await page("Plans", [section])
+    }
+
+    func planForm() async throws -> Response {
+        let fields = [
+            Field(
+                "plan", "Plan as JSON", .lines, hint: "Edit this example.",
+                initial: Self.examplePlan),
+            Field("file", "Or a plan file", .file),
+        ]
+        let form = Form("Add a plan", action: "/new-plan", fields: fields, cancel: "/plans") {
+            $0.styleSheet("insurance.css")
+        }
+        return try await answer(form) { values in
+            let file = values.file("file")
+            let json = file?.bytes ?? Array((values["plan"] ?? "").utf8)
+            do throws(RuleError) {
+                _ = try InsurancePlan(json: json)
+            } catch {
+                throw FormError(file == nil ? "plan" : "file", "\(error).")
+            }
+            try await service.savePlan(reader, json)
+            return "/plans"
+        }
+    }
+
+    func policiesPage() async throws -> Response {
+        let policies = try await service.policies(reader)
+        let sections = [
+            list(
+                "To issue", "to-issue", policies.filter { $0.actions.contains(.issue) }.map(item),
+                empty: "Requests from your patients' hospitals and practices appear here."),
+            list("Issued", "issued", policies.filter { !$0.actions.contains(.issue) }.map(item)),
+        ]
+        return await page("Policies", sections.compactMap { $0 })
+    }
+
+    func policyPage() async throws -> Response {
+        let policy = try await service.policy(reader, id)
+        let section: PageSection = { html in
+            html.element("p", [("class", "lead"), ("id", "outcome")], policy.statusWords + ".")
+            html.element("div", [("class", "buttons")]) { html in
+                if policy.actions.contains(.issue) {
+                    html.postButton(
+                        "Sign and offer to the patient", action: policy.path + "/issue",
+                        isPrimary: true)
+                }
+                if policy.actions.contains(.sign) {
+                    html.postButton(
+                        "Sign this policy", action: policy.path + "/sign", isPrimary: true)
+                }
+                if policy.actions.contains(.end) {
+                    html.linkButton("End policy", policy.path + "/end")
+                }
+            }
+            html.facts([
+                ("Patient", policy.patientName), ("Requested at", policy.member),
+                ("Period", policy.period),
+                ("Insurer", policy.isSignedByInsurer ? "Signed" : "Not signed yet"),
+                ("Policy holder", policy.isSignedByPatient ? "Signed" : "Not signed yet"),
+                ("Policy number", policy.id),
+            ])
+            html.section("Terms", id: "terms") { $0.terms(of: policy.plan) }
+        }
+        return await page("\(policy.insurer): \(policy.plan.name)", [section])
+    }
+
+    func issuePolicy() async throws -> Response {
+        _ = try await service.issuePolicy(reader, id)
+        return .saved(next: "/policies/\(id)")
+    }
+
+    func signPolicy() async throws -> Response {
+        let policy = try await service.policy(reader, id)
+        guard policy.actions.contains(.sign), let command = Hex.decode(policy.signCommand) else {
+            throw NodeError(
+                .conflict, "this policy does not wait for your signature", hint: "reload the page")
+        }
+        let request = SignatureRequest(
+            title: "Sign the policy",
+            sentence:
+                "I accept the plan \(policy.plan.name) of \(policy.insurer) "
+                + "for \(policy.patientName), \(policy.period).",
+            detail: "\(policy.insurer) will receive each claim and the records that it cites.",
+            commands: [.init(Contracts.Name.claims.rawValue, command)], next: policy.path)
+        return try await handlers.signaturePage(call, request)
+    }
+
+    func endPolicyForm() async throws -> Response {
+        let policy = try await service.policy(reader, id)
+        let form = Form(
+            "End policy", action: policy.path + "/end", fields: [], button: "End policy",
+            cancel: policy.path
+        ) {
+            $0.element(
+                "p", [("class", "lead")],
+                "This ends the policy of \(policy.patientName) with \(policy.insurer). "
+                    + "It cannot be undone."
+            )
+        }
+        return try await answer(form) { _ in
+            _ = try await service.endPolicy(reader, id)
+            return policy.path
+        }
+    }
+
+    /// Staff request a policy, so that an insurer cannot probe for patients.
+    func policyForm() async throws -> Response {
+        let patient = try await read("Patient", id)
+        var offers: [Field.Option] = []
+        var missing: [String] = []
+        for insurer in try service.insurers() {
+            do {
+                offers += try await service.plans(reader, insurer: "\(insurer.id)").map {
+                    ("\(insurer.id) \($0.id)", "\(insurer.name): \($0.name)")
+                }
+            } catch let error as NodeError where error.code == .unavailable {
+                missing.append(insurer.name)
+            }
+        }
+        let hint = missing.isEmpty ? "" : "Not reachable now: \(missing.joined(separator: ", "))."
+        let fields = [
+            Field("plan", "Plan", .select(offers), isRequired: true, hint: hint),
+            Field("start", "First day", .date, isRequired: true, initial: today),
+            Field("end", "Last day", .date),
+        ]
+        let form = Form(
+            "Request a policy", action: "/billing/\(id)/policy", fields: fields,
+            button: "Send request", cancel: "/billing/\(id)"
+        ) {
+            $0.element(
+                "p", [("class", "lead")],
+                "For \(patient.personName). It is in force once both parties have signed."
+            )
+        }
+        return try await answer(form) { values in
+            if let start = values["start"], let end = values["end"], end < start {
+                throw FormError("end", "This must not be before the first day.")
+            }
+            let offer = (values["plan"] ?? "").split(separator: " ").map(String.init)
+            let request = PolicyRequest(
+                patient: id, insurer: offer.first ?? "", plan: offer.last ?? "",
+                start: values["start"], end: values["end"])
+            return try await service.requestPolicy(reader, request).path
+        }
+    }
+}
+
+extension PolicyView {
+    var path: String { "/policies/\(id)" }
+
+    var period: String {
+        "from \(FHIRTime.words(start))" + (end.map { " to \(FHIRTime.words($0))" } ?? "")
+    }
+
+    var statusWords: String {
+        switch status {
+        case .active: "Signed by both"
+        case .ended: "Ended"
+        case .requested: isSignedByInsurer ? "Waiting for the patient" : "Waiting for the insurer"
+        }
+    }
+}
+
+extension HTML {
+    fileprivate mutating func terms(of plan: InsurancePlan) {
+        element("ul", [("class", "terms")]) { html in
+            for term in plan.terms { html.element("li", term) }
+        }
+    }
+}
