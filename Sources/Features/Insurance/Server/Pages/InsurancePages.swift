@@ -97,7 +97,7 @@ extension InsurancePages {
             try await $0.insurancePage()
         },
         get("/plans", "plansPage", officers, "The insurer's plans.") { try await $0.plansPage() },
-        form("/new-plan", "planForm", officers, "Add a plan.") { try await $0.planForm() },
+        form("/new-plan", "insurancePlanForm", officers, "Add a plan.") { try await $0.planForm() },
         get("/policies", "policiesPage", officers, "The insurer's policies.") {
             try await $0.policiesPage()
         },
