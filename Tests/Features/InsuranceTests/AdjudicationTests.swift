@@ -222,6 +222,23 @@ private func findings(_ resource: JSONObject) -> [String] {
         #expect(brief(try plan().adjudicate(drug, try dispensed(30))) == "approved 1000 0")
     }
 
+    @Test func aPendingResponseProposesAndAForgedOneIsRefused() throws {
+        let (view, someone) = (try resource([item("a", "10")]), JSONObject(["display": "x"]))
+        let result = try plan().adjudicate(try ClaimContent(view))
+        let response = ClaimResources(
+            claim: view, created: "2025-03-02", patient: someone, insurer: someone, request: someone
+        ).claimResponse(result)
+        let text = String(decoding: response.bytes, as: UTF8.self)
+        #expect(text.contains(#""proposed-benefit"}]},"amount":{"value":10.00"#))
+        #expect(!text.contains(#""benefit""#))
+        let sent = String(decoding: try JSONEncoder().encode(result), as: UTF8.self)
+        #expect(try JSONDecoder().decode(Adjudication.self, from: Data(sent.utf8)) == result)
+        let forged = Data(sent.replacing(#""copay":0"#, with: #""copay":\#(Int64.max)"#).utf8)
+        #expect(throws: DecodingError.self) {
+            try JSONDecoder().decode(Adjudication.self, from: forged)
+        }
+    }
+
     @Test func anOfficerAuthorisesAndApprovesInPart() throws {
         let strict = try plan(#","services":[{"code":"a","priorAuthorisation":true}]"#)
         let request = try claim([item("a", nil)], #","use":"preauthorization""#)

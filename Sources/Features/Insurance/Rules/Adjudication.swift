@@ -83,6 +83,12 @@ package struct LineOutcome: Sendable, Equatable, Codable {
 
     /// What the patient owes the provider.
     package var patientShare: Int64 { deductible + copay + uncovered }
+
+    fileprivate var addsUp: Bool {
+        let shares = [benefit, deductible, copay, uncovered, otherPayer, writtenOff]
+        return (shares + [billed, allowed]).allSatisfy((0...Money.minorMax).contains)
+            && shares.reduce(0, +) == billed
+    }
 }
 
 /// The result of applying a plan to a claim. While it is pending, its lines are a proposal.
@@ -132,7 +138,10 @@ package struct Adjudication: Sendable, Equatable, Codable {
     package var summary: String {
         let why = reasons.filter { !$0.isIndicator && $0 != .noPrice }.map(\.words)
         switch (status, use) {
-        case (.pending, _): return "Waiting for an officer of the insurer."
+        case (.pending, .preauthorization): return "Waiting for an officer of the insurer."
+        case (.pending, _):
+            return "Waiting for an officer of the insurer. Of \(money(billed)) billed, the rules "
+                + "propose that the insurer pays \(money(sum(\.benefit)))."
         case (.denied, _):
             return (["Denied."] + (why.isEmpty ? ["Nothing is billed."] : why)).joined(
                 separator: " ")
@@ -144,6 +153,25 @@ package struct Adjudication: Sendable, Equatable, Codable {
                 + "Of \(money(billed)) billed, the insurer \(pays) \(money(benefit))"
                 + (others > 0 ? ", another insurer \(money(others))" : "")
                 + " and the patient \(money(patientShare))."
+        }
+    }
+}
+
+extension Adjudication {
+    /// A provider has it from another member, so amounts whose sums could overflow are refused.
+    package init(from decoder: any Decoder) throws {
+        let values = try decoder.container(keyedBy: CodingKeys.self)
+        self.init(
+            use: try values.decode(ClaimContent.Use.self, forKey: .use),
+            currency: try values.decode(String.self, forKey: .currency),
+            status: try values.decode(Status.self, forKey: .status),
+            lines: try values.decode([LineOutcome].self, forKey: .lines),
+            claimReasons: try values.decode([AdjudicationReason].self, forKey: .claimReasons),
+            notes: try values.decode([String].self, forKey: .notes),
+            usage: try values.decode([Int: BenefitUse].self, forKey: .usage))
+        guard lines.count <= ClaimContent.linesMax, lines.allSatisfy(\.addsUp) else {
+            throw DecodingError.dataCorruptedError(
+                forKey: .lines, in: values, debugDescription: "the shares do not add up")
         }
     }
 }

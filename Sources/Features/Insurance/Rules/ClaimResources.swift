@@ -108,8 +108,8 @@ package struct ClaimResources {
 
     private func entries(_ line: LineOutcome, _ result: Adjudication) -> [JSONObject] {
         let amounts = Self.shares(result).compactMap { category, part -> JSONObject? in
-            guard part(line) > 0 || ["submitted", "eligible", "benefit"].contains(category)
-            else { return nil }
+            let isMain = ["submitted", "eligible", "benefit"].contains(where: category.hasSuffix)
+            guard isMain || part(line) > 0 else { return nil }
             return JSONObject([
                 "category": Self.category(category), "amount": result.money(part(line)),
             ])
@@ -119,13 +119,14 @@ package struct ClaimResources {
 
     /// All but the first two add up to the first.
     private static func shares(_ result: Adjudication) -> [(String, (LineOutcome) -> Int64)] {
-        guard result.status != .pending else { return [("submitted", { $0.billed })] }
-        return [
-            ("submitted", { $0.billed }), ("eligible", { $0.allowed }),
+        let prefix = result.status == .pending ? "proposed-" : ""
+        let shares: [(String, (LineOutcome) -> Int64)] = [
+            ("eligible", { $0.allowed }),
             ("deductible", { $0.deductible }), ("copay", { $0.copay }),
             ("noncovered", { $0.uncovered }), ("priorpayerpaid", { $0.otherPayer }),
             ("writeoff", { $0.writtenOff }), ("benefit", { $0.benefit }),
         ]
+        return [("submitted", { $0.billed })] + shares.map { (prefix + $0.0, $0.1) }
     }
 
     static let hl7 = "http://terminology.hl7.org/CodeSystem/"
