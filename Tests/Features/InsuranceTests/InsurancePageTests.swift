@@ -136,6 +136,7 @@ extension TestPerson {
             try await console.submit(
                 officer, claim + "/decide", ["decision": "deny", "note": "Not given"])
             #expect(try await !clerk.sees(claim, "refund of 117.45 EUR").contains("abroad"))
+            try await patient.sees(claim, "You pay nothing")
             let stranger = try await network[0].enrolPatient("42")
             for path in [claim, claim + "/appeal", console.policy] {
                 #expect(try await stranger.get(path).status == 404)

@@ -48,6 +48,8 @@ package struct OfficerReview: Sendable, Equatable, Codable {
     package var allowsAll: Bool
     /// Whether every line is denied.
     package var isDenial: Bool
+    /// Whether the denial upholds a dispute, so that the patient owes nothing either.
+    package var isNotReceived = false
     package var note: String
 
     package init(

@@ -59,7 +59,7 @@ private struct Adjudicator {
         if result.sum(\.allowed) > plan.thresholds.amount ?? .max {
             result.claimReasons.append(.highAmount)
         }
-        if let note = review?.note, !note.isEmpty { result.notes.append(note) }
+        if let note = review?.note, !note.isEmpty { result.notes.append("Officer's note: \(note)") }
         result.status = status
         if result.status == .pending || claim.use != .claim { result.usage = [:] }
         return result
@@ -147,7 +147,9 @@ private struct Adjudicator {
         }
         outcome.allowed = allowed
         outcome.isAccepted = !isDenied && (allowed > 0 || line.billed == 0)
-        if service.coverage == .excluded { outcome.uncovered = max(0, charged - allowed) }
+        if service.coverage == .excluded, review?.isNotReceived != true {
+            outcome.uncovered = max(0, charged - allowed)
+        }
         outcome.writtenOff = line.billed - allowed - outcome.uncovered
         return outcome
     }

@@ -219,6 +219,7 @@ extension InsuranceService {
                         "line \(sequence) bills only \(earlier.adjudication.money(line.billed))")
                 }
             }
+            review.isNotReceived = review.isDenial && entry.status == .disputed
             // A decision without amounts upholds an officer's earlier one.
             if review == OfficerReview(note: review.note), var upheld = file.review {
                 upheld.note = review.note

@@ -18,7 +18,7 @@ extension InsurancePages {
           "copayment": {"percent": 20},
           "annualLimit": 20000,
           "services": [
-            {"name": "MRI", "code": "113091000", "tariff": 400, "priorAuthorisation": true}
+            {"name": "MRI", "code": "113091000", "priorAuthorisation": true}
           ]
         }
         """
