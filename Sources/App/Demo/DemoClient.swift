@@ -2,7 +2,6 @@ import CLIKit
 import CairnClient
 import FHIR
 import Identity
-import SampleData
 
 /// Calls a member's API as the owner of a wallet.
 struct DemoClient: Sendable {
@@ -43,11 +42,12 @@ struct DemoClient: Sendable {
     @discardableResult
     func send(
         _ method: ClientRequest.Method, _ target: String, _ body: some Sequence<UInt8>,
-        as mediaType: String
+        as mediaType: String, idempotencyKey: String? = nil
     ) async throws -> JSONView {
-        try await send(
+        let key = idempotencyKey.map { [("idempotency-key", $0)] } ?? []
+        return try await send(
             ClientRequest(
-                method, target, headers: [("content-type", mediaType)],
+                method, target, headers: [("content-type", mediaType)] + key,
                 body: .bytes(Array(body), digest: nil)))
     }
 
@@ -62,7 +62,7 @@ extension DemoLayout {
         try DemoClient(url(member), wallet: wallet(member))
     }
 
-    func client(_ user: SampleUser) throws -> DemoClient {
-        try DemoClient(url(DemoMember(user.member)), wallet: wallet(user))
+    func client(_ user: DemoUser) throws -> DemoClient {
+        try DemoClient(url(user.member), wallet: wallet(user))
     }
 }

@@ -4,38 +4,44 @@ import FoundationEssentials
 import LocalEtcd
 import UnixSignals
 
-/// `cairn demo [--etcd] [--data DIR] [--port N] [--json]`
+/// `cairn demo [--etcd] [--basic] [--data DIR] [--port N] [--json]`
 package struct DemoCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "demo",
-        abstract: "Run a hospital and a clinic with sixty invented patients on this machine.",
+        abstract: "Run a sample network with sixty invented patients on this machine.",
         discussion: """
-            The start page lists sample people to log in as with one click, and each finds work \
-            waiting. The nodes listen on localhost only.
+            The members are a hospital, a clinic, a pharmacy, a drug manufacturer and two \
+            insurers. The start page lists sample people to log in as with one click, and each \
+            finds work waiting. The nodes listen on localhost only.
 
             Each member is a separate `cairn serve` process with its own keys and data, and logs \
-            to DIR/hospital.out or DIR/clinic.out. If one member exits, the other keeps running. \
-            Ctrl-C stops both; the next run continues with the same data.
+            to a file such as DIR/hospital.out. If one member exits, the others keep running. \
+            Ctrl-C stops all; the next run continues with the same data.
 
-            With --etcd, three members order their transactions on three etcd processes, and any \
-            one of the six can fail. This needs etcd on the PATH. That network keeps its data \
-            apart, in DIR/consortium.
+            With --etcd, a medical practice joins too, the members order their transactions on \
+            three etcd processes, and any one process can fail. This needs etcd on the PATH. \
+            That network keeps its data apart, in DIR/consortium.
 
             With --json, the command prints one line when the network is ready and keeps running. \
-            The line lists the members (name, kind, url, wallet, pid) and the people (name, role, \
-            member, url, wallet, link, and for a patient their FHIR id as patient). With --etcd \
-            it also lists the etcd processes (url, pid).
+            The line lists the members (name, kind, url, wallet, pid, and the arguments that \
+            start it again) and the people (name, role, member, url, wallet, link, and for a \
+            patient their FHIR id as patient). With --etcd it also lists the etcd processes \
+            (url, pid).
 
             """
                 + CommandStatus.discussion(
                     examples: """
                           cairn demo
-                          cairn demo --etcd
+                          cairn demo --etcd --basic
                           cairn demo --data demo --port 9000 --json
                         """))
 
-    @Flag(help: "Run three members on three etcd processes.")
+    @Flag(help: "Order transactions on three etcd processes.")
     var etcd = false
+
+    @Flag(
+        help: "Leave out the pharmacy, the manufacturer and the insurers, unless they have joined.")
+    var basic = false
 
     @Option(help: "The folder for all data (CAIRN_DATA; default: ./data).")
     var data: String?
@@ -73,9 +79,9 @@ package struct DemoCommand: AsyncParsableCommand {
         if etcd, !LocalEtcd.isInstalled { throw CommandFailure(starting: LocalEtcd.notInstalled) }
         let root = data ?? Environment.value("CAIRN_DATA") ?? "./data"
         let folder = etcd ? "\(root)/consortium" : root
-        let layout = DemoLayout(
+        let layout = try DemoLayout(
             folder: URL(filePath: folder).absoluteURL.standardized.path, firstPort: try firstPort(),
-            usesEtcd: etcd)
+            usesEtcd: etcd, isBasic: basic)
         let asJSON = output.json
         // Installed before the first child starts, so that a signal never leaves one behind.
         let signals = await UnixSignalsSequence(trapping: .sigint, .sigterm)
@@ -88,7 +94,8 @@ package struct DemoCommand: AsyncParsableCommand {
         }
         if !asJSON {
             Output.line("")
-            Output.line("\(etcd ? "All" : "Both") stopped; their data is in \(folder).")
+            Output.line(
+                "\(layout.members.count > 2 ? "All" : "Both") stopped; their data is in \(folder).")
         }
     }
 
@@ -96,18 +103,25 @@ package struct DemoCommand: AsyncParsableCommand {
     private static func serve(_ layout: DemoLayout, asJSON: Bool) async throws {
         let network = try DemoNetwork(layout)
         defer { network.stop() }
+        let (sample, people) = (DemoSample(layout: layout), DemoPeople(layout: layout))
+        let isNew = !FileManager.default.fileExists(atPath: layout.genesis(.hospital))
+        async let generated: Void = isNew ? sample.generate() : ()
         try await network.start()
-        let people = DemoPeople(layout: layout)
+        try await generated
         // People are enrolled after the load. Loading again would undo corrections and erasures.
-        if try await !people.isEnrolled(DemoPeople.users[0]) {
-            try await DemoSample(layout: layout).load(showingProgress: !asJSON)
+        if try await !people.isEnrolled(layout.users[0]) {
+            try await sample.load(showingProgress: !asJSON)
         }
-        for user in DemoPeople.users { try await people.enrol(user) }
+        try await concurrently(layout.users, people.enrol)
+        let commerce = layout.isBasic ? nil : try DemoCommerce(layout: layout)
+        async let isSetUp: Void? = commerce?.setUp()
         try await DemoStory(layout: layout).tell()
-        try people.offerLogins()
+        try await isSetUp
+        let prescription = await commerce?.prescriptionToTry()
+        try people.offerLogins(prescriptionToken: prescription?.token)
         let report = DemoReport(
-            layout: layout, members: network.processIDs, etcd: network.etcdServers,
-            people: asJSON ? try await people.withLinks() : [],
+            layout: layout, members: network.processes, etcd: network.etcdServers,
+            prescription: prescription, people: asJSON ? try await people.withLinks() : [],
             clinicLink: layout.usesEtcd && !asJSON ? try await people.link(at: .clinic) : nil)
         if asJSON { Output.json(report.json) } else { report.lines.forEach(Output.line) }
         try await network.supervise()

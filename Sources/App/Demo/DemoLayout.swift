@@ -1,39 +1,82 @@
 import CLIKit
+import FoundationEssentials
+import LocalEtcd
 import SampleData
 
 /// An organisation in the demo network.
 struct DemoMember: Hashable, Sendable {
-    /// Also names the member's data folder and its part of the sample.
     let kind: String
     let name: String
-    /// Distance of the member's HTTP port from the first port.
-    let portOffset: Int
+    /// Names the member's data folder and its part of the sample.
+    let folder: String
 
-    static let hospital = DemoMember(kind: "hospital", name: "City Hospital", portOffset: 0)
-    static let clinic = DemoMember(kind: "clinic", name: "Harbour Clinic", portOffset: 1)
+    private init(_ kind: String, _ name: String, folder: String? = nil) {
+        (self.kind, self.name, self.folder) = (kind, name, folder ?? kind)
+    }
+
+    init(_ member: SampleMember) { self.init(member.rawValue, member.name) }
+
+    static let hospital = DemoMember(SampleMember.hospital)
+    static let clinic = DemoMember(SampleMember.clinic)
     /// The third member on etcd, so that any two are a majority. It starts without patients.
-    static let practice = DemoMember(kind: "practice", name: "Hill Practice", portOffset: 2)
+    static let practice = DemoMember("practice", "Hill Practice")
+    static let pharmacy = DemoMember("pharmacy", "Linden Pharmacy")
+    static let manufacturer = DemoMember("manufacturer", "Aldermoor Pharma")
+    static let insurer = DemoMember("insurer", "Meridian Health")
+    static let secondInsurer = DemoMember("insurer", "Northstar Mutual", folder: "second-insurer")
 
-    /// The members that have patients and people in the sample.
+    /// The members that have patients in the sample.
     static let sampled = [hospital, clinic]
+    /// The members that `--basic` leaves out.
+    static let commercial = [pharmacy, manufacturer, insurer, secondInsurer]
 }
 
-extension DemoMember {
-    init(_ member: SampleMember) { self = member == .hospital ? .hospital : .clinic }
-}
-
-/// The paths and addresses that a demo uses.
+/// The members, paths and addresses that a demo uses.
 struct DemoLayout: Sendable {
     /// An absolute path, so that printed paths work from any directory.
     let folder: String
-    let firstPort: Int
     let usesEtcd: Bool
+    let isBasic: Bool
+    /// In starting order: the hospital founds the network and, without etcd, orders it.
+    let members: [DemoMember]
+    private var ports: [DemoMember: Int] = [:]
+    private var peerPorts: [DemoMember: Int] = [:]
 
-    /// How many consecutive ports a demo takes: one for each member, then the peer listeners.
+    /// How many consecutive ports must be free: the basic members', then their peer listeners'.
     static func portCount(usingEtcd: Bool) -> Int { usingEtcd ? 6 : 3 }
 
-    /// In starting order: the hospital founds the network and, without etcd, orders it.
-    var members: [DemoMember] { DemoMember.sampled + (usesEtcd ? [.practice] : []) }
+    /// The other members take the ports that follow where these are free, and any free port
+    /// otherwise.
+    init(folder: String, firstPort: Int, usesEtcd: Bool, isBasic: Bool) throws {
+        (self.folder, self.usesEtcd) = (folder, usesEtcd)
+        // Once members have joined, the network has no majority without them.
+        let joined = "\(folder)/\(DemoMember.pharmacy.folder)/genesis.cairn"
+        self.isBasic = isBasic && !FileManager.default.fileExists(atPath: joined)
+        let basic = DemoMember.sampled + (usesEtcd ? [.practice] : [])
+        members = basic + (self.isBasic ? [] : DemoMember.commercial)
+        for (place, member) in basic.enumerated() {
+            ports[member] = firstPort + place
+            if usesEtcd || place == 0 { peerPorts[member] = firstPort + basic.count + place }
+        }
+        guard !self.isBasic else { return }
+        let next = firstPort + Self.portCount(usingEtcd: usesEtcd)
+        func anyPort() throws -> Int {
+            while true {
+                let port = try LoopbackPorts.reserve()
+                if !(firstPort..<next + DemoMember.commercial.count ~= port) { return port }
+            }
+        }
+        for (member, port) in zip(DemoMember.commercial, next...) {
+            let isFree = UInt16(exactly: port) != nil && LoopbackPorts.isFree(port)
+            ports[member] = isFree ? port : try anyPort()
+        }
+        for member in members where peerPorts[member] == nil {
+            peerPorts[member] = try anyPort()
+        }
+    }
+
+    /// Those who log in. The patient comes first.
+    var users: [DemoUser] { DemoUser.clinical + (isBasic ? [] : DemoUser.commercial) }
     var etcd: String { "\(folder)/etcd" }
     var sample: String { "\(folder)/sample" }
     var people: String { "\(folder)/people" }
@@ -41,19 +84,19 @@ struct DemoLayout: Sendable {
     /// In the founder's data directory, so that they are removed with the network.
     var finishedSteps: String { "\(data(.hospital))/demo-steps" }
 
-    /// Where a member listens for other members' nodes. Without etcd, only the hospital does.
-    func peerAddress(_ member: DemoMember) -> String {
-        "localhost:\(firstPort + members.count + member.portOffset)"
+    /// Where a member listens for other members' nodes; `nil` if it does not.
+    func peerAddress(_ member: DemoMember) -> String? {
+        peerPorts[member].map { "localhost:\($0)" }
     }
 
-    func address(_ member: DemoMember) -> String { "localhost:\(firstPort + member.portOffset)" }
+    func address(_ member: DemoMember) -> String { "localhost:\(ports[member] ?? 0)" }
     func url(_ member: DemoMember) -> String { "http://\(address(member))" }
-    func data(_ member: DemoMember) -> String { "\(folder)/\(member.kind)" }
+    func data(_ member: DemoMember) -> String { "\(folder)/\(member.folder)" }
     func log(_ member: DemoMember) -> String { "\(data(member)).out" }
     func genesis(_ member: DemoMember) -> String { "\(data(member))/genesis.cairn" }
     func wallet(_ member: DemoMember) -> String { "\(data(member))/wallets/administrator.wallet" }
-    func wallet(_ user: SampleUser) -> String { "\(people)/\(user.label).wallet" }
-    func browserWallet(_ user: SampleUser) -> String { "\(browserWallets)/\(user.label).wallet" }
+    func wallet(_ user: DemoUser) -> String { "\(people)/\(user.label).wallet" }
+    func browserWallet(_ user: DemoUser) -> String { "\(browserWallets)/\(user.label).wallet" }
 
     /// The options that run a command at a member as its administrator.
     func administrator(of member: DemoMember) -> [String] {

@@ -24,9 +24,7 @@ final class DemoNetwork {
     /// How often the members are checked once the demo is ready.
     private static let watchMs = 200
     /// How often a joining member is checked.
-    private static let pollMs = 10
-    /// A block reaches a node in milliseconds; this is half a minute or more.
-    private static let proposalLooksMax = 150
+    private static let pollMs = 25
 
     /// Creates the data folder if it is missing.
     init(_ layout: DemoLayout) throws {
@@ -40,8 +38,8 @@ final class DemoNetwork {
         }
     }
 
-    var processIDs: [(member: DemoMember, id: Int)] {
-        nodes.map { ($0.member, Int($0.process.id)) }
+    var processes: [(member: DemoMember, id: Int, arguments: [String])] {
+        nodes.map { ($0.member, Int($0.process.id), arguments($0.member)) }
     }
 
     var etcdServers: [DemoEtcdServer] {
@@ -56,16 +54,19 @@ final class DemoNetwork {
     /// Starts every member and returns when all of them accept requests.
     func start() async throws {
         if layout.usesEtcd { try await startEtcd() }
-        try await start(.hospital, ["--sample"] + (etcd?.serveArguments ?? []))
+        try await waitUntilReady(try launch(.hospital, arguments(.hospital)))
+        let governance = DemoGovernance(layout: layout)
+        var applicants: [(member: DemoMember, node: DemoProcess)] = []
         for member in layout.members.dropFirst() {
             if FileManager.default.fileExists(atPath: layout.genesis(member)) {
-                // The hospital's port may differ from the previous run.
-                let leader = ["--leader", "https://\(layout.peerAddress(.hospital))"]
-                try await start(member, etcd?.serveArguments ?? leader)
+                try launch(member, arguments(member))
             } else {
-                try await join(member)
+                let link = try await governance.invite()
+                applicants.append((member, try launch(member, arguments(member, joining: link))))
             }
         }
+        for (member, node) in applicants { try await admit(member, node, governance) }
+        for node in nodes { try await waitUntilReady(node.process) }
     }
 
     private func startEtcd() async throws {
@@ -77,60 +78,58 @@ final class DemoNetwork {
         }
     }
 
-    private func start(_ member: DemoMember, _ options: [String]) async throws {
-        try await waitUntilReady(try launch(member, options))
-    }
-
-    private func launch(_ member: DemoMember, _ options: [String]) throws -> DemoProcess {
-        let listens = layout.usesEtcd || member == .hospital
-        let process = try DemoProcess(
-            [
-                "serve", "--data", layout.data(member), "--listen", layout.address(member),
-                "--member", member.name,
-            ] + (listens ? ["--peer-listen", layout.peerAddress(member)] : []) + options,
-            log: layout.log(member))
+    @discardableResult
+    private func launch(_ member: DemoMember, _ arguments: [String]) throws -> DemoProcess {
+        let process = try DemoProcess(arguments, log: layout.log(member))
         nodes.append((member, process))
         return process
+    }
+
+    /// The arguments that start a member's node.
+    ///
+    /// - Parameter link: The invitation, at a member's first start.
+    private func arguments(_ member: DemoMember, joining link: String? = nil) -> [String] {
+        var arguments = [
+            "serve", "--data", layout.data(member), "--listen", layout.address(member),
+            "--member", member.name,
+        ]
+        arguments += layout.peerAddress(member).map { ["--peer-listen", $0] } ?? []
+        if member == .hospital { return arguments + ["--sample"] + (etcd?.serveArguments ?? []) }
+        if let link { arguments += ["--join", link] }
+        if let etcd {
+            return arguments + (link == nil ? etcd.serveArguments : etcd.certificateArguments)
+        }
+        // The hospital's port may differ from the previous run.
+        if link == nil { arguments += peerOption("--leader", .hospital) }
+        // A follower knows only the ordering node, so it is told the followers before it. One
+        // connection serves both directions.
+        let partners = layout.members.dropFirst().prefix { $0 != member }
+        return arguments + partners.flatMap { peerOption("--partner", $0) }
+    }
+
+    private func peerOption(_ name: String, _ member: DemoMember) -> [String] {
+        layout.peerAddress(member).map { [name, "https://\($0)"] } ?? []
     }
 
     private func waitUntilReady(_ node: DemoProcess) async throws {
         _ = try await node.waitForLine { $0.hasPrefix("ready ") }
     }
 
-    /// Has the hospital invite and admit a new member. A third needs the clinic's approval too.
-    private func join(_ member: DemoMember) async throws {
-        let log = "\(layout.folder)/invitation.out"
-        let invitation = try DemoProcess(
-            ["network", "invite", "--wait", "--yes"] + layout.administrator(of: .hospital), log: log
-        )
-        defer {
-            invitation.stop()
-            try? FileManager.default.removeItem(atPath: log)
+    private func admit(
+        _ member: DemoMember, _ node: DemoProcess, _ governance: DemoGovernance
+    ) async throws {
+        do {
+            // A node that has exited reports its own error afterwards.
+            while node.isRunning, try await !governance.admit(member) {
+                try await Task.sleep(for: .milliseconds(Self.pollMs))
+            }
+        } catch {
+            try Task.checkCancellation()
+            throw CommandFailure(
+                .server, "cannot-start",
+                "cannot admit \(member.name): \(CommandFailure(error).message)",
+                hint: "start over in a new folder (--data), or keep this network with --basic")
         }
-        let link = try await invitation.waitForLine { $0.hasPrefix("https://") && $0.contains("#") }
-        let node = try launch(member, ["--join", link] + (etcd?.certificateArguments ?? []))
-        while invitation.isRunning, node.isRunning {
-            try await Task.sleep(for: .milliseconds(Self.pollMs))
-        }
-        // A node that has exited reports its own error.
-        if !node.isRunning { try await waitUntilReady(node) }
-        try await invitation.waitForSuccess()
-        if let proposal = invitation.output.firstMatch(of: #/proposal ([0-9a-f]+): /#)?.1 {
-            try await approve(String(proposal), at: .clinic)
-        }
-        try await waitUntilReady(node)
-    }
-
-    /// Approves a proposal once it has reached the member's node.
-    private func approve(_ proposal: String, at member: DemoMember) async throws {
-        let options = layout.administrator(of: member)
-        for _ in 0..<Self.proposalLooksMax {
-            let known = try await DemoProcess.run(
-                ["network", "proposals"] + options, in: layout.folder)
-            if known.firstRange(of: proposal) != nil { break }
-            try await Task.sleep(for: .milliseconds(Self.watchMs))
-        }
-        try await DemoProcess.run(["network", "approve", proposal] + options, in: layout.folder)
     }
 
     /// Reports each process that exits and leaves the others running.
@@ -167,6 +166,7 @@ final class DemoNetwork {
 
     /// Stops whatever orders last, so that the others can still submit their pending transactions.
     func stop() {
+        for node in nodes.dropFirst() { node.process.terminate() }
         for node in nodes.reversed() { node.process.stop() }
         etcd?.stop()
     }

@@ -10,24 +10,19 @@ import SampleLogin
 
 /// Somebody who can log in to the demo.
 struct DemoPerson {
-    let user: SampleUser
+    let user: DemoUser
     /// A single-use login link for the console.
     let link: String
 
-    var member: DemoMember { DemoMember(user.member) }
-
-    /// For a patient, their FHIR id at `member`.
+    /// For a patient, their FHIR id at the hospital.
     var patient: String? {
-        user.role == "patient" ? SampleStory.patientID(.main, at: user.member) : nil
+        user.role == "patient" ? SampleStory.patientID(.main, at: .hospital) : nil
     }
 }
 
 /// Enrols the sample's people, and lets them log in and sign in a browser.
 struct DemoPeople {
     let layout: DemoLayout
-
-    /// Those who log in. The patient comes first.
-    static let users = SampleUser.all(SampleStory.population)
 
     /// What to try as each person, by label.
     private static let suggestions = [
@@ -40,16 +35,21 @@ struct DemoPeople {
         "radiographer": "Report on Gregor Achterberg's chest X-ray.",
         "privacy-officer": "Review Dr. Calloway's break-glass access.",
         "administrator": "Vote on the clinic's proposal, or change somebody's roles.",
+        "pharmacist": "Accept a shipment, check what expires soon, and dispense Maren's insulin.",
+        "hospital-pharmacist": "Accept a shipment, and see where the insulin's cold chain broke.",
+        "supply-chain-officer": "Follow a pack's journey, then recall atorvastatin lot AT2041.",
+        "insurer-officer": "Decide on Maren's MRI claim, and pay for her eye examination.",
+        "second-insurer-officer": "Issue Gregor's policy, and see why a claim is a duplicate.",
     ]
 
-    func isEnrolled(_ user: SampleUser) async throws -> Bool { try await entry(user) != nil }
+    func isEnrolled(_ user: DemoUser) async throws -> Bool { try await entry(user) != nil }
 
-    private func entry(_ user: SampleUser) async throws -> JSONView? {
-        try await layout.client(DemoMember(user.member)).get("/api/v1/people/\(user.person)")
+    private func entry(_ user: DemoUser) async throws -> JSONView? {
+        try await layout.client(user.member).get("/api/v1/people/\(user.person)")
     }
 
     /// Makes a wallet for somebody who is not on the ledger yet, and enrols them.
-    func enrol(_ user: SampleUser) async throws {
+    func enrol(_ user: DemoUser) async throws {
         guard try await !isEnrolled(user) else { return }
         // A wallet whose owner is not on the ledger is left from an interrupted run.
         try newWallet(for: user, .ed25519).write(
@@ -58,9 +58,9 @@ struct DemoPeople {
     }
 
     /// Enrols somebody with the key in their wallet, and a new one for their browser.
-    func enrolWallet(of user: SampleUser) async throws {
+    func enrolWallet(of user: DemoUser) async throws {
         let wallets = [try layout.client(user).wallet, try newBrowserWallet(for: user)]
-        let administrator = try layout.client(DemoMember(user.member))
+        let administrator = try layout.client(user.member)
         try await administrator.with { client in
             let command = PeopleCommand.enrol(
                 person: wallets[0].person, member: try await client.ownMember(),
@@ -73,7 +73,7 @@ struct DemoPeople {
 
     /// Registers a browser key for somebody whom an earlier version enrolled without one. They
     /// co-sign it, which makes it valid at once.
-    func addBrowserKey(of user: SampleUser) async throws {
+    func addBrowserKey(of user: DemoUser) async throws {
         if let known = try? WalletFile.read(layout.browserWallet(user)).publicKeys.first,
             let keys = try await entry(user)?["keys"],
             keys.elements.contains(where: { $0["id"]?.string == "\(known.id)" })
@@ -81,7 +81,7 @@ struct DemoPeople {
             return
         }
         let browser = try newBrowserWallet(for: user)
-        let administrator = try layout.client(DemoMember(user.member))
+        let administrator = try layout.client(user.member)
         let command = PeopleCommand.addKey(person: browser.person, key: try Self.publicKey(browser))
         var act = CollectedAct(
             StampedIntent.intent(
@@ -97,16 +97,20 @@ struct DemoPeople {
     }
 
     /// Puts everybody on each member's start page. The ports can differ from the previous run.
-    func offerLogins() throws {
+    func offerLogins(prescriptionToken: String?) throws {
+        var suggestions = Self.suggestions
+        if let prescriptionToken {
+            suggestions[DemoUser.pharmacist.label]?.append(" Her token: \(prescriptionToken)")
+        }
         for member in layout.members {
-            let logins = Self.users.map { user in
-                let home = DemoMember(user.member)
+            let logins = layout.users.map { user in
+                let home = user.member
                 let title = user.title.prefix(1).uppercased() + user.title.dropFirst()
                 // The patient signs for her account at the clinic in the same browser.
-                let accounts = user.role == "patient" ? [user, SampleStory.clinicPatient] : [user]
+                let accounts = user.role == "patient" ? [user, .clinicPatient] : [user]
                 return LoginChoice(
                     label: user.label, name: user.name, title: "\(title), \(home.name)",
-                    suggestion: Self.suggestions[user.label] ?? "",
+                    suggestion: suggestions[user.label] ?? "",
                     account: home == member
                         ? .local(person: user.person, keys: accounts.compactMap(browserKey))
                         : .remote(url: layout.url(home)))
@@ -118,8 +122,8 @@ struct DemoPeople {
     /// Everybody, with a new login link.
     func withLinks() async throws -> [DemoPerson] {
         var people: [DemoPerson] = []
-        for user in Self.users {
-            let link = try await link(at: DemoMember(user.member), person: user.person)
+        for user in layout.users {
+            let link = try await link(at: user.member, person: user.person)
             people.append(DemoPerson(user: user, link: link))
         }
         return people
@@ -133,7 +137,7 @@ struct DemoPeople {
         return layout.url(member) + (answer["path"]?.string ?? "")
     }
 
-    private func browserKey(of user: SampleUser) -> LoginChoice.Key? {
+    private func browserKey(of user: DemoUser) -> LoginChoice.Key? {
         let wallet = try? WalletFile.read(layout.browserWallet(user)).unlock(passphrase: nil)
         guard let key = wallet?.defaultKey, case .p256(let secret) = key.material else {
             return nil
@@ -141,14 +145,14 @@ struct DemoPeople {
         return LoginChoice.Key(id: "\(key.id)", pkcs8: Array(secret.derRepresentation))
     }
 
-    private func newBrowserWallet(for user: SampleUser) throws -> Wallet {
+    private func newBrowserWallet(for user: DemoUser) throws -> Wallet {
         let wallet = try newWallet(for: user, .p256)
         try wallet.write(to: layout.browserWallet(user), passphrase: nil, overwrite: true)
         return wallet
     }
 
-    private func newWallet(for user: SampleUser, _ scheme: KeyScheme) throws -> Wallet {
-        let member = DemoMember(user.member)
+    private func newWallet(for user: DemoUser, _ scheme: KeyScheme) throws -> Wallet {
+        let member = user.member
         return try Wallet(
             network: try layout.client(member).wallet.network,
             person: try PeopleChange.person(user.person), member: nil, label: user.name,

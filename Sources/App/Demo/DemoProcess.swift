@@ -17,8 +17,9 @@ final class DemoProcess {
     private let arguments: [String]
     private let log: String?
     private var status: CInt?
+    private var isTerminating = false
 
-    /// Short, because the demo runs a dozen brief commands in sequence.
+    /// Short, because the demo runs brief commands in sequence.
     private static let pollMs = 10
     /// How long a child may take to shut down before it is killed.
     private static let stopSeconds = 45
@@ -81,7 +82,7 @@ final class DemoProcess {
     /// - Parameter folder: Holds the output while the command runs.
     @discardableResult
     static func run(_ arguments: [String], in folder: String) async throws -> String {
-        let log = "\(folder)/command.out"
+        let log = "\(folder)/command-\(UUID().uuidString).out"
         defer { unlink(log) }
         let process = try DemoProcess(arguments, log: log)
         try await process.waitForSuccess()
@@ -136,10 +137,16 @@ final class DemoProcess {
         guard status == 0 else { throw failure }
     }
 
+    /// Asks the child to shut down.
+    func terminate() {
+        guard isRunning, !isTerminating else { return }
+        isTerminating = true
+        kill(id, SIGTERM)
+    }
+
     /// Asks the child to shut down and blocks until it has, so it also works in a cancelled task.
     func stop() {
-        guard isRunning else { return }
-        kill(id, SIGTERM)
+        terminate()
         let deadline = ContinuousClock.now + .seconds(Self.stopSeconds)
         while isRunning {
             if ContinuousClock.now > deadline { kill(id, SIGKILL) }

@@ -1,13 +1,14 @@
 import CLIKit
 import FHIR
-import SampleData
 
 /// What the demo prints once it is ready.
 struct DemoReport {
     let layout: DemoLayout
-    let members: [(member: DemoMember, id: Int)]
+    let members: [(member: DemoMember, id: Int, arguments: [String])]
     /// Empty without etcd.
     let etcd: [DemoEtcdServer]
+    /// An open prescription, and a pack in the pharmacy's stock for it.
+    let prescription: (token: String, pack: String)?
     /// Only for the JSON line.
     let people: [DemoPerson]
     /// With etcd: logs the clinic's administrator in.
@@ -15,7 +16,7 @@ struct DemoReport {
 
     /// Pads a member's name so that the text after it lines up.
     static func padded(_ name: String) -> String {
-        let width = DemoMember.sampled.map(\.name.count).max() ?? 0
+        let width = (DemoMember.sampled + DemoMember.commercial).map(\.name.count).max() ?? 0
         return name + String(repeating: " ", count: max(width - name.count, 0) + 2)
     }
 
@@ -29,12 +30,24 @@ struct DemoReport {
         lines += etcd.map { "\(Self.padded($0.name)) \($0.url) (pid \($0.id))" }
         lines += ["", "Open \(layout.url(.hospital)) and choose a person to log in as."]
         if layout.usesEtcd { return lines + failures }
-        return lines + searches + ["", "Ctrl-C stops both."]
+        return lines + searches + dispensing + [
+            "", "Ctrl-C stops \(layout.isBasic ? "both" : "all").",
+        ]
     }
 
-    private func export(_ member: DemoMember) -> String {
-        let wallet = layout.wallet(member).replacing("'", with: #"'\''"#)
+    private func export(_ member: DemoMember, wallet: String? = nil) -> String {
+        let wallet = (wallet ?? layout.wallet(member)).replacing("'", with: #"'\''"#)
         return "  export CAIRN_SERVER=\(layout.url(member)) CAIRN_WALLET='\(wallet)'"
+    }
+
+    /// Commands to paste, which dispense the open prescription.
+    private var dispensing: [String] {
+        guard let (token, pack) = prescription else { return [] }
+        return [
+            "", "Or dispense Maren Castellanos's insulin at \(DemoMember.pharmacy.name):", "",
+            export(.pharmacy, wallet: layout.wallet(.pharmacist)),
+            "  cairn prescription dispense \(token) \\", "    --quantity 5 --pack '\(pack)'",
+        ]
     }
 
     /// Commands to paste, which show that the network depends on no single process.
@@ -55,7 +68,7 @@ struct DemoReport {
             "      grep -iE '^(HTTP|Cairn-Final)'",
             "  }",
             "",
-            "Kill the founder, \(founder.member.name). The other two go on, and the page shows "
+            "Kill the founder, \(founder.member.name). The others go on, and the page shows "
                 + "it fall behind:", "",
             "  kill -9 \(founder.id)", write,
             "", "Kill one etcd process, and writes go on:", "",
@@ -86,7 +99,7 @@ struct DemoReport {
         writer.beginObject()
         writer.key("members")
         writer.beginArray()
-        for (member, id) in members {
+        for (member, id, arguments) in members {
             writer.beginObject()
             writer.member("name", member.name)
             writer.member("kind", member.kind)
@@ -94,6 +107,10 @@ struct DemoReport {
             writer.member("wallet", layout.wallet(member))
             writer.key("pid")
             writer.integer(id)
+            writer.key("arguments")
+            writer.beginArray()
+            for argument in arguments { writer.string(argument) }
+            writer.endArray()
             writer.endObject()
         }
         writer.endArray()
@@ -103,8 +120,8 @@ struct DemoReport {
             writer.beginObject()
             writer.member("name", person.user.name)
             writer.member("role", person.user.role)
-            writer.member("member", person.member.name)
-            writer.member("url", layout.url(person.member))
+            writer.member("member", person.user.member.name)
+            writer.member("url", layout.url(person.user.member))
             writer.member("wallet", layout.wallet(person.user))
             writer.member("link", person.link)
             if let patient = person.patient { writer.member("patient", patient) }

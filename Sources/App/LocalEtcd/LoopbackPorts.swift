@@ -30,7 +30,8 @@ package enum LoopbackPorts {
         try (0..<count).map { _ in try reserve() }
     }
 
-    static func isFree(_ port: Int) -> Bool {
+    /// Whether a server could listen on a port now.
+    package static func isFree(_ port: Int) -> Bool {
         let descriptor = socket(AF_INET, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
         defer { close(descriptor) }
         // As servers do: connections of an earlier run may linger in TIME_WAIT.

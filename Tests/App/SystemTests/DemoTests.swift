@@ -2,7 +2,8 @@ import Foundation
 import LocalEtcd
 import Testing
 
-/// `cairn demo --json`, run outside the checkout. `SampleNetworkTests` covers the text output.
+/// `cairn demo --basic --json`, run outside the checkout. `SampleNetworkTests` covers the text
+/// output.
 @Suite("cairn demo", .serialized)
 struct DemoTests {
     /// In CI a missing etcd fails a test instead of skipping it.
@@ -102,7 +103,7 @@ struct DemoTests {
         let other = try await RunningServer.start(
             folder.path + "/other", listen: "localhost:\(port + 1)")
         let result = try await CairnBinary.run(
-            ["demo", "--data", folder.path + "/data", "--port", "\(port)"])
+            ["demo", "--basic", "--data", folder.path + "/data", "--port", "\(port)"])
         #expect(result.exit == 4 && result.stderr.contains("\(port + 1)"), "\(result)")
         await #expect(throws: (any Error).self) {
             try await HTTPClient(url: "http://localhost:\(port)").get("/livez")
@@ -167,6 +168,7 @@ struct RunningDemo {
     struct Member: Decodable {
         let name, kind, url, wallet: String
         let pid: Int32
+        let arguments: [String]
     }
 
     struct Person: Decodable {
@@ -188,20 +190,14 @@ struct RunningDemo {
     let report: Report
 
     /// Runs in `folder` with a relative `--data`, which the report must turn into absolute paths.
-    init(in folder: TempFolder, usingEtcd: Bool = false) async throws {
-        let port = try SampleNetwork.freePorts(usingEtcd ? 6 : 3)
+    init(in folder: TempFolder, usingEtcd: Bool = false, isBasic: Bool = true) async throws {
+        let port = try SampleNetwork.freePorts((usingEtcd ? 6 : 3) + (isBasic ? 0 : 4))
         process = try ChildProcess(
             try CairnBinary.path(),
             ["demo", "--data", "demo", "--port", "\(port)", "--json"]
-                + (usingEtcd ? ["--etcd"] : []),
+                + (usingEtcd ? ["--etcd"] : []) + (isBasic ? ["--basic"] : []),
             folder: folder.path)
-        let end = Deadline(seconds: 180)
-        while !process.stdout.hasSuffix("\n") {
-            guard process.isRunning, !end.isOver else {
-                throw RunningServer.NotReady(description: "no JSON line: \(process.stderr)")
-            }
-            try await Task.sleep(for: .milliseconds(20))
-        }
+        try await process.waitForDemo(in: folder.path) { $0.hasSuffix("\n") }
         #expect(!process.stderr.contains("warning"), "\(process.stderr)")
         report = try JSONDecoder().decode(Report.self, from: Data(process.stdout.utf8))
     }

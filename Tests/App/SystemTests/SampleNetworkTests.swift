@@ -1,7 +1,7 @@
 import Foundation
 import Testing
 
-/// `cairn demo` on its own ports: both members as processes, loaded.
+/// `cairn demo --basic` on its own ports: both members as processes, loaded.
 final class SampleNetwork: Sendable {
     /// First of three ports, and where the data lies.
     let port: Int
@@ -10,19 +10,10 @@ final class SampleNetwork: Sendable {
 
     static func start(_ folder: String, port: Int) async throws -> SampleNetwork {
         let script = try ChildProcess(
-            try CairnBinary.path(), ["demo"],
+            try CairnBinary.path(), ["demo", "--basic"],
             environment: ["CAIRN_DATA": folder, "CAIRN_PORT": "\(port)"])
-        let network = SampleNetwork(port: port, folder: folder, script: script)
-        let end = Deadline(seconds: 120)
-        while !script.stdout.contains("Ctrl-C stops both") {
-            guard script.isRunning, !end.isOver else {
-                script.signal(SIGTERM)
-                throw RunningServer.NotReady(
-                    description: "the demo did not start: \(script.stdout)\(script.stderr)")
-            }
-            try await Task.sleep(for: .milliseconds(20))
-        }
-        return network
+        try await script.waitForDemo(in: folder) { $0.contains("Ctrl-C stops both") }
+        return SampleNetwork(port: port, folder: folder, script: script)
     }
 
     private init(port: Int, folder: String, script: ChildProcess) {
@@ -43,6 +34,30 @@ final class SampleNetwork: Sendable {
 
     /// The first of several free ports in a row.
     static func freePorts(_ count: Int = 3) throws -> Int { try Network.freePort(count: count) }
+}
+
+extension ChildProcess {
+    /// Waits until a demo's output says that it is ready.
+    ///
+    /// A start takes as long as other tests leave it the processor, so it has no deadline. It fails
+    /// if the demo exits, or if it adds no file to its data for two minutes.
+    func waitForDemo(in folder: String, isReady: (String) -> Bool) async throws {
+        var (files, check) = (0, Deadline(seconds: 120))
+        while !isReady(stdout) {
+            var isStuck = false
+            if check.isOver {
+                let count = FileManager.default.enumerator(atPath: folder)?.allObjects.count ?? 0
+                isStuck = count <= files
+                (files, check) = (count, Deadline(seconds: 120))
+            }
+            guard isRunning, !isStuck else {
+                signal(SIGTERM)
+                throw RunningServer.NotReady(
+                    description: "the demo did not start: \(stdout)\(stderr)")
+            }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
 }
 
 @Suite("make run", .serialized)

@@ -1,0 +1,79 @@
+import CLIKit
+import CairnClient
+import FoundationEssentials
+import Identity
+import LedgerCore
+
+/// Makes the decisions that need a majority of the members.
+///
+/// The demo holds every administrator's wallet, so each decision is one transaction with all their
+/// signatures, as `cairn network stamp` collects them, and waits for no other member's node.
+struct DemoGovernance {
+    let layout: DemoLayout
+
+    /// Leaves room for a block that is ordered in between.
+    private static let activationBlocks: UInt64 = 3
+
+    /// A `URL#INVITATION` link for one member.
+    func invite() async throws -> String {
+        let (url, invitation, _) = try await layout.client(.hospital).with { try await $0.invite() }
+        return "\(url)#\(invitation.text)"
+    }
+
+    /// Admits a member if its node has asked to join.
+    ///
+    /// - Returns: Whether it is a member now.
+    func admit(_ member: DemoMember) async throws -> Bool {
+        guard let id = try? layout.client(member).wallet.member else { return false }
+        return try await layout.client(.hospital).with { client in
+            let status = try await client.contracts(channel: DemoClient.channel)
+            if status.roll.contains(where: { $0.id == id }) { return true }
+            guard let request = try await client.joinRequests().first(where: { $0.member == id })
+            else { return false }
+            try await decide(request.command, status, client)
+            return true
+        }
+    }
+
+    /// Activates the contract versions that a network from an earlier release lacks, and waits
+    /// until they run.
+    func activateContracts() async throws {
+        try await layout.client(.hospital).with { client in
+            try await waitUntil("the ledger's contracts are not active", log: layout.log(.hospital))
+            {
+                let status = try await client.contracts(channel: DemoClient.channel)
+                let missing = status.program.filter { name, version in
+                    version > status.contracts.first { $0.name == name }?.newest ?? 0
+                }
+                if !missing.isEmpty, status.pending == nil {
+                    let command = Act.activate(
+                        missing.map { ($0, $1) }, height: status.height + Self.activationBlocks,
+                        release: Installation.release)
+                    try await decide(command, status, client)
+                }
+                return missing.isEmpty
+            }
+        }
+    }
+
+    private func decide(
+        _ command: [UInt8], _ status: ContractsStatus, _ client: CairnHTTPClient
+    ) async throws {
+        let founder = try layout.client(.hospital).wallet
+        // Version 1 understands one signature only.
+        let needsMajority = status.runs("members", 2)
+        var act = CollectedAct(
+            StampedIntent.intent(
+                contract: "members", version: needsMajority ? 2 : 1, command: command,
+                channel: DemoClient.channel, wallet: founder,
+                nowMs: await client.stampClock(DemoClient.channel)(), nonce: Fresh.identifier()))
+        try act.stamp(with: founder)
+        for member in layout.members.dropFirst() where needsMajority {
+            guard let wallet = try? layout.client(member).wallet,
+                status.roll.contains(where: { $0.id == wallet.member })
+            else { continue }
+            try act.stamp(with: wallet)
+        }
+        _ = try await client.submit([StampedIntent(act)], channel: DemoClient.channel)
+    }
+}

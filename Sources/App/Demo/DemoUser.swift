@@ -1,0 +1,55 @@
+import CLIKit
+import LedgerCore
+import SampleData
+
+/// A person of the demo with an account on the ledger.
+struct DemoUser: Sendable {
+    let member: DemoMember
+    /// The person's id on the ledger: 32 hexadecimal digits.
+    let person: String
+    /// Names their wallet, and them on the start page.
+    let label: String
+    let name: String
+    /// The role in words.
+    let title: String
+    let role: String
+
+    init(_ user: SampleUser) {
+        (member, person, label) = (DemoMember(user.member), user.person, user.label)
+        (name, title, role) = (user.name, user.title, user.role)
+    }
+
+    private init(_ name: String, _ role: String, at member: DemoMember, label: String? = nil) {
+        (self.name, self.role, self.member, self.label) = (name, role, member, label ?? role)
+        title = role.replacing("-", with: " ")
+        person = String("\(Digest.sha256(Array(self.label.utf8)))".prefix(32))
+    }
+
+    /// The sample's people who log in. The patient comes first.
+    static let clinical = SampleUser.all(SampleStory.population).map(DemoUser.init)
+    static let emergencyDoctor = DemoUser(SampleStory.emergencyDoctor)
+    static let clinicPatient = DemoUser(SampleStory.clinicPatient)
+
+    static let pharmacist = DemoUser("Noor Haddad", "pharmacist", at: .pharmacy)
+    static let hospitalPharmacist = DemoUser(
+        "Elias Varga", "pharmacist", at: .hospital, label: "hospital-pharmacist")
+    static let supplyOfficer = DemoUser(
+        "Ingrid Halloran", "supply-chain-officer", at: .manufacturer)
+    static let insurerOfficer = DemoUser("Priya Raman", "insurer-officer", at: .insurer)
+    static let secondInsurerOfficer = DemoUser(
+        "Oskar Lindgren", "insurer-officer", at: .secondInsurer, label: "second-insurer-officer")
+
+    /// The people whom `--basic` leaves out.
+    static let commercial = [
+        pharmacist, hospitalPharmacist, supplyOfficer, insurerOfficer, secondInsurerOfficer,
+    ]
+
+    /// One of the sample's people, by label.
+    static func named(_ label: String) throws -> DemoUser {
+        guard let user = clinical.first(where: { $0.label == label }) else {
+            throw CommandFailure(
+                .server, "internal", "the sample has no \(label)", hint: "report this error")
+        }
+        return user
+    }
+}
