@@ -87,7 +87,7 @@ extension DemoTests {
         return counts
     }
 
-    private func logIn(
+    func logIn(
         as label: String, _ report: RunningDemo.Report, _ browser: Browser
     ) async throws {
         try await browser.open(report.members[0].url)
@@ -96,7 +96,7 @@ extension DemoTests {
             "document.querySelector('[data-do=leave]') && document.readyState === 'complete'")
     }
 
-    private func expectAFittingPage(_ name: String, _ browser: Browser) async throws {
+    func expectAFittingPage(_ name: String, _ browser: Browser) async throws {
         for width in [360, 1_600] {
             try await browser.become(width: width, isDark: false)
             let needed = try await browser.number("document.documentElement.scrollWidth")

@@ -3,50 +3,6 @@ import Testing
 
 /// A doctor at the clinic and a technician at the hospital, each in a session of one browser.
 @Suite("Orders in the console") struct OrderConsoleTests {
-    private struct Desk {
-        let browser: Browser
-        let url: String
-        let width: Int
-
-        func see(_ text: String) async throws {
-            try await browser.wait("document.getElementById('main')?.innerText.includes('\(text)')")
-        }
-
-        /// Loads a page until it shows what comes from the other member.
-        func open(_ path: String, until text: String) async throws {
-            try await Network.eventually("\(path) shows \(text)") {
-                try await browser.open(url + path)
-                let shown = try await browser.text("document.body.innerText")
-                return (shown.contains(text), shown)
-            }
-        }
-
-        func click(_ text: String) async throws {
-            let found =
-                "[...document.querySelectorAll('#main :is(a, button, label)')]"
-                + ".find((one) => one.innerText.includes('\(text)'))"
-            try await browser.wait("document.readyState === 'complete' && \(found)")
-            try await browser.run("\(found).click()")
-        }
-
-        func fill(_ values: KeyValuePairs<String, String>) async throws {
-            for (name, value) in values {
-                let field = "document.getElementById('field-\(name)')"
-                try await browser.wait(field)
-                try await browser.run("\(field).value = '\(value)'")
-            }
-        }
-
-        /// Keeps a picture. Nothing may overflow, and no typed markup may have become an element.
-        func look(_ name: String) async throws {
-            try await browser.wait("document.readyState === 'complete'")
-            try await browser.picture("orders-\(name)-\(width)", isWhole: true)
-            let used = try await browser.number("document.documentElement.scrollWidth")
-            #expect(used <= Double(width), "\(name)")
-            #expect(try await browser.number("document.querySelectorAll('#main u').length") == 0)
-        }
-    }
-
     /// Enrols somebody with a name, and logs them in.
     private func logIn(
         _ role: String, _ name: String, at server: RunningServer, _ browser: Browser
@@ -77,8 +33,8 @@ import Testing
                 + #""gender":"male","birthDate":"1961-03-14"}"#
             _ = try await clinic.client().send("PUT", "/fhir/Patient/\(width)", Data(patient.utf8))
             try await browser.become(width: width, isDark: false)
-            let doctor = Desk(browser: browser, url: clinic.url, width: width)
-            let technician = Desk(browser: browser, url: network.hospital.url, width: width)
+            let doctor = ConsoleDesk(browser: browser, url: clinic.url, width: width)
+            let technician = ConsoleDesk(browser: browser, url: network.hospital.url, width: width)
             try await order(name, by: doctor)
             try await report(name, by: technician)
             try await acknowledge(name, by: doctor)
@@ -87,14 +43,14 @@ import Testing
             try await technician.see("Final result")
             let path = try await browser.text("location.pathname")
             try await technician.open(path, until: "Acknowledged by Dr. Miriam Lindqvist, Clinic")
-            try await technician.look("acknowledged")
+            try await technician.look("orders-acknowledged")
         }
         // The refused form is the only complaint.
         #expect(try await browser.complaints().filter { !$0.contains("422") } == [])
         try await browser.quit()
     }
 
-    private func order(_ patient: String, by doctor: Desk) async throws {
+    private func order(_ patient: String, by doctor: ConsoleDesk) async throws {
         try await doctor.open("/patients/\(doctor.width)", until: patient)
         try await doctor.click("Order a test")
         for (test, needsName) in [("radiology", 1.0), ("24321-2", 0)] {
@@ -105,14 +61,14 @@ import Testing
         try await doctor.fill(["indication": "Weakness <u>since Monday</u>"])
         try await doctor.browser.run("document.getElementById('field-performer').selectedIndex = 1")
         try await doctor.click("Urgent")
-        try await doctor.look("form")
+        try await doctor.look("orders-form")
         try await doctor.click("Order")
         try await doctor.see("No result yet")
     }
 
-    private func report(_ patient: String, by technician: Desk) async throws {
+    private func report(_ patient: String, by technician: ConsoleDesk) async throws {
         try await technician.open("/home", until: patient)
-        try await technician.look("worklist")
+        try await technician.look("orders-worklist")
         try await technician.click(patient)
         try await technician.see("Weakness <u>since Monday</u>")
         try await technician.fill([
@@ -121,22 +77,22 @@ import Testing
         ])
         try await technician.click("Save and send")
         try await technician.see("Enter a number")
-        try await technician.look("entry")
+        try await technician.look("orders-entry")
         try await technician.fill(["value-2823-3": "6.5"])
         try await technician.click("Save and send")
         try await technician.see("Telephone the requester")
     }
 
-    private func acknowledge(_ patient: String, by doctor: Desk) async throws {
+    private func acknowledge(_ patient: String, by doctor: ConsoleDesk) async throws {
         try await doctor.open("/home", until: "Critical")
-        try await doctor.look("home")
+        try await doctor.look("orders-home")
         try await doctor.click(patient)
         try await doctor.see("Performer")
         let path = try await doctor.browser.text("location.pathname")
         for text in ["Not <u>hemolyzed</u>", "133 mmol/L", "6.5 mmol/L", "1.10 mg/dL"] {
             try await doctor.open(path, until: text)
         }
-        try await doctor.look("result")
+        try await doctor.look("orders-result")
         try await doctor.click("Acknowledge")
         try await doctor.see("Acknowledged by Dr. Miriam Lindqvist")
 
@@ -145,6 +101,6 @@ import Testing
         try await doctor.click("Order")
         try await doctor.see("was done recently")
         try await doctor.see("6.5 mmol/L")
-        try await doctor.look("repeat")
+        try await doctor.look("orders-repeat")
     }
 }

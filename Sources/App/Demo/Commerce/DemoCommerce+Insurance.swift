@@ -8,7 +8,7 @@ import SampleData
 private struct DemoClaim: Sendable {
     typealias Service = (code: String, name: String, dollars: Int)
 
-    /// Of the Claim and of the Encounter.
+    /// Names the step and the Encounter.
     let id: String
     var patient = DemoCommerce.maren
     let officer: DemoUser
@@ -140,7 +140,7 @@ extension DemoCommerce {
         }
         let insurer = JSONObject(["display": claim.officer.member.name])
         let resource = JSONObject([
-            "resourceType": "Claim", "id": claim.id, "status": "active",
+            "resourceType": "Claim", "status": "active",
             "type": Self.concept(Self.terminology + "claim-type", "professional"), "use": "claim",
             "patient": patient, "created": date, "insurer": insurer,
             "provider": JSONObject(["display": DemoMember.hospital.name]),
@@ -149,10 +149,11 @@ extension DemoCommerce {
             "item": items, "total": money(claim.services.map(\.dollars).reduce(0, +)),
         ])
         let response = try await doctor.send(
-            .post, "/fhir/Claim/$submit", resource.bytes, as: "application/fhir+json")
-        let id = response["request"]?["reference"]?.string?.split(separator: "/").last ?? ""
-        try await wait(for: String(id), at: doctor) { $0 != "submitted" }
-        return String(id)
+            .post, "/fhir/Claim/$submit", resource.bytes, as: "application/fhir+json",
+            idempotencyKey: claim.id)
+        let id = response["id"]?.string ?? ""
+        try await wait(for: id, at: doctor) { $0 != "submitted" }
+        return id
     }
 
     /// The insurer pays, and the hospital confirms it.
