@@ -52,7 +52,7 @@ struct DemoLot: Sendable {
         DemoLot(
             number: "IG7731", product: .insulin, expiryDays: 400, shipped: 4,
             recipient: .hospitalPharmacist,
-            box: ("095287310000000027", ["4.3", "4.9", "7.2", "11.6", "14.8", "9.5", "6.1", "4.8"])),
+            box: ("095287310000000027", ["4.3", "4.9", "7.2", "11.6", "14.8", "9.5", "6.1"])),
         DemoLot(
             number: "AT2042", product: .atorvastatin, expiryDays: 560, shipped: 10,
             recipient: .hospitalPharmacist, isReceived: false),
