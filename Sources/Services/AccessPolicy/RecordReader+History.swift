@@ -1,5 +1,6 @@
 import AccessAudit
 import Contracts
+import FHIR
 import Identity
 import LedgerCore
 import NodeSupport
@@ -14,10 +15,14 @@ extension RecordReader {
         var query = IndexHistoryQuery(
             type: type, sinceMs: asked.sinceMs, limit: asked.count, cursor: asked.cursor)
         if isPatientOrGuardian { query.subjects = try ownSubjects() }
-        var page = try records.index.history(query, in: finding.scope)
+        // Features keep records of types of their own, such as EPCIS events.
+        let scope = IndexScope { [visible = finding.scope] row in
+            try FHIRDefinitions.shared.isResourceType(row.type) && visible.admits(row)
+        }
+        var page = try records.index.history(query, in: scope)
         query.limit = try await records.fitting(page.versions.map(\.row), room)
         if query.limit < page.versions.count {
-            page = try records.index.history(query, in: finding.scope)
+            page = try records.index.history(query, in: scope)
         }
         let shown = try page.versions.filter {
             try finding.note($0.row.type == "Patient" ? .listing : .opening, $0.of)
