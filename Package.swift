@@ -91,7 +91,7 @@ struct Feature {
     }
 
     let name: String
-    /// The features that it imports.
+    /// The features that it imports. Its contract may import the contracts among them.
     let uses: [String]
     let parts: Set<Part>
 
@@ -112,10 +112,11 @@ struct Feature {
                 swiftSettings: strict)
         ]
         if let contract {
+            let below = ["Contracts"] + uses.filter { $0.hasSuffix("Contract") }
             targets.append(
                 .target(
-                    name: contract, dependencies: ["Contracts"], path: path + "/Contract",
-                    swiftSettings: strict))
+                    name: contract, dependencies: below.map { .target(name: $0) },
+                    path: path + "/Contract", swiftSettings: strict))
         }
         if parts.contains(.tests) {
             targets.append(tests("Features", name + "Tests", ["NodeTestSupport"]))
@@ -128,6 +129,7 @@ let features = [
     Feature("Backup", [.tests]),
     Feature("BulkExport"),
     Feature("Directory", [.tests]),
+    Feature("EPCIS", [.tests]),
     Feature("Erasure", [.tests]),
     Feature("FHIROperations", uses: ["FHIRPath"], [.tests]),
     Feature("NetworkStatus", [.tests]),
@@ -151,6 +153,12 @@ let features = [
         [.assets]),
     Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests]),
     Feature("Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests]),
+    Feature("SupplyChain", uses: ["EPCIS", "MemberCalls"], [.contract, .assets, .tests]),
+    Feature(
+        "Prescriptions",
+        uses: ["CQREncode", "MemberCalls", "Notifications", "Sharing", "SupplyChainContract"],
+        [.contract, .assets, .tests]),
+    Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
 ]
 
 let system: [Target] = [

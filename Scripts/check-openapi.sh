@@ -2,9 +2,10 @@
 # Tries a running node's API against its own OpenAPI document with schemathesis, which makes requests of
 # its own, good ones and bad ones: no answer may be a server's fault, and each must be as described.
 #
-# usage: Scripts/check-openapi.sh --prepare
+# usage: Scripts/check-openapi.sh --prepare | --python
 #        Scripts/check-openapi.sh URL TOKEN SEED EXAMPLES
 #   --prepare  only install it below .build, which needs pip and a network once
+#   --python   also print the path of its Python, which has jsonschema_rs
 # Exits with 3 where it cannot be installed.
 set -euo pipefail
 cd "$(dirname "$0")/.." && root=$PWD && cd - >/dev/null
@@ -22,6 +23,7 @@ if [ ! -e "$environment/ready" ]; then
     touch "$environment/ready"
 fi
 [ "${1:-}" != --prepare ] || exit 0
+[ "${1:-}" != --python ] || exec echo "$environment/bin/python"
 if [ $# -ne 4 ]; then
     echo "error: name a node, a token, a seed and a number of examples" >&2
     echo "hint: Scripts/check-openapi.sh http://localhost:8080 TOKEN 1 20" >&2

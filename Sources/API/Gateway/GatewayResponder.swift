@@ -65,7 +65,10 @@ package struct GatewayResponder: HTTPResponder {
         } catch {
             response = ProblemResponse.response(
                 error, isFHIR: target.isFHIR, requestID: requestID, observer: observer)
-            if ConsoleProblem.isPage(request, target, handlers.routes) {
+            if EPCISProblem.applies(to: target) {
+                response = EPCISProblem.response(
+                    error, response, isCapture: request.method == .post)
+            } else if ConsoleProblem.isPage(request, target, handlers.routes) {
                 response = ConsoleProblem.page(
                     error, response, outcome,
                     network: handlers.node.identity.genesis.body.name,

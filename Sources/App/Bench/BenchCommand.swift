@@ -58,6 +58,15 @@ package struct BenchCommand: AsyncParsableCommand {
               match   `Patient/$match` requests per second on one connection, among 100,000 \
             Patients (or --prefill N), each for a registration with errors. The bound is a search \
             by identifier.
+              epcis   serials commissioned per second through EPCIS capture, until there are a \
+            million (or --prefill N); then the time to verify one of them. The bound is the \
+            capture of events that the contract ignores.
+              dispense
+                      dispenses per second over HTTP at the prescriber's own pharmacy, each with \
+            its ledger command, audit event and record. The bound is writing the record alone.
+              claims  claims per second from a provider to an insurer, among three member \
+            processes, each adjudicated under a signed policy and answered with a stored \
+            ClaimResponse. The bound is storing the Claim alone.
 
             Benchmarks run in a temporary folder, which is removed afterwards. Each result comes \
             with a bound measured in the same run: on a busy machine, the ratio is more \
@@ -84,13 +93,14 @@ package struct BenchCommand: AsyncParsableCommand {
         case receipts
         case vaultShare = "vault-share"
         case vaultErase = "vault-erase"
-        case decision, timing, match
+        case decision, timing, match, epcis, dispense, claims
     }
 
     @Argument(
         help: """
             ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
-            file, vault-small, vault-share, vault-erase, receipts, decision, timing or match.
+            file, vault-small, vault-share, vault-erase, receipts, decision, timing, match, \
+            epcis, dispense or claims.
             """)
     var name: Name
 
@@ -106,7 +116,8 @@ package struct BenchCommand: AsyncParsableCommand {
     @Option(
         help: """
             With ledger: number of transactions in the ledger for the second measurement. With \
-            decision: number of consents in force. With match: number of Patients.
+            decision: number of consents in force. With match: number of Patients. With epcis: \
+            number of packs.
             """)
     var prefill = 0
 
@@ -139,8 +150,8 @@ package struct BenchCommand: AsyncParsableCommand {
         guard name == .ledger || writes == LedgerLoad.writesUsual else {
             throw ValidationError("--writes only applies to ledger")
         }
-        guard [.ledger, .decision, .match].contains(name) || prefill == 0 else {
-            throw ValidationError("--prefill only applies to ledger, decision and match")
+        guard [.ledger, .decision, .match, .epcis].contains(name) || prefill == 0 else {
+            throw ValidationError("--prefill only applies to ledger, decision, match and epcis")
         }
         guard (0...BenchCommand.prefillMax).contains(prefill), (1...16).contains(writes) else {
             throw ValidationError(
@@ -180,6 +191,9 @@ package struct BenchCommand: AsyncParsableCommand {
             case .decision:
                 try await DecisionBench.run(seconds: seconds, consents: prefill, folder: folder)
             case .timing: try await TimingBench.run(seconds: seconds, folder: folder)
+            case .epcis: try await EPCISBench.run(seconds: seconds, packs: prefill, folder: folder)
+            case .dispense: try await DispenseBench.run(seconds: seconds, folder: folder)
+            case .claims: try await ClaimsBench.run(seconds: seconds, folder: folder)
             case .match:
                 try await MatchBench.run(seconds: seconds, patients: prefill, folder: folder)
             }

@@ -6,10 +6,12 @@ import Care
 import Consent
 import Corrections
 import Directory
+import EPCIS
 import Erasure
 import FHIROperations
 package import FeatureKit
 import Governance
+import Insurance
 import KeyEscrow
 package import LedgerRuntime
 import MemberCalls
@@ -19,11 +21,13 @@ import Notifications
 import Orders
 import PatientIdentity
 import Portal
+import Prescriptions
 import Reindexing
 import Releases
 import Replicas
 import SampleLogin
 import Sharing
+import SupplyChain
 import Terminology
 
 /// The composition root: the one list of features.
@@ -50,6 +54,10 @@ package enum StandardFeatures {
         CareFeature.self,
         CorrectionsFeature.self,
         PatientIdentityFeature.self,
+        EPCISFeature.self,
+        SupplyChainFeature.self,
+        PrescriptionsFeature.self,
+        InsuranceFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         SampleLoginFeature.self,

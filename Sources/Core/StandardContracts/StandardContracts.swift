@@ -1,5 +1,8 @@
 package import Contracts
+import InsuranceContract
+import PrescriptionsContract
 import ReleasesContract
+import SupplyChainContract
 
 extension ContractRegistry {
     /// The contracts of this release: the one list that nodes, offline verifiers and the client
@@ -11,6 +14,9 @@ extension ContractRegistry {
         Emergencies.self,
         AccessRoots.self,
         ReleaseContract.self,
+        Packs.self,
+        PrescriptionContract.self,
+        ClaimsContract.self,
     ])
 }
 

@@ -291,6 +291,15 @@ struct Question: Sendable {
         // Refused to a nurse; escalations reach superiors on purpose, without the patient.
         "orderTest", "orderTestSubmit", "orders", "worklist", "enterResult", "enterResultSubmit",
         "cancelOrder", "cancelOrderSubmit", "escalations", "cdsServices",
+        // Supply chain events: about no patient, and refused to a nurse.
+        "captureEvents", "captureJobs", "captureJob", "captureEvent", "epcisEvents", "epcisEvent",
+        "epcEvents", "eventTypeEvents", "bizStepEvents", "dispositionEvents", "readPointEvents",
+        "bizLocationEvents", "epcisCaptureOptions", "epcisEventsOptions",
+        // Refused to a nurse: PrescriptionTests asks as another patient.
+        "prescriptionToken", "prescriptionStatus", "cancelPrescription", "dispensePrescription",
+        "undoDispense", "prescriptionsPage", "prescriptionPage", "cancelPrescriptionSubmit",
+        "prescribeForm", "prescribeFormSubmit", "pharmacyForm", "pharmacyFormSubmit",
+        "dispensePage", "undoDispenseSubmit",
         // Terminology, and what the caller sent: about no patient.
         "validate", "expand", "expandByPost", "expandInstance", "expandInstanceByPost",
         "validateValueSetCode", "validateValueSetCodeByPost", "validateValueSetCodeInstance",
@@ -304,6 +313,11 @@ struct Question: Sendable {
         "groupExport", "groupExportByPost", "exportStatus", "cancelExport", "exportFile",
         // They take a hidden duplicate, which LinkTests has.
         "patientLinkQueue", "identityQueuePage",
+        // They take an insurer: ClaimFlowTests asks as others.
+        "submitClaim", "checkEligibility", "listClaims", "readClaim", "decideClaim", "payClaim",
+        "confirmClaimPayment", "cancelClaim", "appealClaim", "disputeClaim", "proveClaim",
+        "listInsurers", "listInsurancePlans", "saveInsurancePlan", "listPolicies", "requestPolicy",
+        "readPolicy", "issuePolicy", "endPolicy",
         // They take another member: PortalTests.
         "relayConsent", "accessRequest", "declineAccessRequest",
         // For doctors, or about visits and plans, of which the family has none: see CareTests.
@@ -312,6 +326,17 @@ struct Question: Sendable {
         "careSchedule", "endEncounter", "endEncounterSubmit", "endAppointment",
         "endAppointmentSubmit", "endCondition", "endConditionSubmit", "endAllergyIntolerance",
         "endAllergyIntoleranceSubmit", "endCarePlan", "endCarePlanSubmit",
+        // Refused to a nurse: InsurancePageTests asks as another patient.
+        "claimsPage", "claimPage", "decideClaimForm", "decideClaimFormSubmit", "payClaimForm",
+        "payClaimFormSubmit", "confirmClaimForm", "confirmClaimFormSubmit", "cancelClaimForm",
+        "cancelClaimFormSubmit", "correctClaimForm", "correctClaimFormSubmit", "secondaryClaimForm",
+        "secondaryClaimFormSubmit", "appealClaimForm", "appealClaimFormSubmit", "disputeClaimForm",
+        "disputeClaimFormSubmit", "insurancePage", "plansPage", "insurancePlanForm",
+        "insurancePlanFormSubmit",
+        "policiesPage", "policyPage", "issuePolicyButton", "signPolicyButton", "endPolicyForm",
+        "endPolicyFormSubmit", "billingPage", "requestPolicyForm", "requestPolicyFormSubmit",
+        "eligibilityForm", "eligibilityFormSubmit", "authorisationForm", "authorisationFormSubmit",
+        "billVisitForm", "billVisitFormSubmit", "billDispenseForm", "billDispenseFormSubmit",
         // What somebody began themselves.
         "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
         "cancelUpload", "subscriptions", "subscription", "endSubscription",

@@ -52,7 +52,7 @@ struct PatientMatchTests {
         let answer = try await match(raphael("r"), "?network=true", hospital)
         #expect(found(answer).contains("\(theirs) probable"), "\(answer)")
         let search = try await hospital.get("/fhir/AllergyIntolerance?patient=r")
-        #expect(search.text.contains("Clinic holds records"), "\(search)")
+        #expect(search.text.contains("Clinic may hold records"), "\(search)")
 
         let person = try await hospital.get("/api/v1/people/me").object["id"] as? String
         let granted = try await network.hospital.run(["person", "grant", "auditor", person ?? ""])
