@@ -66,7 +66,7 @@ import Testing
         }
     }
 
-    @Test(.enabled(if: DemoTests.runsEtcd, "etcd is not installed"))
+    @Test(.soak, .enabled(if: DemoTests.runsEtcd, "etcd is not installed"))
     func consortiumGivesAFigureAndItsBound() async throws {
         try await everyNameGivesAFigureAndItsBound(["consortium"])
     }

@@ -88,7 +88,7 @@ struct CommandBackupTests {
     }
 
     /// Cut off anywhere, a backup leaves the one before, and a restore leaves no folder.
-    @Test func killedAnywhereItLeavesAWholeOneOrNone() async throws {
+    @Test(.soak) func killedAnywhereItLeavesAWholeOneOrNone() async throws {
         let node = try await StoppedNode.make(seed: 65)
         let folder = node.folder
         let genesis = try Data(contentsOf: URL(filePath: node.data + "/genesis.cairn"))

@@ -151,7 +151,7 @@ struct CommandOutputTests {
         #expect(head["checkpoint"]?.text?.contains("/main\n") == true)
     }
 
-    @Test func benchEndsWithItsFigures() async throws {
+    @Test(.soak) func benchEndsWithItsFigures() async throws {
         let result = try await CairnBinary.run(
             ["bench", "ledger", "--seconds", "1", "--json"], timeoutSeconds: 120)
         #expect(result.exit == 0, "\(result)")

@@ -69,7 +69,7 @@ struct CrashPointTests {
     }
 
     /// Crashes one after the other on the same data, with several requests under way.
-    @Test func crashesInARowWithRequestsSideBySide() async throws {
+    @Test(.soak) func crashesInARowWithRequestsSideBySide() async throws {
         var random = SeededGenerator(announcing: "crashes in a row")
         let folder = try TempFolder("points")
         let data = folder.path + "/data"

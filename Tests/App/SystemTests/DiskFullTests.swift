@@ -43,7 +43,7 @@ struct DiskFullTests {
     }
 
     /// The last byte is taken by somebody else while writes are under way.
-    @Test func nothingIsCorruptWhenNoByteIsLeft() async throws {
+    @Test(.soak) func nothingIsCorruptWhenNoByteIsLeft() async throws {
         for await item in Soak.cases(usual: 2, long: 1_000, seconds: 80) {
             let disk = try await SmallDisk(mebibytes: 120)
             let server = try await RunningServer.start(disk.path + "/data")

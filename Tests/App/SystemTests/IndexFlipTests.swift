@@ -10,7 +10,7 @@ struct IndexFlipTests {
     ]
 
     /// One bit of a value that a search or a read relies on, in each column of each table.
-    @Test func verifyFindsAnotherValue() async throws {
+    @Test(.soak) func verifyFindsAnotherValue() async throws {
         var random = SeededGenerator(announcing: #function)
         let node = try await StoppedNode.make(seed: random.next())
         let index = try SealedIndex(node.data)

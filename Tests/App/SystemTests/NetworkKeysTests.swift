@@ -50,7 +50,7 @@ struct NetworkKeysTests {
 
     /// Every kind at both, while both write and read: no request fails, and proofs from before and
     /// after hold.
-    @Test func requestsGoOnAtBoth() async throws {
+    @Test(.soak) func requestsGoOnAtBoth() async throws {
         let network = try await Network.pair()
         let servers = [network.hospital, try network.second()]
         var proofs: [String] = []

@@ -41,7 +41,7 @@ struct NetworkLagTests {
 
     /// Hundreds of blocks behind, and under `CAIRN_SOAK` by more than the bound of a minute. A
     /// write there waits its turn: it is refused in words, or done; never lost or doubled.
-    @Test func farBehindItCatchesUpTakesWritesAndCosigns() async throws {
+    @Test(.soak) func farBehindItCatchesUpTakesWritesAndCosigns() async throws {
         let network = try await Network.pair()
         let mine = Writer("second", seed: 4)
         try await mine.write(try await network.second().client(), limit: 5)
@@ -127,7 +127,7 @@ struct NetworkLagTests {
     }
 
     /// The follower's disk is full to the last byte while the first goes on.
-    @Test(.enabled(if: SmallDisk.isPossible, "tmpfs cannot be mounted"))
+    @Test(.soak, .enabled(if: SmallDisk.isPossible, "tmpfs cannot be mounted"))
     func onAFullDiskItSaysSoAndGoesOnWhenThereIsSpace() async throws {
         let disk = try await SmallDisk(mebibytes: 160)
         let network = try await Network.pair(clinicData: disk.path + "/clinic")

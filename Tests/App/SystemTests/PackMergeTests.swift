@@ -36,7 +36,7 @@ struct PackMergeTests {
     ///
     /// It has no time limit: beside busy tests the writes alone take minutes, and cancelling many
     /// requests at once can deadlock `URLSession`, and with it the whole run.
-    @Test func thousandsOfSmallWritesLeaveFewObjects() async throws {
+    @Test(.soak) func thousandsOfSmallWritesLeaveFewObjects() async throws {
         let folder = try TempFolder("merged")
         let data = folder.path + "/data"
         let writers = writers("small")

@@ -49,7 +49,7 @@ struct RequestBinaryTests {
     }
 
     /// 120 MB up and down again, twice at once.
-    @Test func largeFilesStream() async throws {
+    @Test(.soak) func largeFilesStream() async throws {
         let bench = try await Bench.start("binary")
         let piece = [UInt8](Sample.bytes(1 << 20))
         let pieces = 120

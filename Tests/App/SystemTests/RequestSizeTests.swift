@@ -80,7 +80,7 @@ struct RequestSizeTests {
 
     /// More files at once than there is memory for their packs: all are stored, one after another
     /// where need be.
-    @Test func manyFilesAtOnceStayInBounds() async throws {
+    @Test(.soak) func manyFilesAtOnceStayInBounds() async throws {
         let bench = try await Bench.start("files")
         let body = Sample.bytes(12 << 20)
         let statuses = try await withThrowingTaskGroup(of: Int.self) { group in

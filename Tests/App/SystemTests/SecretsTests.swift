@@ -48,7 +48,7 @@ struct SecretsTests {
     }
 
     /// Writes and reads all the while; each kind of key changes, and what protects them.
-    @Test func requestsGoOnWhileKeysChange() async throws {
+    @Test(.soak) func requestsGoOnWhileKeysChange() async throws {
         let folder = try TempFolder("secrets")
         let server = try await RunningServer.start(folder.path + "/data")
         let client = try await server.client()

@@ -113,7 +113,7 @@ struct ConsortiumFailoverTests {
     }
 
     /// etcd refuses requests above 1.5 MiB. A write takes 80 bytes on the ledger.
-    @Test func writesBeyondEtcdsRequestLimitAreSplit() async throws {
+    @Test(.soak) func writesBeyondEtcdsRequestLimitAreSplit() async throws {
         let network = try await EtcdNetwork(members: 2, etcdCount: 1)
         let entry =
             #"{"resource":{"resourceType":"Device"},"#

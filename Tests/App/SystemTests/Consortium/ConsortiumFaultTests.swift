@@ -9,7 +9,7 @@ struct ConsortiumFaultTests {
     /// With the start and the checks, a case takes two minutes.
     private static let faultSeconds = 100.0
 
-    @Test func noWriteIsLostDoubledOrReordered() async throws {
+    @Test(.soak) func noWriteIsLostDoubledOrReordered() async throws {
         if !SmallDisk.isPossible { print("tmpfs cannot be mounted, so no disk is filled") }
         for await item in Soak.cases(usual: 1, long: 1_000, seconds: 600) {
             var random = item.random

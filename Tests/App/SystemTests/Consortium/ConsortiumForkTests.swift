@@ -49,7 +49,7 @@ struct ConsortiumForkTests {
     }
 
     /// The restored log continues this member's chain, so only its peers can tell that it is old.
-    @Test func aMemberThatMissedTheBackupDoesNotWriteOnItAlone() async throws {
+    @Test(.soak) func aMemberThatMissedTheBackupDoesNotWriteOnItAlone() async throws {
         let network = try await EtcdNetwork(etcdCount: 1)
         let (others, late) = (Array(network.members[..<2]), network.members[2])
         let backup = network.folder.path + "/backup"
