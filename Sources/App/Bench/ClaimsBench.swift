@@ -38,7 +38,7 @@ enum ClaimsBench {
         let requests = PreparedRequests(
             server: provider.address,
             headers: [("Authorization", "Bearer \(token)"), ("Content-Type", "application/json")])
-        let name = "\(insurer.wallet.member)"
+        let name = try id(of: insurer).description
         let bound = try await send(requests, to: "/fhir/Claim", name, seconds: max(1, seconds / 4))
         let before = members.map { ProcessUsage.processorSeconds($0.process.id) }
         let claims = try await send(requests, to: "/fhir/Claim/$submit", name, seconds: seconds)
@@ -57,10 +57,18 @@ enum ClaimsBench {
             sample: claims.done, seconds: claims.seconds, details: details)
     }
 
+    private static func id(of member: BenchMember) throws -> Identifier {
+        guard let id = member.wallet.member else {
+            throw CommandFailure(.server, "cannot-start", "a member's wallet names no member")
+        }
+        return id
+    }
+
     /// Registers patients with a visit each, and has their policies signed.
     private static func insure(
         at insurer: BenchMember, patientsOf provider: BenchMember, _ members: [BenchMember]
     ) async throws {
+        let (insurerID, providerID) = try (id(of: insurer), id(of: provider))
         let guardian = try Wallet(
             network: provider.wallet.network, person: Fresh.identifier(),
             member: provider.wallet.member, label: "guardian", server: nil,
@@ -70,7 +78,7 @@ enum ClaimsBench {
         try await govern(
             provider,
             .enrol(
-                person: guardian.person, member: guardian.member,
+                person: guardian.person, member: providerID,
                 keys: [try guardian.defaultKey.signingKey.publicKey()],
                 roles: [Role.guardian.rawValue]))
         _ = try await insurer.withClient { try await post($0, "/api/v1/insurance-plans", plan) }
@@ -80,7 +88,7 @@ enum ClaimsBench {
             return try await each(Array(0..<policies)) {
                 try await post(
                     client, "/api/v1/policies",
-                    #"{"patient":"p\#($0)","insurer":"\#(insurer.wallet.member)","#
+                    #"{"patient":"p\#($0)","insurer":"\#(insurerID)","#
                         + #""plan":"bench","start":"1900-01-01"}"#)
             }
         }
