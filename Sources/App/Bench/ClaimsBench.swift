@@ -59,7 +59,8 @@ enum ClaimsBench {
 
     private static func id(of member: BenchMember) throws -> Identifier {
         guard let id = member.wallet.member else {
-            throw CommandFailure(.server, "cannot-start", "a member's wallet names no member")
+            throw CommandFailure(
+                .server, "cannot-start", "a wallet names no member", hint: "run it again")
         }
         return id
     }
