@@ -40,7 +40,9 @@ Scripts/check-deploy.sh &>.build/check-deploy.out &
 checking=$!
 
 step "build"
-tuned_swift build "${build_flags[@]}" --build-tests --disable-xctest || exit 1
+# The plan that `make build` leaves behind would also compile the dependencies' tools, protoc too.
+tuned_swift build "${build_flags[@]}" --build-tests --disable-xctest \
+    --disable-build-manifest-caching || exit 1
 wait "$installing" || [ -z "${CI:-}" ] || exit 1
 
 step "deployment files"
