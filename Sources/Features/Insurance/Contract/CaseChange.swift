@@ -164,9 +164,9 @@ struct CaseChange {
         return token
     }
 
-    /// Takes these service tokens, and releases the claim's others unless it was paid.
+    /// Takes these service tokens, and releases the claim's others unless it keeps them.
     private mutating func hold(_ services: [Data], _ state: inout StateOverlay) throws {
-        if entry.payments == 0 {
+        if !entry.keepsServices {
             for held in entry.services.compactMap({ Digest($0) }) {
                 state.remove(.insuranceToken(held))
             }

@@ -1,23 +1,27 @@
 import Contracts
+import FoundationEssentials
 import LedgerCore
 
 /// Carries an erasure over to the case files of a claim or policy.
 ///
 /// The privacy officer who erased the Claim or Coverage has decided for these too, so the erasure
-/// begins as approved, and each party gets to name one file. A legal hold stops it.
+/// begins as approved, and each party gets to name one file. A provider can also name a Claim
+/// whose patient another member has erased. A legal hold stops either.
 enum CaseErasure {
+    /// A ClaimResponse and an ExplanationOfBenefit.
+    private static let responsesMax = 2
+
     static func apply(
         _ command: WireInsuranceErasures, _ id: Digest, _ authority: Authority,
         _ context: BlockContext, _ state: inout StateOverlay
     ) throws {
-        guard (1...ClaimsContract.erasedMax).contains(command.files.count) else {
-            throw Refusal(.malformed)
-        }
+        guard (1...ClaimsContract.erasedMax).contains(command.files.count + command.claims.count)
+        else { throw Refusal(.malformed) }
         var erasure = WireErasureState()
         var records = [Identifier]()
-        for file in command.files {
-            guard let record = Identifier(file.record) else { throw Refusal(.malformed) }
-            let cause = try close(file, of: authority.member, &state)
+        func erase(_ field: Data, after cause: WireErasureState, _ state: inout StateOverlay) throws
+        {
+            guard let record = Identifier(field) else { throw Refusal(.malformed) }
             (erasure.asker, erasure.officer) = (cause.asker, cause.officer)
             let guarded = try state.value(.recordGuard(record), as: WireRecordGuardState.self)
             guard guarded?.holds.isEmpty ?? true else { throw Refusal(.legalHold) }
@@ -26,6 +30,22 @@ enum CaseErasure {
             entry.erasure = id.bytes.field
             state.set(.record(record), entry)
             records.append(record)
+        }
+        for claim in command.claims {
+            guard let entry = try Identifier(claim.id).flatMap(state.insurance), !entry.isPolicy
+            else { throw Refusal(.unknownCase) }
+            guard claim.responses.count <= responsesMax else { throw Refusal(.malformed) }
+            let cause = try state.erasure(ofRecord: claim.source)
+            guard Identifier(cause.member) != authority.member else {
+                throw Refusal(.policyNotMet)
+            }
+            for record in [entry.record] + claim.responses {
+                try erase(record, after: cause, &state)
+            }
+        }
+        for file in command.files {
+            let cause = try close(file, of: authority.member, &state)
+            try erase(file.record, after: cause, &state)
         }
         var holder = WireErasureHolder()
         holder.member = authority.member.bytes.field
@@ -47,11 +67,7 @@ enum CaseErasure {
         guard Identifier(file.isInsurers ? entry.insurer : entry.member) == member else {
             throw Refusal(.notCustodian)
         }
-        guard let record = Identifier(entry.record),
-            let source = try state.value(.record(record), as: WireRecordState.self),
-            let erasure = Digest(source.erasure),
-            let cause = try state.value(.erasure(erasure), as: WireErasureState.self)
-        else { throw Refusal(.unknownErasure) }
+        let cause = try state.erasure(ofRecord: entry.record)
         let flag: WritableKeyPath<WireInsuranceEntry, Bool> =
             file.isInsurers ? \.isInsurersFileErased : \.isMembersFileErased
         guard !entry[keyPath: flag] else { throw Refusal(.caseClosed) }
@@ -62,6 +78,16 @@ enum CaseErasure {
 }
 
 extension StateOverlay {
+    /// The approved erasure of a record.
+    fileprivate func erasure(ofRecord field: Data) throws -> WireErasureState {
+        guard let record = Identifier(field),
+            let source = try value(.record(record), as: WireRecordState.self),
+            let id = Digest(source.erasure),
+            let erasure = try value(.erasure(id), as: WireErasureState.self)
+        else { throw Refusal(.unknownErasure) }
+        return erasure
+    }
+
     /// A record that a member keeps and has not erased.
     @discardableResult
     func requireRecord(_ record: Identifier, of member: Identifier) throws -> WireRecordState {

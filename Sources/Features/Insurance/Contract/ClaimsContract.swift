@@ -5,14 +5,14 @@ package import LedgerCore
 ///
 /// Amounts stay off the ledger. A payable decision commits to its amount, and the one payment that
 /// it allows must name that commitment. A service token is held by one claim at a time, and for
-/// good once that claim was paid.
+/// good once that claim was paid or disputed.
 package enum ClaimsContract: LedgerContract {
     package static let name = Contracts.Name.claims
     package static let admitsNodes = true
 
     /// Tokens of one claim: three for each of its lines.
     package static let servicesMax = 4_096
-    /// Case files in one erasure, well within the size of an intent.
+    /// Case files and claims in one erasure, well within the size of an intent.
     package static let erasedMax = 1_024
 
     package static let stateKinds = [

@@ -61,8 +61,11 @@ extension WireInsuranceEntry {
     /// An appeal or a dispute holds a payment back.
     package var isPayable: Bool { payment == .due && [.approved, .partial].contains(status) }
 
+    /// Whether its services stay taken for good, so that they cannot be billed again.
+    package var keepsServices: Bool { payments > 0 || wasDisputed }
+
     /// Whether the provider can still cancel or correct it.
-    package var isCancellable: Bool { status != .cancelled && payments == 0 }
+    package var isCancellable: Bool { status != .cancelled && !keepsServices }
 
     /// Whether both parties have signed a policy.
     package var isSigned: Bool { !officer.isEmpty && !holder.isEmpty }
