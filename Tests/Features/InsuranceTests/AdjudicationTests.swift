@@ -163,6 +163,16 @@ private func findings(_ resource: JSONObject) -> [String] {
             + ["21", "22"].map { #","bodySite":{"coding":[{"code":"\#($0)"}]}"# }
         #expect(Set(try others.map { try identity($0) } + [left]).count == 7)
 
+        func drug(_ dispense: String, on day: String) throws -> String? {
+            try claim(
+                [item("a", "10", #","servicedDate":"\#(day)""#)],
+                #","type":{"text":"pharmacy"},"supportingInfo":[{"valueReference":"#
+                    + #"{"reference":"MedicationDispense/\#(dispense)"}}]"#
+            ).lines[0].identity
+        }
+        #expect(try drug("1", on: "2025-03-01") == drug("1", on: "2025-03-02"))
+        #expect(try drug("1", on: "2025-03-01") != drug("2", on: "2025-03-01"))
+
         let lines = ["", "", modifier("76"), modifier("76")].map { item("a", "10", $0) }
         let result = try plan().adjudicate(try claim(lines), try facts())
         #expect(result.lines.map(\.benefit) == [1_000, 0, 1_000, 1_000])
@@ -191,9 +201,10 @@ private func findings(_ resource: JSONObject) -> [String] {
         let one = try claim([item("a", "10")])
         let drug = try claim(
             [item("a", "10", #","quantity":{"value":30}"#)], #","type":{"text":"pharmacy"}"#)
-        func dispensed(_ quantity: Int) throws -> ClaimFacts {
+        func dispensed(_ quantity: Int, on day: String = "2025-03-01") throws -> ClaimFacts {
             let dispense =
                 #""medicationCodeableConcept":{"text":"a"},"quantity":{"value":\#(quantity)}"#
+                + #","whenHandedOver":"\#(day)""#
             let record = try json(
                 #"{"resourceType":"MedicationDispense","status":"completed",\#(dispense)}"#)
             return try facts { $0.citedRecords = [record] }
@@ -207,6 +218,7 @@ private func findings(_ resource: JSONObject) -> [String] {
             (one, try facts { $0.deathDay = "2025-02" }, .afterDeath),
             (one, try facts { $0.coverageEnd = "2025-02-28" }, .outsideCoverage),
             (drug, try facts(), .notDispensed), (drug, try dispensed(29), .notDispensed),
+            (drug, try dispensed(30, on: "2025-02-20"), .notDispensed),
             (try claim([item("82465", "5"), item("83718", "5")]), try facts(), .unbundling),
             (
                 try claim([item("a", "10", #","quantity":{"value":21}"#)]), try facts(),
@@ -248,7 +260,10 @@ private func findings(_ resource: JSONObject) -> [String] {
                 .pending, .approved, .denied,
             ])
         let content = try claim([item("a", "100"), item("b", "50")])
-        let authorised = try facts { $0.authorisedCodes = ["A"] }
+        let authorised = try facts { $0.authorisations = ["A": 1] }
+        let coded = #""productOrService":{"coding":[{"code":"0"},{"code":"a"}]},"net":{"value":9}"#
+        let twice = strict.adjudicate(try claim([coded, item("a", "9")]), authorised)
+        #expect(twice.lines.map(\.authorisation) == ["A", nil] && twice.benefit == 900)
         #expect(brief(strict.adjudicate(content, authorised)) == "approved 15000 0")
         for review in [
             OfficerReview(amounts: [1: 3_000]), .init(benefitMax: 8_000, allowsAll: true),

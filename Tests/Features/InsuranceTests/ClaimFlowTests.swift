@@ -9,7 +9,6 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 import Synchronization
-import TestSupport
 import Testing
 
 @testable import Insurance
@@ -156,15 +155,10 @@ struct ClaimFlowTests {
                 #expect(answer.codes.contains("duplicate") == (benefit == nil), "\(place)")
                 #expect(answer.benefit == benefit ?? "0.00", "\(place)")
             }
-            let numbered = Stage.claim(
-                Stage.line("D", "10"), more: #","identifier":[{"value":"1"}]"#)
-            for (claim, headers) in [
-                (numbered, [:]), (Stage.claim(Stage.line("E", "10")), ["Idempotency-Key": "k"]),
-            ] {
-                let first = try await stage.submit(claim, headers: headers)
-                let second = try await stage.submit(claim, headers: headers)
-                #expect(first.benefit == "8.00" && first.json.rawBytes == second.json.rawBytes)
-            }
+            let (keyed, key) = (Stage.claim(Stage.line("E", "10")), ["Idempotency-Key": "k"])
+            let first = try await stage.submit(keyed, headers: key)
+            let second = try await stage.submit(keyed, headers: key)
+            #expect(first.benefit == "8.00" && first.json.rawBytes == second.json.rawBytes)
             let raced = try await together(
                 stage,
                 (0..<6).map {
@@ -257,6 +251,7 @@ struct ClaimFlowTests {
             try await network.stop(insurer)
             let second = try await stage.submit(Stage.claim(Stage.line("B", "60")))
             #expect(second.json.at("outcome") == "queued" && second.codes.isEmpty)
+            #expect(try await stage.submit(Stage.claim(Stage.line("B", "60"))).id == second.id)
             try await network.restart(stage.hospital)
             try await network.start(insurer)
             let response = try await stage.clerk.wait(
@@ -287,35 +282,6 @@ struct ClaimFlowTests {
             #expect(
                 try await stage.submit(Stage.claim(Stage.line("A", "60"))).total("deductible")
                     == "60.00")
-        }
-    }
-
-    /// The two smallest patients, and all of them in the long version.
-    @Test(.enabled(if: !SharedData.files("synthea-r4").isEmpty, "needs the shared Synthea bundles"))
-    func syntheasClaimsAdjudicate() async throws {
-        let bundles = try SharedData.files("synthea-r4").map {
-            try String(contentsOf: $0, encoding: .utf8)
-        }
-        .filter { $0.contains(#""Claim""#) }.sorted { $0.utf8.count < $1.utf8.count }
-        try await TestNetwork.with(["Hospital", "Meridian"]) { network in
-            _ = try await network[1].enrol(.insurerOfficer)
-            try await network.agree()
-            let (doctor, path) = (network[0].administrator, "/fhir/Claim/$submit?insurer=Meridian")
-            func submit(_ bundle: String) async throws -> [ClaimAnswer] {
-                try await doctor.step(path, bundle).items("entry").compactMap { $0["resource"] }
-                    .map(ClaimAnswer.init)
-            }
-            for bundle in bundles.prefix(Soak.times(2, long: .max)) {
-                let answers = try await submit(bundle)
-                let entries = try JSONDocument(parsing: bundle).root.items("entry")
-                #expect(
-                    answers.count == entries.count { $0.at("resource.resourceType") == "Claim" })
-                #expect(
-                    answers.allSatisfy { !$0.codes.isEmpty && !$0.codes.contains("no-encounter") })
-                #expect(answers.contains { $0.codes.contains("total-mismatch") })
-            }
-            #expect(try await submit(bundles[0]).allSatisfy { $0.codes.contains("duplicate") })
-            #expect(try await doctor.find("Encounter").isEmpty)
         }
     }
 }

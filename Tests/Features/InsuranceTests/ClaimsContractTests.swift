@@ -95,6 +95,8 @@ struct ClaimsContractTests {
                 if decision.isPayable { approved[id, default: []].append(decision.file.outcome) }
                 return isInsurer && before?.isOpen == true && turns.insert(decision.turn).inserted
                     && decision.file.revision == before?.revision
+                    && (!after.wasDisputed
+                        || Set(after.services).isSuperset(of: before?.services ?? []))
             case .pay(let transfer):
                 defer { paid[id, default: []].append(transfer.approval) }
                 return isInsurer && approved[id]?.last == transfer.approval
@@ -104,7 +106,9 @@ struct ClaimsContractTests {
             case .confirm(let approval):
                 confirmed[id, default: []].append(approval)
                 return member == members[0] && confirmed[id] == paid[id]
-            case .cancel: return member == members[0] && paid[id] == nil && after.services.isEmpty
+            case .cancel:
+                return member == members[0] && paid[id] == nil && after.services.isEmpty
+                    && !after.wasDisputed
             case .appeal: return isInsurer && before?.wasAppealed == false
             case .dispute: return isInsurer && before?.wasDisputed == false
             default: return member == members[0]
@@ -153,6 +157,10 @@ struct ClaimsContractTests {
         (named.id, named.record, named.isInsurers) = (id.bytes.field, file.bytes.field, true)
         command.erase.files = [named]
         #expect(try ledger.refusal(command, by: insurer) == .unknownErasure)
+        var (orphan, orphans) = (WireInsuranceOrphan(), WireInsuranceCommand())
+        (orphan.id, orphan.source) = (id.bytes.field, file.bytes.field)
+        orphans.erase.claims = [orphan]
+        #expect(try ledger.refusal(orphans, by: ledger.members[0]) == .unknownErasure)
 
         let cause = Digest.sha256([1])
         (record.custodian, record.erasure) = (ledger.members[0].bytes.field, cause.bytes.field)

@@ -18,14 +18,15 @@ package struct ClaimFacts: Sendable {
     package var coverageEnd: String?
     /// A cited Patient's date of death counts too.
     package var deathDay: String?
-    /// The patient's records that came with the claim, with valid proofs.
+    /// The claim's contained resources, and the records that came with it with valid proofs.
     package var citedRecords: [JSONView] = []
     /// Lines whose service another claim has taken.
     package var duplicates: Set<Int> = []
-    /// What earlier insurers paid for a secondary claim; by default what cited responses say.
+    /// What other insurers have granted; for a secondary claim, by default what cited responses
+    /// say.
     package var paidByOthers: [Int: Int64]?
-    /// The `ClaimLine.code` of each authorised service.
-    package var authorisedCodes: Set<String> = []
+    /// By `ClaimLine.code`: how many more lines are authorised.
+    package var authorisations: [String: Int] = [:]
     /// By year, without this claim.
     package var used: [Int: BenefitUse] = [:]
     /// The `ClaimLine.code` of each line in the patient's other claims, by day.
@@ -59,6 +60,20 @@ package struct OfficerReview: Sendable, Equatable, Codable {
         (self.amounts, self.benefitMax, self.allowsAll) = (amounts, benefitMax, allowsAll)
         (self.isDenial, self.note) = (isDenial, note)
     }
+
+    /// Whether it sets no amount, and so accepts a proposal or upholds a decision.
+    var isPlain: Bool { self == OfficerReview(note: note) }
+
+    /// The same, with an earlier review's decision on the lines that it does not name.
+    func completed(by earlier: OfficerReview?, lines: [Int]) -> OfficerReview {
+        guard let earlier, !isDenial, !allowsAll else { return self }
+        var review = self
+        review.allowsAll = earlier.allowsAll
+        let denied = earlier.isDenial && !amounts.isEmpty ? lines.map { ($0, Int64(0)) } : []
+        review.amounts.merge(denied) { new, _ in new }
+        review.amounts.merge(earlier.amounts) { new, _ in new }
+        return review
+    }
 }
 
 /// Who bears a line's cost: `billed` = `benefit` + `patientShare` + `otherPayer` + `writtenOff`.
@@ -80,6 +95,8 @@ package struct LineOutcome: Sendable, Equatable, Codable {
     package internal(set) var writtenOff: Int64 = 0
     /// Whether the plan accepts the service, or authorises it.
     package internal(set) var isAccepted = false
+    /// The code of the authorisation that it uses up.
+    package internal(set) var authorisation: String?
     /// Fraud indicators included.
     package internal(set) var reasons: [AdjudicationReason] = []
 
@@ -122,6 +139,11 @@ package struct Adjudication: Sendable, Equatable, Codable {
         var copy = self
         for index in lines.indices { copy.lines[index].reasons.removeAll(where: \.isIndicator) }
         return copy
+    }
+
+    /// Keeps an officer's note, if there is one.
+    mutating func add(note: String) {
+        if !note.isEmpty { notes.append("Officer's note: \(note)") }
     }
 
     /// The sum of the lines.

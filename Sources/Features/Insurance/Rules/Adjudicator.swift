@@ -19,6 +19,7 @@ private struct Adjudicator {
     private let paidByOthers: [Int: Int64]?
     private var result: Adjudication
     private var identities: Set<String> = []
+    private var authorisations: [String: Int]
     private var copayLeft: Int64
     private var benefitLeft: Int64
 
@@ -30,6 +31,7 @@ private struct Adjudicator {
     init(plan: InsurancePlan, claim: ClaimContent, facts: ClaimFacts, review: OfficerReview?) {
         (self.plan, self.claim, self.facts, self.review) = (plan, claim, facts, review)
         result = Adjudication(use: claim.use, currency: claim.currency)
+        authorisations = facts.authorisations
         copayLeft = plan.copayment.amount
         benefitLeft = max(0, review?.benefitMax ?? .max)
         let cited = facts.citedRecords.filter {
@@ -49,6 +51,8 @@ private struct Adjudicator {
         for (index, line) in claim.lines.enumerated() {
             var outcome = allow(line, services[index], charge: charges[index])
             share(&outcome, services[index], year: line.year)
+            if !outcome.isAccepted { outcome.authorisation = nil }
+            if let code = outcome.authorisation { authorisations[code, default: 0] -= 1 }
             outcome.reasons += indicators.raised(by: line, services[index])
             result.lines.append(outcome)
         }
@@ -59,7 +63,7 @@ private struct Adjudicator {
         if result.sum(\.allowed) > plan.thresholds.amount ?? .max {
             result.claimReasons.append(.highAmount)
         }
-        if let note = review?.note, !note.isEmpty { result.notes.append("Officer's note: \(note)") }
+        result.add(note: review?.note ?? "")
         result.status = status
         if result.status == .pending || claim.use != .claim { result.usage = [:] }
         return result
@@ -124,9 +128,9 @@ private struct Adjudicator {
         let charged = allowed
         let tariff = service.tariff.flatMap { ExactDecimal($0).times(line.quantity) }
         limit(tariff?.rounded(places: 0)?.value, .aboveTariff)
-        let isUnauthorised =
-            service.needsAuthorisation
-            && !line.codes.contains { facts.authorisedCodes.contains($0.code) }
+        let granted = line.codes.first { authorisations[$0.code, default: 0] > 0 }?.code
+        if service.needsAuthorisation, claim.use == .claim { outcome.authorisation = granted }
+        let isUnauthorised = service.needsAuthorisation && granted == nil
         var isDenied = true
         if service.coverage == .excluded {
             outcome.reasons = outcome.reasons.filter { $0 != .aboveTariff } + [.notCovered]
@@ -194,7 +198,9 @@ private struct Adjudicator {
         line.benefit -= overLimit
         line.uncovered += overLimit
         let credited = line.deductible
-        if !line.reasons.contains(.duplicate) { line.credit(paidByOthers?[line.sequence] ?? 0) }
+        if !line.reasons.contains(.duplicate) {
+            line.credit(paidByOthers?[line.sequence] ?? 0, isSecondary: claim.isSecondary)
+        }
         let cut = max(0, line.benefit - benefitLeft)
         line.benefit -= cut
         line.writtenOff += cut
@@ -214,9 +220,10 @@ private struct Adjudicator {
 }
 
 extension LineOutcome {
-    /// Coordination of benefits: an earlier insurer's payment relieves the patient first, and
-    /// then this insurer, so that together they never pay more than was billed.
-    fileprivate mutating func credit(_ paid: Int64) {
+    /// Coordination of benefits: another insurer's payment relieves the patient first, and then
+    /// this insurer, so that together they never pay more than was billed. A primary insurer is
+    /// relieved last.
+    fileprivate mutating func credit(_ paid: Int64, isSecondary: Bool) {
         otherPayer = max(0, min(paid, billed))
         var left = otherPayer
         func take(_ share: inout Int64) {
@@ -227,6 +234,7 @@ extension LineOutcome {
         take(&uncovered)
         take(&deductible)
         take(&copay)
+        if !isSecondary { take(&writtenOff) }
         take(&benefit)
         take(&writtenOff)
     }

@@ -38,6 +38,9 @@ package struct ClaimContent: Sendable {
 
     /// The limit of an X12 institutional claim, the largest kind.
     package static let linesMax = 999
+    /// In which the provider's node names the drug of `Claim.prescription`, whose id differs with
+    /// the way it came.
+    static let drugExtension = "urn:cairn:prescribed-drug"
 
     package let use: Use
     /// The code of `Claim.type`, such as `pharmacy`.
@@ -91,7 +94,7 @@ package struct ClaimContent: Sendable {
         guard linesTotal <= Money.minorMax else {
             throw RuleError("the lines add up to more than \(money(Money.minorMax))")
         }
-        identify(prescription: claim["prescription"])
+        identify(items, of: claim)
     }
 
     /// The entry of `Claim.insurance` that is to pay.
@@ -129,18 +132,30 @@ package struct ClaimContent: Sendable {
 
     /// Gives what the total leaves over to the first line without a price, and each billed line
     /// its identity.
-    private mutating func identify(prescription: JSONView?) {
+    private mutating func identify(_ items: [JSONView], of claim: JSONView) {
         if let total, total > linesTotal, let index = lines.firstIndex(where: { !$0.isPriced }) {
             lines[index].billed = total - linesTotal
         }
-        let order = prescription?["reference"]?.string?.split { $0 == "/" || $0 == ":" }
-            .prefix { $0 != "_history" }.last
+        let order = Self.prescribed(in: claim)
+        let dispenses = claim.items("supportingInfo").compactMap { info -> (Int?, String)? in
+            let text = info["valueReference"]?["reference"]?.string ?? ""
+            guard case .relative("MedicationDispense", let id, _) = ReferenceTarget(text) else {
+                return nil
+            }
+            return (Self.integer(info["sequence"]), id)
+        }
         var repeats: [String: Int] = [:]
         for (index, line) in lines.enumerated() where line.billed > 0 {
             var parts = [line.code, line.day, line.marks.site]
             // Such a line names the visit, and bills the drug that was prescribed at it.
             if let order, !line.isPriced, !line.codes.contains(where: \.isDrug) {
                 parts[0] = "prescription \(order)"
+            }
+            // A dispense is billed once, whatever date the line has.
+            let named = items[index].items("informationSequence").map(Self.integer)
+            let cited = dispenses.filter { named.isEmpty || named.contains($0.0) }
+            if cited.count == 1, type == "pharmacy" || line.codes.contains(where: \.isDrug) {
+                parts[1] = "dispense \(cited[0].1)"
             }
             var identity = parts.map { "\($0.utf8.count):\($0)" }.joined()
             if line.marks.isRepeat {
@@ -150,6 +165,15 @@ package struct ClaimContent: Sendable {
             }
             lines[index].identity = identity
         }
+    }
+
+    /// The drug of the claim's prescription, else the prescription's id.
+    private static func prescribed(in claim: JSONView) -> String? {
+        let drug = claim.items("extension").first { $0["url"]?.string == drugExtension }
+        if let code = ServiceCode.all(in: drug?["valueCodeableConcept"]).first { return code.code }
+        let name = claim["prescription"].flatMap { $0["reference"] ?? $0["identifier"]?["value"] }
+        return name?.string?.split { $0 == "/" || $0 == ":" }.prefix { $0 != "_history" }.last
+            .map(String.init)
     }
 
     private mutating func line(

@@ -3,15 +3,18 @@ import FHIRAPI
 
 /// Signs that an officer should look at a claim. None of them changes an amount.
 struct FraudIndicators {
-    /// A visit's period is widened by this, since the claim may count days in another time zone.
+    /// A visit's or a dispense's time is widened by this, since the claim may count days in another
+    /// time zone.
     private static let toleranceMs: Int64 = 86_400_000
+
+    private typealias Period = (startMs: Int64, endMs: Int64)
 
     private let plan: InsurancePlan
     private let claim: ClaimContent
     private let facts: ClaimFacts
     private let deathDay: String?
-    private let visits: [(startMs: Int64, endMs: Int64)]
-    private let supplies: [(codes: [ServiceCode], quantity: ExactDecimal?)]
+    private let visits: [Period]
+    private let supplies: [(codes: [ServiceCode], quantity: ExactDecimal?, period: Period)]
     /// The codes of each billed line of this claim and the patient's others, by day.
     private let billed: [String: [[ServiceCode]]]
 
@@ -33,9 +36,11 @@ struct FraudIndicators {
         supplies = cited("MedicationDispense", "MedicationAdministration").filter {
             $0["status"]?.isString("completed") == true
         }.map { supply in
-            (
+            let time = supply["whenHandedOver"]?.string.flatMap(FHIRTime.range)
+            return (
                 ServiceCode.all(in: supply["medicationCodeableConcept"]),
-                supply["quantity"]?["value"]?.numberText.flatMap { ExactDecimal($0) }
+                supply["quantity"]?["value"]?.numberText.flatMap { ExactDecimal($0) },
+                (time?.lowMs ?? .min, time?.highMs ?? .max)
             )
         }
         var billed = facts.otherServices.mapValues { $0.map { [ServiceCode($0)] } }
@@ -54,7 +59,7 @@ struct FraudIndicators {
             && line.day <= ServiceDay.last(of: facts.coverageEnd) ?? line.day
         let signs: [(Bool, AdjudicationReason)] = [
             (!facts.hasPolicy, .noPolicy),
-            (isDone && !isDrug && !hasVisit(on: line.day), .noEncounter),
+            (isDone && !isDrug && !visits.contains { Self.isNear($0, line.day) }, .noEncounter),
             (line.day > deathDay ?? line.day, .afterDeath), (!isCovered, .outsideCoverage),
             (isDone && isDrug && !isSupplied(line), .notDispensed),
             (isUnbundled(line), .unbundling),
@@ -63,14 +68,13 @@ struct FraudIndicators {
         return signs.filter(\.0).map(\.1)
     }
 
-    private func hasVisit(on day: String) -> Bool {
+    private static func isNear(_ period: Period, _ day: String) -> Bool {
         guard let (low, high) = FHIRTime.range(day) else { return false }
-        return visits.contains {
-            $0.startMs <= high + Self.toleranceMs && $0.endMs >= low - Self.toleranceMs
-        }
+        return period.startMs <= high + toleranceMs && period.endMs >= low - toleranceMs
     }
 
     private func isSupplied(_ line: ClaimLine) -> Bool {
+        let supplies = supplies.filter { Self.isNear($0.period, line.day) }
         let named = supplies.filter { $0.codes.contains(where: line.codes.matches) }
         guard !named.isEmpty else {
             // A fee, or a drug that the dispense names by reference.

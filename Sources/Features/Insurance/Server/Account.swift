@@ -29,7 +29,6 @@ struct Account: Sendable {
 
     /// Adds what all other claims than one have used, and their services on some days.
     func inform(_ facts: inout ClaimFacts, besides id: Identifier?, days: [String] = []) {
-        var authorisations: [String: Int] = [:]
         let wanted = Set(days)
         for (other, (_, usage)) in claims where other != id {
             for (year, use) in usage.benefits {
@@ -42,9 +41,8 @@ struct Account: Sendable {
                 facts.otherServices[day, default: []] += codes
                 if day == days.first { facts.patientClaimsThatDay += 1 }
             }
-            authorisations.merge(usage.authorisations, uniquingKeysWith: +)
+            facts.authorisations.merge(usage.authorisations, uniquingKeysWith: +)
         }
-        facts.authorisedCodes = Set(authorisations.filter { $0.value > 0 }.keys)
     }
 }
 

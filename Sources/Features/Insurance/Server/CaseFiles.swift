@@ -88,7 +88,7 @@ struct ClaimSubmission: Codable, Sendable {
     let insured: Insured
     /// By line.
     let tokens: [Int: Tokens]
-    /// What the primary insurer granted, by line; `nil` where the provider's node does not know.
+    /// What another insurer has granted, by line; `nil` where the provider's node does not know.
     let paidByOthers: [Int: Int64]?
 }
 
@@ -98,8 +98,8 @@ struct ClaimOutcome: Codable, Sendable {
     let patientName: String
     let policy: String?
     let planName: String
-    let officer: String
-    let adjudication: Adjudication
+    var officer: String
+    var adjudication: Adjudication
     var events: [ClaimEvent]
 }
 
@@ -108,6 +108,8 @@ struct ClaimOutcome: Codable, Sendable {
 struct ClaimReport: Codable, Sendable {
     var revision: UInt32
     var outcome: Data?
+    /// In the provider's file: other members' records through which it knows the patient.
+    var sources: [String]?
 }
 
 /// The insurer's file on a claim.
@@ -124,7 +126,7 @@ struct ClaimFile: Codable, Sendable {
     var usage = Account.Usage()
 }
 
-/// The names of the calls from a provider or a patient's member to an insurer, and one back.
+/// The names of the calls from a provider or a patient's member to an insurer, and two back.
 enum InsuranceCall: String {
     /// Answered with the plans, as `[Data]`.
     case plans = "insurance.plans"
@@ -142,6 +144,10 @@ enum InsuranceCall: String {
     case object = "insurance.object"
     /// A `Proof`, from the insurer; answered with a proof file that has no content.
     case proof = "insurance.proof"
+    /// A claim's id, from the insurer; answered with `Grants`.
+    case grants = "insurance.grants"
+
+    struct Grants: Codable { let paidByOthers: [Int: Int64]? }
 
     struct Eligibility: Codable {
         let insured: Insured

@@ -16,6 +16,8 @@ struct ClaimIntake {
     /// One request waits for all of them.
     static let resourcesMax = 1_000
 
+    private static let uuidPrefix = "urn:uuid:"
+
     private let reader: RecordReader
     private let base: ServerBase?
     /// The resources of the type that the operation takes.
@@ -79,8 +81,21 @@ struct ClaimIntake {
             let found = try await reader.list(matching: search).filter { $0.data.share == nil }
             resolved[text] = .some(found.count == 1 ? found[0].row.reference : nil)
             return found.count == 1 ? found[0].row.reference : nil
+        case .urn where text.hasPrefix(Self.uuidPrefix):
+            return try await imported(String(text.dropFirst(Self.uuidPrefix.count)))
         default: return nil
         }
+    }
+
+    /// The record that was an entry of a Bundle, for a Claim that was cut out of it. The entry's
+    /// UUID lives on as its id or as an identifier.
+    private mutating func imported(_ uuid: String) async throws -> String? {
+        guard ReferenceTarget.isID(uuid) else { return nil }
+        for type in ["Patient", "Encounter", "MedicationRequest", "MedicationDispense"] {
+            if let same = try reader.cited("\(type)/\(uuid)") { return same.row.reference }
+            if let found = try await local("\(type)?identifier=\(uuid)") { return found }
+        }
+        return nil
     }
 
     /// What a reference points to: contained, in the Bundle, or stored and readable.
@@ -128,6 +143,10 @@ struct ClaimIntake {
     {
         guard let text = resource["patient"]?["reference"]?.string else {
             return try identified(by: resource["patient"]?.items("identifier") ?? [])
+        }
+        if text.hasPrefix("#") {
+            let contained = try await follow(resource["patient"], in: resource)
+            return try identified(by: contained?.items("identifier") ?? [])
         }
         guard let entry = entries[text] else { return try await local(text) }
         if let known = resolved[text] { return known }
@@ -190,9 +209,10 @@ struct ClaimIntake {
         let subject = try reader.cited(patient)?.data.subject
         var attached: [(id: String, resource: JSONView)] = []
         for text in claim.references where targets[text] == nil {
-            guard let entry = entries[text], entry["resourceType"]?.string != "Claim" else {
-                continue
-            }
+            guard let entry = entries[text],
+                !["Claim", "Patient"].contains(entry["resourceType"]?.string)
+            else { continue }
+            guard !isAnotherPatients(entry, claim, patient) else { throw Self.misfiled(text) }
             if let same = try reader.cited(entry.typeAndID), subject != nil,
                 same.data.subject == subject
             {
@@ -204,7 +224,8 @@ struct ClaimIntake {
             }
         }
         var contained = [JSONObject]()
-        for resource in claim.items("contained") {
+        for resource in claim.items("contained")
+        where targets["#" + (resource["id"]?.string ?? "")] == nil {
             contained.append(try await rewritten(resource, targets))
         }
         for (id, resource) in attached {
@@ -218,11 +239,51 @@ struct ClaimIntake {
         let isLogical = patient != nil && claim["patient"]?["reference"] == nil
         var object = try await rewritten(
             claim, targets,
-            dropping: ["id", "insurer", "contained"] + (isLogical ? ["patient"] : []))
+            dropping: ["id", "insurer", "contained", "extension"] + (isLogical ? ["patient"] : []))
         if isLogical { object.add("patient", JSONObject(["reference": patient])) }
         object.add("insurer", insurer.reference)
         object.add("contained", contained)
+        object.add("extension", try await extensions(of: claim, targets))
         return object
+    }
+
+    /// The claim's own, and the drug of its prescription where that is at hand.
+    private mutating func extensions(of claim: JSONView, _ targets: [String: String]) async throws
+        -> [JSONObject]
+    {
+        var all = [JSONObject]()
+        for item in claim.items("extension")
+        where item["url"]?.string != ClaimContent.drugExtension {
+            all.append(try await rewritten(item, targets))
+        }
+        guard let order = try await follow(claim["prescription"], in: claim) else { return all }
+        let medication = try await follow(order["medicationReference"], in: order)
+        guard let drug = order["medicationCodeableConcept"] ?? medication?["code"] else {
+            return all
+        }
+        return all + [
+            JSONObject(["url": ClaimContent.drugExtension, "valueCodeableConcept": drug])
+        ]
+    }
+
+    /// Whether an entry of the Bundle is about another Patient than the claim's.
+    private func isAnotherPatients(_ entry: JSONView, _ claim: JSONView, _ patient: String?) -> Bool
+    {
+        let about = entry["subject"] ?? entry["patient"] ?? entry["beneficiary"]
+        guard let own = claim["patient"]?["reference"]?.string,
+            let other = about?["reference"]?.string, other != own, other != patient
+        else { return false }
+        guard let named = entries[other] else {
+            return ReferenceTarget(other).typeName == "Patient"
+        }
+        return named["resourceType"]?.string == "Patient" && named.typeAndID ?? other != own
+            && named.compact != entries[own]?.compact
+    }
+
+    static func misfiled(_ reference: String) -> NodeError {
+        NodeError(
+            .unprocessable, "the claim cites \(reference), which is another patient's",
+            hint: "cite only records of the claim's patient")
     }
 
     /// A resource whose references point to these targets, to what is stored, or, where they would
@@ -235,8 +296,7 @@ struct ClaimIntake {
             !dropping.contains("contained") || resource["resourceType"]?.string == "Claim"
         for text in resource.references where targets[text] == nil && entries[text] == nil {
             switch ReferenceTarget(text) {
-            case .conditional: targets[text] = try await local(text)
-            case .urn: break
+            case .conditional, .urn: targets[text] = try await local(text)
             case .contained: if keepsContained { targets[text] = text }
             default: targets[text] = base?.resource(text) ?? text
             }
@@ -247,90 +307,6 @@ struct ClaimIntake {
             object.add(name, Rewritten(value: value, targets: targets))
         }
         return object
-    }
-}
-
-/// A value whose references are replaced; one without a target becomes a logical reference.
-private struct Rewritten: JSONWritable {
-    let value: JSONView
-    let targets: [String: String]?
-
-    var isEmptyJSON: Bool { false }
-
-    func write(to writer: inout JSONWriter) {
-        switch value.kind {
-        case .array: value.elements.map { Self(value: $0, targets: targets) }.write(to: &writer)
-        case .object:
-            writer.beginObject()
-            for (key, member) in value.members {
-                if let targets, key.isString("reference"), let text = member.string {
-                    write(text, as: targets[text], to: &writer)
-                } else {
-                    writer.key(key.string ?? "")
-                    Self(value: member, targets: targets).write(to: &writer)
-                }
-            }
-            writer.endObject()
-        default: writer.raw(value.rawBytes)
-        }
-    }
-
-    private func write(_ text: String, as target: String?, to writer: inout JSONWriter) {
-        if let target { return writer.member("reference", target) }
-        guard value["identifier"] == nil else { return }
-        var identifier = JSONObject(["value": text])
-        if case .conditional(_, let query) = ReferenceTarget(text),
-            let parts = (try? QueryString.pairs(query))?.first(where: { $0.name == "identifier" })?
-                .value.split(separator: "|").map(String.init), parts.count == 2
-        {
-            identifier = JSONObject(["system": parts[0], "value": parts[1]])
-        }
-        writer.key("identifier")
-        identifier.write(to: &writer)
-    }
-}
-
-extension JSONView {
-    /// The texts of all literal references in it, in order, each once.
-    var references: [String] {
-        var (all, seen) = ([String](), Set<String>())
-        func visit(_ view: JSONView) {
-            for element in view.elements { visit(element) }
-            for (key, value) in view.members {
-                if key.isString("reference"), let text = value.string {
-                    if seen.insert(text).inserted { all.append(text) }
-                } else {
-                    visit(value)
-                }
-            }
-        }
-        visit(self)
-        return all
-    }
-
-    fileprivate var typeAndID: String? {
-        guard let type = self["resourceType"]?.string, let id = self["id"]?.string else {
-            return nil
-        }
-        return "\(type)/\(id)"
-    }
-
-    /// Without white space.
-    fileprivate var compact: [UInt8] {
-        JSONObject(["value": Rewritten(value: self, targets: nil)]).bytes
-    }
-
-    /// A copy of an object with other values for some members; `nil` removes one.
-    func replacing(_ changes: KeyValuePairs<String, (any JSONWritable)?>) -> [UInt8] {
-        var object = JSONObject([:])
-        for (key, value) in members {
-            guard let name = key.string, !changes.contains(where: { $0.key == name }) else {
-                continue
-            }
-            object.add(name, value)
-        }
-        object.add(contentsOf: JSONObject(changes))
-        return object.bytes
     }
 }
 

@@ -49,6 +49,7 @@ extension InsuranceService: MemberCallHandler {
         case .object:
             return try await take(call.question(as: InsuranceCall.Objection.self), from: asker)
         case .proof: return try await proof(call.question(as: InsuranceCall.Proof.self), for: asker)
+        case .grants: return try await grants(call.question(as: String.self), for: asker)
         }
     }
 

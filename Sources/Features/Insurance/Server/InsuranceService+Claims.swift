@@ -264,7 +264,7 @@ extension InsuranceService {
         let (id, entry) = try providers(text, reader)
         if entry.status != .cancelled {
             guard entry.isCancellable else {
-                throw Self.conflict(entry, "a claim that was paid cannot be cancelled")
+                throw Self.conflict(entry, "a claim that was paid or disputed cannot be cancelled")
             }
             try await act(.cancel(true), on: id, for: reader.request.caller.person)
         }

@@ -62,7 +62,7 @@ extension InsuranceService {
     /// Applies the plan and records the decision. The caller has the claim's turn.
     ///
     /// - Parameter officer: who reviewed it; `nil` if the rules decide.
-    private func adjudicate(
+    func adjudicate(
         _ id: Identifier, _ file: ClaimFile, review: OfficerReview?, by officer: Caller?
     ) async throws -> ClaimReport {
         let claim = try readable { try file.submission.claim.content.json }
@@ -78,6 +78,9 @@ extension InsuranceService {
         facts.hasPolicy = policy != nil
         facts.deathDay = file.submission.insured.deathDate ?? facts.deathDay
         facts.paidByOthers = file.submission.paidByOthers
+        if review?.isDenial == false {
+            facts.paidByOthers = try await currentGrants(id, content, file.submission)
+        }
         facts.citedRecords =
             claim.items("contained")
             + zip(file.submission.cited, file.verified).filter(\.1)
@@ -91,10 +94,35 @@ extension InsuranceService {
             id: id, file: file, earlier: earlier, content: content, policy: policy, plan: plan,
             facts: facts, review: review,
             officer: try officer ?? responsibleOfficer(policy?.entry.officer ?? Data()))
+        return try await onAccount(name) { try await record(draft, $0) }
+    }
+
+    /// Confirms the last decision as it was, whatever has changed on the policy since.
+    func uphold(
+        _ id: Identifier, _ file: ClaimFile, _ earlier: ClaimOutcome, _ note: String,
+        by officer: Caller
+    ) async throws {
+        var outcome = earlier
+        outcome.officer = "\(officer.person)"
+        outcome.adjudication.add(note: note)
+        outcome.events.append(
+            ClaimEvent(kind: .decided, atMs: clock(), text: note.isEmpty ? nil : note))
+        _ = try await onAccount(file.usage.account) { account in
+            let entry = try await entry(id)
+            guard entry.isOpen else { throw Self.conflict(entry, "it awaits no decision") }
+            return try await commit(
+                outcome, in: file, of: (id, entry), holding: entry.services, account, by: officer)
+        }
+    }
+
+    /// Makes a decision in an account's turn, and again if it returns `nil`.
+    private func onAccount(_ name: String, _ decide: (Account) async throws -> ClaimReport?)
+        async throws -> ClaimReport
+    {
         let turn = await turns.take(["account \(name)"])
         defer { turn.end() }
         for _ in 0..<Self.attemptsMax {
-            if let report = try await record(draft, try await account(name)) { return report }
+            if let report = try await decide(try await account(name)) { return report }
         }
         throw NodeError(.unavailable, "other decisions keep coming first", hint: "try again")
     }
@@ -123,19 +151,34 @@ extension InsuranceService {
                 hint: "decide without amounts to uphold the earlier decision")
         }
         var file = draft.file
-        file.usage = draft.usage(result, facts, account: account.name)
-        file.outcome = try JSONEncoder().encode(draft.outcome(result, atMs: clock()))
+        file.usage = draft.usage(result, account: account.name)
+        // A secondary claim that waits leaves the primary token to a primary one.
+        let count = result.status == .pending ? 2 : Int.max
+        let services = result.lines.filter(\.isAccepted)
+            .flatMap { tokens[$0.sequence]?.prefix(count) ?? [] }.map { $0.bytes.field }
+        return try await commit(
+            draft.outcome(result, atMs: clock()), in: file, of: (id, entry), holding: services,
+            account, by: draft.officer)
+    }
+
+    /// Writes a decision to the file and to the ledger; `nil` if another came first.
+    private func commit(
+        _ outcome: ClaimOutcome, in file: ClaimFile, of claim: (Identifier, WireInsuranceEntry),
+        holding services: [Data], _ account: Account, by officer: Caller
+    ) async throws -> ClaimReport? {
+        let ((id, entry), result) = (claim, outcome.adjudication)
+        var file = file
+        file.outcome = try JSONEncoder().encode(outcome)
         var decision = WireInsuranceDecision()
         decision.status = WireInsuranceStatus(result.status)
-        decision.isPayable = result.use == .claim && result.benefit > paid
+        decision.isPayable = result.use == .claim && result.benefit > outcome.events.paid
         guard !decision.isPayable || entry.payment != .sent else {
             throw Self.conflict(entry, "the provider must confirm the last payment first")
         }
-        decision.turn = account.nextTurn(key).bytes.field
-        decision.services = result.lines.filter(\.isAccepted)
-            .flatMap { tokens[$0.sequence] ?? [] }.map { $0.bytes.field }
-        decision.file = try await write(file, id, entry, by: draft.officer)
-        if let refusal = try await attempt(.decide(decision), on: id, for: draft.officer.person) {
+        decision.turn = account.nextTurn(try store.key).bytes.field
+        decision.services = services
+        decision.file = try await write(file, id, entry, by: officer)
+        if let refusal = try await attempt(.decide(decision), on: id, for: officer.person) {
             guard [.serviceClaimed, .caseChanged, .caseClosed].contains(refusal) else {
                 throw LedgerProblem.error(refusal.rawValue)
             }
@@ -166,11 +209,10 @@ extension InsuranceService {
             guard try isFree(secondary) else { return nil }
             return [own, secondary] + (try isFree(primary) ? [primary] : [])
         }
-        let holder = try overlay.claim(holding: primary)
-        return try holder == draft.id || holder == nil && isFree(secondary) ? [own, primary] : nil
+        return try isFree(primary) ? [own, primary] : nil
     }
 
-    private func write(
+    func write(
         _ file: ClaimFile, _ id: Identifier, _ entry: WireInsuranceEntry, by officer: Caller
     ) async throws -> WireInsuranceFile {
         var named = WireInsuranceFile()
@@ -182,115 +224,6 @@ extension InsuranceService {
 
     static func conflict(_ entry: WireInsuranceEntry, _ consequence: String) -> NodeError {
         NodeError(.conflict, "the claim is \(ClaimStatus(entry)): \(consequence)")
-    }
-
-    // MARK: Later steps
-
-    /// Runs a step on a claim that has reached this insurer, in the claim's turn.
-    private func step<Result>(
-        on text: String, _ body: (Identifier, WireInsuranceEntry, ClaimFile) async throws -> Result
-    ) async throws -> Result {
-        let (id, _) = try entry(text, isPolicy: false)
-        let turn = await turns.take([id.fileName(isInsurers: true)])
-        defer { turn.end() }
-        let entry = try await entry(id)
-        guard let file = try await file(id, entry) else { throw Self.missing(isPolicy: false) }
-        return try await body(id, entry, file)
-    }
-
-    /// An officer decides on a claim that is pending, appealed or disputed.
-    @discardableResult
-    func decide(_ reader: RecordReader, _ id: String, _ review: OfficerReview) async throws
-        -> ClaimView
-    {
-        try requireOfficer(reader)
-        var review = review
-        review.note = try Self.checked(review.note, "note")
-        try await step(on: id) { id, entry, file in
-            let earlier: ClaimOutcome = try file.outcome.decoded()
-            let lines = earlier.adjudication.lines
-            for (sequence, amount) in review.amounts {
-                guard let line = lines.first(where: { $0.sequence == sequence }) else {
-                    throw NodeError(.unprocessable, "the claim has no line \(sequence)")
-                }
-                guard amount <= line.billed else {
-                    throw NodeError(
-                        .unprocessable,
-                        "line \(sequence) bills only \(earlier.adjudication.money(line.billed))")
-                }
-            }
-            review.isNotReceived = review.isDenial && entry.status == .disputed
-            // A decision without amounts upholds an officer's earlier one.
-            if review == OfficerReview(note: review.note), var upheld = file.review {
-                upheld.note = review.note
-                review = upheld
-            }
-            var file = file
-            file.review = review
-            _ = try await adjudicate(id, file, review: review, by: reader.request.caller)
-        }
-        return try await claim(reader, id)
-    }
-
-    /// The payer signs for the amount that is due.
-    ///
-    /// - Parameter amount: what the officer means to pay, as a decimal; it must be that amount.
-    @discardableResult
-    func pay(_ reader: RecordReader, _ id: String, reference: String = "", amount: String? = nil)
-        async throws -> ClaimView
-    {
-        try requireOfficer(reader)
-        let (officer, text) = (reader.request.caller, try Self.checked(reference, "reference"))
-        try await step(on: id) { id, entry, file in
-            var (file, outcome): (ClaimFile, ClaimOutcome) = (file, try file.outcome.decoded())
-            guard entry.isPayable else { throw Self.conflict(entry, "nothing is due") }
-            let due = outcome.adjudication.money(outcome.adjudication.benefit - outcome.events.paid)
-            if let amount,
-                try readable({ try Money(parsing: amount, currency: due.currency) }) != due
-            {
-                throw Self.conflict(entry, "exactly \(due) is due")
-            }
-            outcome.events.append(
-                ClaimEvent(
-                    kind: .paid, atMs: clock(), text: text.isEmpty ? nil : text, amount: due.minor))
-            file.outcome = try JSONEncoder().encode(outcome)
-            var transfer = WireInsuranceTransfer()
-            transfer.approval = entry.approval
-            transfer.file = try await write(file, id, entry, by: officer)
-            try await act(.pay(transfer), on: id, for: officer.person)
-        }
-        return try await claim(reader, id)
-    }
-
-    /// Takes a patient's appeal or dispute from the provider, or from the member of their policy.
-    func take(_ objection: InsuranceCall.Objection, from asker: Identifier) async throws
-        -> ClaimReport
-    {
-        try await step(on: objection.claim) { id, entry, file in
-            var (file, outcome): (ClaimFile, ClaimOutcome) = (file, try file.outcome.decoded())
-            if Identifier(entry.member) != asker {
-                guard let policy = outcome.policy, policy == objection.policy else {
-                    throw Self.missing(isPolicy: false)
-                }
-                _ = try await addressed(policy, by: asker, isPolicy: true)
-            }
-            let kind: ClaimEvent.Kind = objection.isDispute ? .disputed : .appealed
-            // The answer to the first call may have been lost.
-            if outcome.events.last?.kind == kind, file.statements[kind.rawValue] == objection.text {
-                return try await report(id, entry)
-            }
-            guard objection.isDispute ? entry.isDisputable : entry.isAppealable else {
-                throw Self.conflict(entry, "a decided claim can be \(kind) once")
-            }
-            file.statements[kind.rawValue] = try Self.checked(objection.text, "statement")
-            outcome.events.append(ClaimEvent(kind: kind, atMs: clock()))
-            file.outcome = try JSONEncoder().encode(outcome)
-            let officer = try responsibleOfficer(entry.officer)
-            let named = try await write(file, id, entry, by: officer)
-            try await act(
-                objection.isDispute ? .dispute(named) : .appeal(named), on: id, for: officer.person)
-            return ClaimReport(revision: entry.revision + 1, outcome: file.outcome)
-        }
     }
 }
 
@@ -316,15 +249,13 @@ private struct DecisionDraft {
             adjudication: result, events: (earlier?.events ?? []) + [event])
     }
 
-    /// An authorisation serves one claim for each of its lines.
-    func usage(_ result: Adjudication, _ facts: ClaimFacts, account: String) -> Account.Usage {
+    /// Each authorised line serves one line of a claim.
+    func usage(_ result: Adjudication, account: String) -> Account.Usage {
         var usage = Account.Usage(account: account, benefits: result.usage)
         for line in result.lines where line.isAccepted {
             if result.use == .claim {
                 usage.services[line.day, default: []].append(line.code)
-                if facts.authorisedCodes.contains(line.code) {
-                    usage.authorisations[line.code] = -1
-                }
+                if let code = line.authorisation { usage.authorisations[code, default: 0] -= 1 }
             } else if result.use == .preauthorization, result.status != .pending {
                 usage.authorisations[line.code, default: 0] += 1
             }

@@ -9,6 +9,7 @@ import Identity
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import Ordering
 import RecordStore
 import Synchronization
 import Vault
@@ -44,30 +45,68 @@ extension InsuranceService {
                     .unprocessable, "Claim.status must be active",
                     hint: "withdraw a submitted claim with `cairn claim cancel ID`")
             }
+            guard
+                ["reference", "identifier", "display"].contains(where: {
+                    claim["patient"]?[$0] != nil
+                })
+            else {
+                throw NodeError(
+                    .unprocessable, "Claim.patient needs a reference, an identifier or a display")
+            }
             let names = try await intake.insurerNames(of: claim)
             let given = [insurer, intake.insurer].compactMap { $0 }
             checked.append((claim, try self.insurer(named: names + given, hint: Self.insurerHint)))
         }
         let request = WriteRequest(caller: reader.request.caller, base: base, reader: reader)
+        var prepared: [(resource: JSONObject, insurer: Identifier)] = []
+        for (claim, insurer) in checked {
+            let patient = try await intake.patient(of: claim, creating: request)
+            let resource = try await intake.prepared(claim, patient: patient, insurer: insurer)
+            // So that an invalid claim stops the others before any is sent.
+            if checked.count > 1 { try Self.validate(resource, number: prepared.count + 1) }
+            prepared.append((resource, insurer.id))
+        }
         var views = [ClaimView]()
         var unreachable = Set<Identifier>()
-        for (position, (claim, insurer)) in checked.enumerated() {
-            let patient = try await intake.patient(of: claim, creating: request)
-            var resource = try await intake.prepared(claim, patient: patient, insurer: insurer)
-            // The same content is the same claim if it has an identifier or an idempotency key.
-            let sender =
-                claim.items("identifier").isEmpty
-                ? "\(request.caller.person) \(idempotencyKey ?? Self.salt()) \(position)" : ""
-            let text = String(decoding: resource.bytes, as: UTF8.self)
-            let id = try store.key.token("claim", sender, text).identifier()
-            resource.add("id", "\(id)")
+        for (position, (resource, insurer)) in prepared.enumerated() {
+            let key = idempotencyKey.map { "\(request.caller.person) \($0) \(position)" }
+            let id = try reserve(resource, key: key)
+            var named = resource
+            named.add("id", "\(id)")
             let view = try await submit(
-                id, resource.bytes, to: insurer.id, waits: !unreachable.contains(insurer.id),
-                request, reader)
-            if view.status == .submitted { unreachable.insert(insurer.id) }
+                id, named.bytes, to: insurer, waits: !unreachable.contains(insurer), request, reader
+            )
+            if view.status == .submitted { unreachable.insert(insurer) }
             views.append(view)
         }
         return views
+    }
+
+    private static func validate(_ claim: JSONObject, number: Int) throws {
+        let issues = ResourceValidator().validate(
+            try JSONDocument(parsing: claim.bytes).root, expectedType: "Claim")
+        guard issues.contains(where: \.isError) else { return }
+        throw NodeError(
+            .unprocessable, "claim \(number) is not valid FHIR R4; none was submitted",
+            hint: "correct the listed elements, then send it again", issues: issues)
+    }
+
+    /// The id for a claim. The same content is the same claim if it has the same idempotency key.
+    /// Without one it is the same only while it is left unanswered, as after a crash.
+    private func reserve(_ claim: JSONObject, key: String?) throws -> Identifier {
+        let secret = try store.key
+        var id = try secret.token("claim", key ?? "", String(decoding: claim.bytes, as: UTF8.self))
+            .identifier()
+        guard key == nil else { return id }
+        while true {
+            let isTaken = try submitting.withLock { [id] busy in
+                let entry = try state.overlay.insurance(id)
+                return try entry.map { try $0.status != .submitted || isErased($0) } == true
+                    || !busy.insert(id).inserted
+            }
+            guard isTaken else { return id }
+            id = try secret.token("claim", "\(id)").identifier()
+        }
     }
 
     private func submit(
@@ -141,7 +180,7 @@ extension InsuranceService {
                 else { continue }
                 guard entry.isCancellable else {
                     throw NodeError(
-                        .conflict, "Claim/\(id) was paid, so it cannot be corrected",
+                        .conflict, "Claim/\(id) was paid or disputed, so it cannot be corrected",
                         hint: "bill further services in a new claim")
                 }
                 return id
@@ -168,8 +207,7 @@ extension InsuranceService {
 
     /// The records that a claim cites itself, if they are this member's and its submitter may read
     /// them. What these refer to in turn stays here, as do the Patient and other claims.
-    private func openings(citedBy claim: JSONView, _ reader: RecordReader) async throws -> [Opening]
-    {
+    func openings(citedBy claim: JSONView, _ reader: RecordReader) async throws -> [Opening] {
         let patient = claim["patient"]?["reference"]?.string
         let subject = try reader.cited(patient)?.data.subject
         let texts = claim.members.filter { !$0.key.isString("contained") }
@@ -184,9 +222,7 @@ extension InsuranceService {
             if let other = found.data.subject, other != subject,
                 try !records.index.records(ofSubject: other, type: "Patient").isEmpty
             {
-                throw NodeError(
-                    .unprocessable, "the claim cites \(text), which is another patient's",
-                    hint: "cite only records of the claim's patient")
+                throw ClaimIntake.misfiled(text)
             }
             all.append(try await opening(found.row))
             bytes += all.last?.content.count ?? 0
@@ -227,7 +263,7 @@ extension InsuranceService {
             .first { (try? entry($0, isPolicy: true)) != nil }
     }
 
-    private func submission(
+    func submission(
         _ id: Identifier, _ entry: WireInsuranceEntry, _ stored: StoredVersion,
         _ reader: RecordReader, cited: [Opening]?
     ) async throws -> ClaimSubmission {
@@ -245,36 +281,20 @@ extension InsuranceService {
             }.first
         let name =
             subject.map { "\($0)" } ?? insured.identifiers.min() ?? insured.policy
+            ?? claim["patient"]?["identifier"]?["value"]?.string
             ?? "\(insured.name) \(insured.birthDate ?? "") \(claim["patient"]?.references ?? [])"
         insured.pseudonym = try pseudonym(name, at: entry.insurer)
         let (key, content) = (try store.key, try ClaimContent(claim))
         var tokens: [Int: ClaimSubmission.Tokens] = [:]
-        var paid: [Int: Int64]? = content.isSecondary ? [:] : nil
         for line in content.lines where content.use == .claim {
             guard let identity = line.identity else { continue }
-            let primary = key.token("service", name, identity)
             tokens[line.sequence] = .init(
-                primary: "\(primary)", secondary: "\(key.token("secondary", name, identity))")
-            guard paid != nil else { continue }
-            let granted = try await benefit(for: identity, heldBy: primary)
-            if let granted { paid?[line.sequence] = granted } else { paid = nil }
+                primary: "\(key.token("service", name, identity))",
+                secondary: "\(key.token("secondary", name, identity))")
         }
         return ClaimSubmission(
             id: "\(id)", claim: try await opening(stored.row), cited: openings, insured: insured,
-            tokens: tokens, paidByOthers: paid)
-    }
-
-    /// What the primary insurer has granted for a service; `nil` if none has decided on it.
-    private func benefit(for identity: String, heldBy token: Digest) async throws -> Int64? {
-        guard let id = try state.overlay.claim(holding: token),
-            let entry = try state.overlay.insurance(id), isOwn(entry.member), !entry.isOpen,
-            let report: ClaimReport = try await store.read(id.fileName(isInsurers: false)),
-            report.outcome?.commitment == entry.commitment,
-            let outcome: ClaimOutcome = try report.outcome?.decoded()
-        else { return nil }
-        let claim = try JSONDocument(parsing: try await submitted(entry).content).root
-        let line = try ClaimContent(claim).lines.first { $0.identity == identity }
-        return outcome.adjudication.lines.first { $0.sequence == line?.sequence }?.benefit
+            tokens: tokens, paidByOthers: try await grants(beside: id, content, tokens))
     }
 
     // MARK: Following the ledger
@@ -290,6 +310,10 @@ extension InsuranceService {
         var entry = try await entry(id)
         var report: ClaimReport = try await store.read(name) ?? ClaimReport(revision: 0)
         guard report.revision < entry.revision else { return report }
+        let sources =
+            if let known = report.sources { known } else {
+                try await self.sources(of: claim, reader, cited: cited)
+            }
         if entry.status == .submitted {
             let submission = try await submission(id, entry, claim, reader, cited: cited)
             try await reader.trail.settle(reader.request)
@@ -304,9 +328,9 @@ extension InsuranceService {
         else {
             throw NodeError(.unavailable, "the insurer's answer is not the one on the ledger")
         }
-        report.revision = entry.revision
+        (report.revision, report.sources) = (entry.revision, sources)
         let view = try view(id, entry, claim: Data(claim.content), outcome: report.outcome)
-        var writes = [try store.file(name, report)]
+        var writes = [try store.file(name, report, keys: Self.searchKeys(sources))]
         func add(_ type: String, _ json: [UInt8]) {
             writes.append(.init(type: type, id: view.id, json: json, like: claim.sidecar))
         }
@@ -319,6 +343,9 @@ extension InsuranceService {
             add("Claim", try view.resource.replacing(["status": "cancelled"]))
         }
         try await store.write(writes, by: reader.request.caller)
+        if try isErased(entry) || erased(among: sources) != nil {
+            backlog.change { $0.hasErasure = true }
+        }
         return report
     }
 }

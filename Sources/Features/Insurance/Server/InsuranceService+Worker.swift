@@ -36,6 +36,7 @@ extension InsuranceService: BlockObserver {
                 else { continue }
                 if case .erase = command.command {
                     services[Eraser.self].carryOutSoon(outcome.transaction.id)
+                    hasErasure = hasErasure || !command.erase.claims.isEmpty
                 }
                 cases.formUnion(
                     [command.id, command.submit.replaces].compactMap { Identifier($0) })
@@ -86,7 +87,10 @@ extension InsuranceService: PrimaryWorker {
     private func carryOut(_ work: Backlog) async -> Backlog {
         var (cases, failed) = (work.cases, Backlog(isComplete: true))
         if work.hasErasure || !work.isComplete {
-            do { try await eraseFiles() } catch { failed.hasErasure = true }
+            do {
+                try await eraseOrphans()
+                try await eraseFiles()
+            } catch { failed.hasErasure = true }
         }
         if !work.isComplete {
             let all = try? entries { isOwn($0.member) && !$0.isMembersFileErased }
@@ -129,34 +133,5 @@ extension InsuranceService: PrimaryWorker {
             return report
         }
         return try await update(id, try await submitted(entry), try reader(for: entry))
-    }
-
-    /// Erases this member's files on claims and policies whose record was erased. A file under a
-    /// legal hold waits for the transaction that lifts it.
-    private func eraseFiles() async throws {
-        var files = [WireInsuranceErasure]()
-        for (id, entry) in try entries(where: isErased) {
-            for isInsurers in [false, true] {
-                let name = id.fileName(isInsurers: isInsurers)
-                // A step that began before the erasure may still be writing.
-                await turns.take([name]).end()
-                guard !(isInsurers ? entry.isInsurersFileErased : entry.isMembersFileErased),
-                    let record = try store.row(name)?.record, try state.erasure(of: record) == nil,
-                    case let kept = try state.recordGuard(record), kept.holds.isEmpty,
-                    kept.asked.isEmpty
-                else { continue }
-                var file = WireInsuranceErasure()
-                (file.id, file.record) = (id.bytes.field, record.bytes.field)
-                file.isInsurers = isInsurers
-                files.append(file)
-            }
-        }
-        guard !files.isEmpty else { return }
-        accounts.withLock { $0.accounts = [:] }
-        for start in stride(from: 0, to: files.count, by: ClaimsContract.erasedMax) {
-            var command = WireInsuranceCommand()
-            command.erase.files = Array(files[start...].prefix(ClaimsContract.erasedMax))
-            try await services[Eraser.self].submit(.claims, Wire.encode(command))
-        }
     }
 }

@@ -155,17 +155,15 @@ extension InsurancePages {
         }
         return try await answer(form) { values in
             var members = try lines.members(values)
-            let key = values.idempotencyKey.map {
-                JSONObject(["system": "urn:cairn:form", "value": $0])
-            }
-            members.add("identifier", key.map { [$0] })
             if corrected == nil {
                 members.add(contentsOf: try parties(values, isSecondary: primary != nil))
             }
             let stale = ["id", "meta", "text", "identifier", "total"]
             let claim = try draft.changed(members, removing: stale)
-            return try await service.submit(reader, body: Array(claim.rawBytes), insurer: nil)
-                .first?.path ?? back
+            return try await service.submit(
+                reader, body: Array(claim.rawBytes), idempotencyKey: values.idempotencyKey
+            )
+            .first?.path ?? back
         }
     }
 

@@ -1,0 +1,86 @@
+import FHIR
+import FoundationEssentials
+import InsuranceContract
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// Coordination of benefits. Only the provider knows both claims for a service, so its node tells
+/// each insurer what the other has granted.
+extension InsuranceService {
+    /// By line: the claim that holds the service's other token.
+    private func counterparts(
+        of id: Identifier, _ content: ClaimContent, _ tokens: [Int: ClaimSubmission.Tokens]
+    ) throws -> [Int: (id: Identifier, entry: WireInsuranceEntry)] {
+        let overlay = state.overlay
+        return try tokens.compactMapValues { pair in
+            guard let token = Digest(hex: content.isSecondary ? pair.primary : pair.secondary),
+                let holder = try overlay.claim(holding: token), holder != id
+            else { return nil }
+            return try overlay.insurance(holder).map { (holder, $0) }
+        }
+    }
+
+    /// At the provider: what another insurer has granted, by line. It is `nil` if no line is in
+    /// another claim, or if the primary insurer has yet to decide.
+    func grants(
+        beside id: Identifier, _ content: ClaimContent, _ tokens: [Int: ClaimSubmission.Tokens]
+    ) async throws -> [Int: Int64]? {
+        let others = try counterparts(of: id, content, tokens)
+        guard !others.isEmpty, !(content.isSecondary && others.values.contains { $0.entry.isOpen })
+        else { return nil }
+        var known: [Identifier: [String: Int64]] = [:]
+        var paid: [Int: Int64] = [:]
+        for line in content.lines {
+            guard let (other, entry) = others[line.sequence], let identity = line.identity else {
+                continue
+            }
+            if known[other] == nil { known[other] = try await benefits(of: other, entry) }
+            // What cannot be read any more may have been paid in full.
+            paid[line.sequence] = known[other]?[identity] ?? line.billed
+        }
+        return paid
+    }
+
+    /// What an insurer has granted for each service of a claim.
+    private func benefits(of id: Identifier, _ entry: WireInsuranceEntry) async throws
+        -> [String: Int64]
+    {
+        guard isOwn(entry.member), try !isErased(entry),
+            let outcome: ClaimOutcome = try await catchUp(claim: id).outcome?.decoded()
+        else { return [:] }
+        let claim = try JSONDocument(parsing: try await submitted(entry).content).root
+        let result = outcome.adjudication
+        let pairs = zip(try ClaimContent(claim).lines, result.lines).compactMap { line, decided in
+            line.identity.map { ($0, result.status == .pending ? 0 : decided.benefit) }
+        }
+        return Dictionary(pairs, uniquingKeysWith: max)
+    }
+
+    /// At the provider: the same for a claim's insurer, as of now.
+    func grants(_ text: String, for asker: Identifier) async throws -> InsuranceCall.Grants {
+        let (id, entry) = try entry(text, isPolicy: false)
+        guard isOwn(entry.member), Identifier(entry.insurer) == asker else {
+            throw Self.missing(isPolicy: false)
+        }
+        let now = try await submission(
+            id, entry, try await submitted(entry), try reader(for: entry), cited: nil)
+        return InsuranceCall.Grants(paidByOthers: now.paidByOthers)
+    }
+
+    /// At the insurer: the same for an officer's approval, which may come long after the claim.
+    func currentGrants(_ id: Identifier, _ content: ClaimContent, _ sent: ClaimSubmission)
+        async throws -> [Int: Int64]?
+    {
+        let others = try counterparts(of: id, content, sent.tokens)
+        guard !others.isEmpty else { return nil }
+        if !(content.isSecondary && others.values.contains { $0.entry.isOpen }) {
+            let answer: InsuranceCall.Grants = try await ask(entry(id).member, .grants, "\(id)")
+            if let paid = answer.paidByOthers { return paid }
+        }
+        throw NodeError(
+            .conflict, "the primary insurer has not decided on these services yet",
+            hint: "approve the claim once it has")
+    }
+}

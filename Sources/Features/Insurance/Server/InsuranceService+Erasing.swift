@@ -1,0 +1,122 @@
+import AccessPolicy
+import Contracts
+import Erasure
+import FHIR
+import FeatureKit
+import FoundationEssentials
+import InsuranceContract
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Synchronization
+
+/// Following an erasure, at the provider and at the insurer.
+extension InsuranceService {
+    /// The search key of every file that has sources.
+    private static let dependentKey = "dependent"
+    /// Search keys in one query.
+    private static let keysMax = 256
+
+    /// The ids of other members' records through which a claim knows a patient who has no Patient
+    /// here, as at a pharmacy: the policy's Coverage, and the Patient of a cited dispense.
+    func sources(of stored: StoredVersion, _ reader: RecordReader, cited: [Opening]?) async throws
+        -> [String]
+    {
+        if let subject = stored.sidecar.patient,
+            try !records.index.records(ofSubject: subject, type: "Patient").isEmpty
+        {
+            return []
+        }
+        let claim = try JSONDocument(parsing: stored.content).root
+        let openings = if let cited { cited } else { try await openings(citedBy: claim, reader) }
+        let patients = try ([claim["patient"]] + openings.map { try $0.content.json["subject"] })
+            .compactMap { $0?["reference"]?.string?.split(separator: "/").last }
+            .compactMap { Identifier(hex: String($0)) }
+        var intake = ClaimIntake(reader)
+        let policy = try policyNumber(in: claim, coverage: try await intake.coverage(of: claim))
+            .flatMap { Identifier(try entry($0, isPolicy: true).1.record) }
+        return try Set(patients + [policy].compactMap { $0 })
+            .filter { try state.record($0).map { !isOwn($0.custodian) } == true }.map { "\($0)" }
+    }
+
+    static func searchKeys(_ sources: [String]) -> [String] {
+        sources.isEmpty ? [] : sources + [dependentKey]
+    }
+
+    func erased(among sources: [String]) throws -> Identifier? {
+        try sources.compactMap { Identifier(hex: $0) }.first { try state.erasure(of: $0) != nil }
+    }
+
+    private func isErasable(_ record: Identifier) throws -> Bool {
+        let kept = try state.recordGuard(record)
+        return try state.erasure(of: record) == nil && kept.holds.isEmpty && kept.asked.isEmpty
+    }
+
+    /// Erases this member's claims whose source another member has erased, with their responses.
+    func eraseOrphans() async throws {
+        guard try !store.names(withKeys: [Self.dependentKey], atMost: 1).isEmpty else { return }
+        var gone = [String]()
+        try state.entries(prefix: StateKey.erasurePrefix) { key, _ in
+            guard let erasure = try Digest(key.dropFirst()).flatMap({ try state.erasure($0) }),
+                [.approved, .done].contains(erasure.standing), !isOwn(erasure.member)
+            else { return }
+            gone += erasure.records.compactMap { Identifier($0) }.map { "\($0)" }
+        }
+        var names = Set<String>()
+        for start in stride(from: 0, to: gone.count, by: Self.keysMax) {
+            let keys = Array(gone[start...].prefix(Self.keysMax))
+            names.formUnion(try store.names(withKeys: keys, atMost: .max))
+        }
+        var claims = [WireInsuranceOrphan]()
+        for name in names { if let claim = try await orphan(name) { claims.append(claim) } }
+        for start in stride(from: 0, to: claims.count, by: ClaimsContract.erasedMax) {
+            var command = WireInsuranceCommand()
+            command.erase.claims = Array(claims[start...].prefix(ClaimsContract.erasedMax))
+            try await services[Eraser.self].submit(.claims, Wire.encode(command))
+        }
+    }
+
+    private func orphan(_ name: String) async throws -> WireInsuranceOrphan? {
+        let (id, entry) = try entry(String(name.split(separator: "-").last ?? ""), isPolicy: false)
+        guard let claim = Identifier(entry.record), try isErasable(claim),
+            let report: ClaimReport = try await store.read(name),
+            let source = try erased(among: report.sources ?? [])
+        else { return nil }
+        let responses = try ["ClaimResponse", "ExplanationOfBenefit"]
+            .compactMap { try records.index.current(type: $0, fhirID: "\(id)")?.record }
+            .filter { try state.erasure(of: $0) == nil }
+        guard try responses.allSatisfy(isErasable) else { return nil }
+        var orphan = WireInsuranceOrphan()
+        (orphan.id, orphan.source) = (id.bytes.field, source.bytes.field)
+        orphan.responses = responses.map { $0.bytes.field }
+        return orphan
+    }
+
+    /// Erases this member's files on claims and policies whose record was erased. A file under a
+    /// legal hold waits for the transaction that lifts it.
+    func eraseFiles() async throws {
+        var files = [WireInsuranceErasure]()
+        for (id, entry) in try entries(where: isErased) {
+            for isInsurers in [false, true] {
+                let name = id.fileName(isInsurers: isInsurers)
+                // A step that began before the erasure may still be writing.
+                await turns.take([name]).end()
+                guard !(isInsurers ? entry.isInsurersFileErased : entry.isMembersFileErased),
+                    let record = try store.row(name)?.record, try isErasable(record)
+                else { continue }
+                var file = WireInsuranceErasure()
+                (file.id, file.record) = (id.bytes.field, record.bytes.field)
+                file.isInsurers = isInsurers
+                files.append(file)
+            }
+        }
+        guard !files.isEmpty else { return }
+        accounts.withLock { $0.accounts = [:] }
+        for start in stride(from: 0, to: files.count, by: ClaimsContract.erasedMax) {
+            var command = WireInsuranceCommand()
+            command.erase.files = Array(files[start...].prefix(ClaimsContract.erasedMax))
+            try await services[Eraser.self].submit(.claims, Wire.encode(command))
+        }
+    }
+}
