@@ -156,7 +156,10 @@ let features = [
     Feature("SupplyChain", uses: ["EPCIS", "MemberCalls"], [.contract, .assets, .tests]),
     Feature(
         "Prescriptions",
-        uses: ["CQREncode", "MemberCalls", "Notifications", "Sharing", "SupplyChainContract"],
+        uses: [
+            "CQREncode", "Erasure", "MemberCalls", "Notifications", "Sharing",
+            "SupplyChainContract",
+        ],
         [.contract, .assets, .tests]),
     Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
 ]

@@ -1,3 +1,4 @@
+import Erasure
 package import FeatureKit
 import NodeSupport
 
@@ -8,7 +9,8 @@ package enum PrescriptionsFeature: NodeFeature {
         let pharmacy = Pharmacy(issuer, Backlog(), context.services)
         context.services.add(issuer)
         context.services.add(pharmacy)
-        context.services.add(PrescriptionWorker(pharmacy: pharmacy))
+        context.services.add(
+            PrescriptionWorker(pharmacy: pharmacy, eraser: context.services[Eraser.self]))
         context.services.add(Recalls())
     }
 }

@@ -38,7 +38,8 @@ struct PrescriptionContractTests {
             let context = BlockContext(network: .zero, channel: "main", height: 1, timeMs: nowMs)
             do {
                 try state.attempt {
-                    try PrescriptionContract.apply(command, by: member, context, state: &$0)
+                    try PrescriptionContract.apply(
+                        command, by: member, in: .zero, context, state: &$0)
                 }
                 return true
             } catch is Refusal { return false }
@@ -135,6 +136,40 @@ struct PrescriptionContractTests {
             fills += model.fills
         }
         #expect(cases.areFew || fills.count > 200 && fills.filter(\.isUndone).count > 20)
+    }
+
+    @Test func eachFillErasesOneOwnRecordAfterAnErasureOfItsIssuer() throws {
+        var (model, issue, fill) = (Model(), WireIssuePrescription(), WireFillState())
+        let (issuer, pharmacy, other) = (model.members[0], model.members[1], model.members[2])
+        (issue.key, issue.terms.quantity) = (model.publicKey.field, 1)
+        #expect(try model.accepts(.issue(issue), by: issuer))
+        fill.prescription = model.id.bytes.field
+        model.state.set(.fill(identifier(10), of: pharmacy), fill)
+        for (number, custodian) in [(20, pharmacy), (21, pharmacy), (22, pharmacy), (23, other)] {
+            var record = WireRecordState()
+            record.custodian = custodian.bytes.field
+            model.state.set(.record(identifier(UInt64(number))), record)
+        }
+        var held = WireRecordGuardState()
+        held.holds = [fill.prescription]
+        model.state.set(.recordGuard(identifier(22)), held)
+        func erases(_ record: UInt64, after member: Identifier, isApproved: Bool = true) throws
+            -> Bool
+        {
+            var (cause, erase) = (WireErasureState(), WireEraseDispenses())
+            (cause.member, cause.standing) = (member.bytes.field, isApproved ? .approved : .asked)
+            model.state.set(.erasure(model.id), cause)
+            (erase.cause, erase.dispenses) = (fill.prescription, [WireDispenseRecord()])
+            erase.dispenses[0].fill = identifier(10).bytes.field
+            erase.dispenses[0].record = identifier(record).bytes.field
+            return try model.accepts(.erase(erase), by: pharmacy)
+        }
+        let accepted = try [
+            erases(20, after: other), erases(20, after: issuer, isApproved: false),
+            erases(22, after: issuer), erases(23, after: issuer), erases(20, after: issuer),
+            erases(21, after: issuer),
+        ]
+        #expect(accepted == [false, false, false, false, true, false])
     }
 }
 

@@ -11,6 +11,7 @@ import RecordStore
 import SearchIndex
 import SupplyChainContract
 import Testing
+import Vault
 
 @testable import NodeTestSupport
 @testable import Prescriptions
@@ -117,7 +118,8 @@ struct PrescriptionTests {
                 try await hospital.put(
                     "MedicationRequest", "a",
                     """
-                    ,"status":"active","intent":"order","subject":{"reference":"Patient/\(patient)"},
+                    ,"status":"active","intent":"order",
+                    "subject":{"reference":"Patient/\(patient)"},
                     "medicationReference":{"reference":"Medication/m"},
                     "dispenseRequest":{"quantity":{"value":30}}
                     """)
@@ -134,7 +136,7 @@ struct PrescriptionTests {
         }
     }
 
-    @Test func aCrashBetweenTheStepsLosesNothingAndErasureReachesThePharmacy() async throws {
+    @Test func aCrashBetweenTheStepsLosesNothing() async throws {
         try await PrescriptionStage.with(["Linden"]) { stage in
             let (net, pharmacist) = (stage.net, stage.pharmacists[1])
             var tokens: [String] = []
@@ -168,19 +170,58 @@ struct PrescriptionTests {
             }
             #expect(try await pharmacist.dispense(tokens[0], "30", key: "k").status == 200)
             #expect(try await pharmacist.find("MedicationDispense").count == 1)
+            try await net.stop(net[0])
+            #expect(try await pharmacist.dispense(tokens[0], "30", key: "k").shows("was dispensed"))
+        }
+    }
 
-            _ = try await net[0].erase(patient: "41")
-            try await net.eventually("no member has the dispense") {
-                try await pharmacist.find("MedicationDispense").isEmpty
-                    && net[0].node.records.index.rows(
-                        DispenseRecord.query(
-                            DispenseRecord.prescriptionSystem, ["\(token.id(issuer: net[0].id))"],
-                            limit: 1),
-                        in: .whole
-                    ).isEmpty
+    @Test func erasingThePatientDestroysThePharmacysKeys() async throws {
+        try await PrescriptionStage.with(["Linden"]) { stage in
+            let (net, pharmacist) = (stage.net, stage.pharmacists[1])
+            let (records, token) = (net[1].node.records, try await stage.prescribe("a"))
+            var rows: [VersionRow] = []
+            for _ in 0..<3 {
+                let name = try #require(
+                    try await pharmacist.dispense(token, "1").json.at("dispense"))
+                rows += try await records.erasureScope(.record(name))
             }
-            #expect(try await pharmacist.ask("status", ["token": tokens[0]]).status == 410)
-            #expect(try isCancelled(0))
+            try await net.eventually("the dispenses arrive") {
+                try await stage.doctor.find("MedicationDispense?patient=41").count == 3
+            }
+            let (deleted, held) = (rows[1], rows[2])
+            #expect(try await pharmacist.send("DELETE", "/fhir/\(deleted.reference)").status < 300)
+            let officer = try await net[1].enrol(.privacyOfficer)
+            var command = WireErasureCommand()
+            (command.hold.records, command.hold.reason) = ([held.record.bytes.field], "lawsuit")
+            let hold = try await officer.stamp("erasure", Wire.encode(command))
+            func awaitErasure(_ row: VersionRow) async throws {
+                try await net.eventually("the pharmacy reports the erasure") {
+                    try records.state.erasure(of: row.record).flatMap(records.state.erasure)?
+                        .standing == .done
+                }
+            }
+
+            try await net[0].erase(patient: "41")
+            try await awaitErasure(deleted)
+            #expect(
+                try rows.map { try records.vault.keystore.keeps($0.locator) } == [
+                    false, false, true,
+                ])
+            try await net.eventually("the hospital has no copy") {
+                try rows.allSatisfy {
+                    try net[0].node.records.index.current(record: $0.record) == nil
+                }
+            }
+            (command.lift.hold, command.lift.reason) = (hold.bytes.field, "settled")
+            _ = try await officer.stamp("erasure", Wire.encode(command))
+            try await awaitErasure(held)
+            #expect(try !records.vault.keystore.keeps(held.locator))
+            #expect(try await pharmacist.get("/fhir/\(held.reference)/_history/1").status == 404)
+            #expect(try await pharmacist.ask("status", ["token": token]).status == 410)
+            #expect(try await pharmacist.ask("undo", ["dispense": held.reference]).status == 410)
+            let erasure = try #require(try records.state.erasure(of: held.record))
+            #expect(try await officer.get("/erasures").status == 200)
+            #expect(try await officer.get("/api/v1/erasures/\(erasure)/certificate").status == 200)
         }
     }
 

@@ -1,8 +1,12 @@
 import Contracts
+import EPCIS
 import FHIR
 import FHIRAPI
+import FeatureKit
 import Foundation
+import Identity
 import LedgerCore
+import NodeSupport
 @testable import NodeTestSupport
 import SupplyChainContract
 import SwiftProtobuf
@@ -175,6 +179,33 @@ import Testing
             }
             try await network.restart(network[0])
             #expect(try await maker.get("/api/v1/packs/stock").shows("Insulin", #""lot":"L1""#))
+        }
+    }
+
+    /// Ends a capture after its ledger step and before its event is stored.
+    private struct Crash: CaptureParticipant {
+        func admit(_ events: [EPCISEvent], behaviour: CaptureErrorBehaviour, by caller: Caller)
+            throws -> [Int: String]
+        {
+            throw NodeError(.unavailable, "crashed")
+        }
+    }
+
+    @Test func aRestartStoresTheEventOfAnInterruptedCommand() async throws {
+        try await with(["Maker"]) { network in
+            let maker = network[0].administrator
+            try await network[0].enrol(.administrator).act(
+                "products", Self.product, fails: "supply-chain-officer")
+            try await maker.act("products", Self.product)
+            network[0].node.services.add(Crash())
+            let order = #"{"gtin":"\#(Self.gtin)","lot":"L7","expiry":"2099-01","count":2}"#
+            try await maker.act("commission", order, key: "once", fails: "crashed")
+            try await network.restart(network[0])
+            let events = try await maker.wait("/epcis/events", for: "commissioning")
+            let codes = try await maker.act("commission", order, key: "once").json.items("codes")
+            #expect(try events.shows(PackCode(codes.last?.string ?? "").serial))
+            #expect(try await maker.get("/epcis/events").text.ranges(of: "eventID").count == 1)
+            #expect(try await maker.get("/api/v1/packs/stock").shows(#""available":2"#))
         }
     }
 

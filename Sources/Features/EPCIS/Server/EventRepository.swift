@@ -66,7 +66,7 @@ package final class EventRepository: Sendable {
     private var nowMs: Int64 { Int64(clamping: records.clock()) }
 
     /// Refuses a caller whose write would be refused, before participants do what cannot be undone.
-    private func requireAuthor(_ caller: Caller) async throws {
+    package func requireAuthor(_ caller: Caller) async throws {
         guard (Role.recordAuthors + [.supplyChainOfficer]).contains(where: caller.holds) else {
             throw NodeError(
                 .forbidden,

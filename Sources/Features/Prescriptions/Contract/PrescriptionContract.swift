@@ -17,6 +17,8 @@ package enum PrescriptionContract: LedgerContract {
     package static let repeatsMax: UInt32 = 999
     /// Ten days, as for packs under Regulation (EU) 2016/161.
     package static let undoMs: UInt64 = 10 * 86_400_000
+    /// Dispenses in one erasure, well within the size of an intent.
+    package static let erasedMax = 1_024
     /// A padded memo with its nonce and tag, and room to spare.
     static let memoBytesMax = 512
 
@@ -42,20 +44,21 @@ package enum PrescriptionContract: LedgerContract {
         // Only a node can compare a command with the signed record and with its user's role.
         guard authority.author == authority.node else { throw Refusal(.policyNotMet) }
         try apply(
-            try Contracts.command(transaction.intent.command), by: authority.member, context,
-            state: &state)
+            try Contracts.command(transaction.intent.command), by: authority.member,
+            in: transaction.id, context, state: &state)
     }
 
     /// Carries out a command of a member's node.
     static func apply(
-        _ command: WirePrescriptionCommand, by member: Identifier, _ context: BlockContext,
-        state: inout StateOverlay
+        _ command: WirePrescriptionCommand, by member: Identifier, in transaction: Digest,
+        _ context: BlockContext, state: inout StateOverlay
     ) throws {
         switch command.command {
         case .issue(let issue): try self.issue(issue, member, &state)
         case .cancel(let cancel): try self.cancel(cancel, member, context, &state)
         case .fill(let fill): try self.fill(fill, member, context, &state)
         case .undo(let undo): try self.undo(undo, member, context, &state)
+        case .erase(let erase): try self.erase(erase, transaction, member, context, &state)
         case nil: throw Refusal(.malformed)
         }
     }
@@ -139,7 +142,7 @@ package enum PrescriptionContract: LedgerContract {
         state.set(.fill(id, of: member), fill)
     }
 
-    private static func found(_ id: [UInt8], _ state: StateOverlay) throws
+    static func found(_ id: [UInt8], _ state: StateOverlay) throws
         -> (StateKey, WirePrescriptionState)
     {
         guard let key = Digest(id).map(StateKey.prescription) else { throw Refusal(.malformed) }

@@ -1,5 +1,6 @@
 import AccessPolicy
 import Contracts
+import Erasure
 import FeatureKit
 import FoundationEssentials
 import LedgerCore
@@ -18,8 +19,9 @@ final class Backlog: Sendable {
         case record(Identifier)
         /// A fill may lack its MedicationDispense.
         case fill(Identifier)
-        /// Another member may have erased a patient.
-        case erasures
+        /// Another member may have erased a patient. An erasure that was followed already is
+        /// skipped, unless it is named.
+        case erasures(again: Digest? = nil)
     }
 
     struct State: Sendable {
@@ -41,6 +43,7 @@ final class Backlog: Sendable {
 /// Finishes what requests and crashes have left, and follows changes made through the FHIR API.
 struct PrescriptionWorker: Sendable {
     let pharmacy: Pharmacy
+    let eraser: Eraser
 
     /// After a start, fills and changed prescriptions of so long before the last block are checked.
     private static let lookBackMs: UInt64 = 30 * 86_400_000
@@ -59,38 +62,30 @@ struct PrescriptionWorker: Sendable {
             let turn = await pharmacy.turns.take(["\(id)"])
             defer { turn.end() }
             try await pharmacy.complete(id)
-        case .erasures:
-            var due = [(Digest, [Identifier])]()
+        case .erasures(let again):
+            if let again { erasures.remove(again) }
+            var due = [Digest: WireErasureState]()
             try ledger.state.entries(prefix: StateKey.erasurePrefix) { key, _ in
                 guard let id = Digest(key.dropFirst()), !erasures.contains(id),
                     let erasure = try ledger.state.erasure(id),
                     [.approved, .done].contains(erasure.standing),
                     Identifier(erasure.member) != pharmacy.member
                 else { return }
-                due.append((id, erasure.records.compactMap { Identifier($0) }))
+                due[id] = erasure
             }
-            for (id, records) in due {
-                try await pharmacy.forget(patients: records)
-                erasures.insert(id)
-            }
+            erasures.formUnion(try await pharmacy.follow(due))
         }
     }
 
     private func recover() throws {
         let lastMs = pharmacy.records.committer.engine.head.tip.timeMs
         let fromMs = lastMs - min(lastMs, Self.lookBackMs)
-        let prefix = StateKey.fillPrefix(of: pharmacy.member)
         var hasFills = false
-        try ledger.state.entries(prefix: prefix) { key, value in
+        try ledger.forEachFill { id, fill in
             hasFills = true
-            let fill = try Wire.decode(
-                WireFillState.self, from: value, what: "fill", limitBytes: value.count)
-            guard max(fill.atMs, fill.undoneMs) >= fromMs,
-                let id = Identifier(key.dropFirst(prefix.count))
-            else { return }
-            backlog.add(.fill(id))
+            if max(fill.atMs, fill.undoneMs) >= fromMs { backlog.add(.fill(id)) }
         }
-        if hasFills { backlog.add(.erasures) }
+        if hasFills { backlog.add(.erasures()) }
         let index = pharmacy.records.index
         for order in try index.ask({ try OrderMark.performer.written(fromMs: Int64(fromMs), $0) })
         where try index.current(record: order.record)?.version != 1 {
@@ -141,20 +136,23 @@ extension PrescriptionWorker: BlockObserver {
     var stage: BlockStage { .workers }
 
     func note(_ blocks: [ExecutedBlock]) throws {
-        guard backlog.state.withLock({ $0.isOpen }) else { return }
+        let isOpen = backlog.state.withLock { $0.isOpen }
         let node = pharmacy.records.committer.node
         for outcome in blocks.lazy.flatMap(\.outcomes) where outcome.refusal == nil {
             let intent = outcome.transaction.intent
             switch Contracts.Name(rawValue: intent.contract) {
-            case .erasure: backlog.add(.erasures)
-            case .records where outcome.node == node:
+            case .erasure: backlog.add(.erasures())
+            case .records where isOpen && outcome.node == node:
                 for write in try RecordsCommand.writes(intent.command) where write.previous > 0 {
                     backlog.add(.record(write.record))
                 }
             case .prescriptions:
                 let command: WirePrescriptionCommand = try Contracts.command(intent.command)
+                // At every node, since replicas and other members may have the records too.
+                if case .erase = command.command { eraser.carryOutSoon(outcome.transaction.id) }
                 let field = command.fill.fill.isEmpty ? command.undo.fill : command.fill.fill
-                guard let id = Identifier(field), !backlog.state.withLock({ $0.busy.contains(id) }),
+                guard isOpen, let id = Identifier(field),
+                    !backlog.state.withLock({ $0.busy.contains(id) }),
                     try ledger.fill(id) != nil
                 else { continue }
                 backlog.add(.fill(id))
@@ -176,6 +174,6 @@ extension PrescriptionWorker: ErasureParticipant {
 extension PrescriptionWorker: HealthSource {
     var healthWarnings: [String] {
         backlog.state.withLock { $0.hasFailures }
-            ? ["a dispense or a cancelled prescription cannot be recorded yet; retrying"] : []
+            ? ["a dispense, a cancellation or an erasure cannot be recorded yet; retrying"] : []
     }
 }

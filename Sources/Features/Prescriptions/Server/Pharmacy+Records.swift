@@ -41,9 +41,6 @@ enum DispenseRecord {
 }
 
 extension Pharmacy {
-    /// Patients that one query names.
-    private static let batchPatients = 256
-
     /// Writes and shares a fill's MedicationDispense, as far as that is still to do. The caller has
     /// the fill's turn.
     ///
@@ -77,6 +74,10 @@ extension Pharmacy {
             row = try await records.update(
                 type: DispenseRecord.type, id: fhirID, body: body, WriteRequest(caller: pharmacist)
             ).row
+            // The worker may have looked for this record before it was there.
+            if let cause = try ledger.state.erasure(of: token.record) {
+                return backlog.add(.erasures(again: cause))
+            }
         }
         guard custodian != member, let row, !row.deleted, let person = Identifier(memo.prescriber)
         else { return }
@@ -152,30 +153,5 @@ extension Pharmacy {
             else { return nil }
             return (id, fill)
         }.sorted { $0.state.atMs > $1.state.atMs }
-    }
-
-    /// Takes back and deletes the dispenses to patients whom another member has erased.
-    func forget(patients: [Identifier]) async throws {
-        for first in stride(from: 0, to: patients.count, by: Self.batchPatients) {
-            let named = patients[first...].prefix(Self.batchPatients).map {
-                ReferenceMatch(type: "Patient", id: "\($0)")
-            }
-            let query = IndexQuery(
-                type: DispenseRecord.type,
-                clauses: [.reference(parameter: "subject", anyOf: named)],
-                limit: .max)
-            let rows = try records.index.rows(query, in: .whole).map(\.row).filter {
-                try DispenseRecord.fill(of: $0.fhirID).flatMap(ledger.fill) != nil
-            }
-            guard !rows.isEmpty else { continue }
-            try await exchange.endShares(ofDispenses: Set(rows.map(\.record)))
-            for row in rows {
-                let author = Caller(
-                    person: try await records.open(row).sidecar.author, member: member,
-                    roles: [.pharmacist], tier: .bearer, key: nil, evidence: .zero)
-                _ = try await records.delete(
-                    type: row.type, id: row.fhirID, WriteRequest(caller: author))
-            }
-        }
     }
 }

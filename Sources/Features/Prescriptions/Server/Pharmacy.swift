@@ -101,9 +101,7 @@ final class Pharmacy: Sendable {
         guard let entry = try ledger.state.record(token.record),
             let custodian = Identifier(entry.custodian)
         else { throw PrescriptionToken.unknown }
-        guard entry.erasure.isEmpty else {
-            throw NodeError(.gone, "this prescription was permanently erased")
-        }
+        guard entry.erasure.isEmpty else { throw Self.erased }
         return custodian
     }
 
@@ -161,6 +159,7 @@ final class Pharmacy: Sendable {
         try requireMayWrite(pharmacist)
         return try await working(on: id) {
             guard let fill = try ledger.fill(id) else { throw Self.unknownDispense }
+            guard !fill.isErased else { throw Self.erased }
             guard var memo = WireFillMemo(decrypting: fill.memo, of: id, records),
                 let token = PrescriptionToken(bytes: [UInt8](memo.token))
             else { throw Self.error(.fillTooOld) }
@@ -252,6 +251,8 @@ final class Pharmacy: Sendable {
             for: PrescriptionContract.message(fill, by: member, network: records.committer.network))
         return fill
     }
+
+    private static let erased = NodeError(.gone, "this prescription was permanently erased")
 
     static let unknownDispense = NodeError(
         .notFound, "this member has made no such dispense",

@@ -30,6 +30,17 @@ struct PrescriptionLedger: Sendable {
         try state.overlay.value(.fill(id, of: access.member), as: WireFillState.self)
     }
 
+    func forEachFill(_ visit: (Identifier, WireFillState) throws -> Void) throws {
+        let prefix = StateKey.fillPrefix(of: access.member)
+        try state.entries(prefix: prefix) { key, value in
+            guard let id = Identifier(key.dropFirst(prefix.count)) else { return }
+            try visit(
+                id,
+                try Wire.decode(
+                    WireFillState.self, from: value, what: "fill", limitBytes: value.count))
+        }
+    }
+
     func name(of member: Identifier) throws -> String {
         try state.member(member)?.description_p.name ?? "another member"
     }

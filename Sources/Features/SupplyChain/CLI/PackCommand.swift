@@ -88,8 +88,16 @@ struct PackCommand: AsyncParsableCommand {
         {
             var request = PackRequest()
             try fill(&request)
-            let outcome: PackOutcome = try await connection.ask(
-                action.rawValue, request, key: idempotencyKey)
+            let key = idempotencyKey ?? "\(Fresh.identifier())"
+            let outcome: PackOutcome
+            do {
+                outcome = try await connection.ask(action.rawValue, request, key: key)
+            } catch let error as ClientError where CommandFailure(error).exit == .server {
+                throw CommandFailure(
+                    .server, error.code, error.message,
+                    hint: "repeat the command with --idempotency-key \(key), which changes "
+                        + "nothing twice")
+            }
             // Codes alone go to standard output, so that it can be a printer's or a later input.
             if outcome.codes != nil, !connection.output.json {
                 Output.error(TerminalText.escaped(outcome.summary) + "\n")

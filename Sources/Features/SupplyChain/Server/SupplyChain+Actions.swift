@@ -18,6 +18,7 @@ extension SupplyChain {
         async throws -> PackOutcome
     {
         try requireActive()
+        try await repository.requireAuthor(caller)
         var random = SystemRandomNumberGenerator()
         // Keyed, so that serial numbers cannot be guessed from a client's key.
         let secret = key.flatMap {

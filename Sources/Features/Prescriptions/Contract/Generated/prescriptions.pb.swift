@@ -133,6 +133,38 @@ package nonisolated struct WireUndoFill: Sendable {
   package init() {}
 }
 
+package nonisolated struct WireDispenseRecord: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// 16 bytes
+  package var fill: Data = Data()
+
+  /// 16 bytes: its MedicationDispense
+  package var record: Data = Data()
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
+/// Erases the sender's records of fills after their prescriber's member has erased the patient.
+package nonisolated struct WireEraseDispenses: Sendable {
+  // SwiftProtobuf.Message conformance is added in an extension below. See the
+  // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+  // methods supported on all messages.
+
+  /// 32 bytes: that erasure
+  package var cause: Data = Data()
+
+  package var dispenses: [WireDispenseRecord] = []
+
+  package var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  package init() {}
+}
+
 package nonisolated struct WirePrescriptionCommand: Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
@@ -172,6 +204,14 @@ package nonisolated struct WirePrescriptionCommand: Sendable {
     set {command = .undo(newValue)}
   }
 
+  package var erase: WireEraseDispenses {
+    get {
+      if case .erase(let v)? = command {return v}
+      return WireEraseDispenses()
+    }
+    set {command = .erase(newValue)}
+  }
+
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
   package nonisolated enum OneOf_Command: Equatable, Sendable {
@@ -179,6 +219,7 @@ package nonisolated struct WirePrescriptionCommand: Sendable {
     case cancel(WireCancelPrescription)
     case fill(WireFillPrescription)
     case undo(WireUndoFill)
+    case erase(WireEraseDispenses)
 
   }
 
@@ -231,6 +272,9 @@ package nonisolated struct WireFillState: Sendable {
   package var atMs: UInt64 = 0
 
   package var undoneMs: UInt64 = 0
+
+  /// its record is; the memo is then empty
+  package var isErased: Bool = false
 
   package var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -484,9 +528,79 @@ nonisolated extension WireUndoFill: SwiftProtobuf.Message, SwiftProtobuf._Messag
   }
 }
 
+nonisolated extension WireDispenseRecord: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".DispenseRecord"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}fill\0\u{1}record\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.fill) }()
+      case 2: try { try decoder.decodeSingularBytesField(value: &self.record) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.fill.isEmpty {
+      try visitor.visitSingularBytesField(value: self.fill, fieldNumber: 1)
+    }
+    if !self.record.isEmpty {
+      try visitor.visitSingularBytesField(value: self.record, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireDispenseRecord, rhs: WireDispenseRecord) -> Bool {
+    if lhs.fill != rhs.fill {return false}
+    if lhs.record != rhs.record {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireEraseDispenses: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  package static let protoMessageName: String = _protobuf_package + ".EraseDispenses"
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}cause\0\u{1}dispenses\0")
+
+  package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularBytesField(value: &self.cause) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.dispenses) }()
+      default: break
+      }
+    }
+  }
+
+  package func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.cause.isEmpty {
+      try visitor.visitSingularBytesField(value: self.cause, fieldNumber: 1)
+    }
+    if !self.dispenses.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.dispenses, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  package static func ==(lhs: WireEraseDispenses, rhs: WireEraseDispenses) -> Bool {
+    if lhs.cause != rhs.cause {return false}
+    if lhs.dispenses != rhs.dispenses {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
 nonisolated extension WirePrescriptionCommand: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".PrescriptionCommand"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}issue\0\u{1}cancel\0\u{1}fill\0\u{1}undo\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}issue\0\u{1}cancel\0\u{1}fill\0\u{1}undo\0\u{1}erase\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -546,6 +660,19 @@ nonisolated extension WirePrescriptionCommand: SwiftProtobuf.Message, SwiftProto
           self.command = .undo(v)
         }
       }()
+      case 5: try {
+        var v: WireEraseDispenses?
+        var hadOneofValue = false
+        if let current = self.command {
+          hadOneofValue = true
+          if case .erase(let m) = current {v = m}
+        }
+        try decoder.decodeSingularMessageField(value: &v)
+        if let v = v {
+          if hadOneofValue {try decoder.handleConflictingOneOf()}
+          self.command = .erase(v)
+        }
+      }()
       default: break
       }
     }
@@ -572,6 +699,10 @@ nonisolated extension WirePrescriptionCommand: SwiftProtobuf.Message, SwiftProto
     case .undo?: try {
       guard case .undo(let v)? = self.command else { preconditionFailure() }
       try visitor.visitSingularMessageField(value: v, fieldNumber: 4)
+    }()
+    case .erase?: try {
+      guard case .erase(let v)? = self.command else { preconditionFailure() }
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 5)
     }()
     case nil: break
     }
@@ -641,7 +772,7 @@ nonisolated extension WirePrescriptionState: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension WireFillState: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   package static let protoMessageName: String = _protobuf_package + ".FillState"
-  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}prescription\0\u{1}quantity\0\u{1}pack\0\u{1}memo\0\u{3}at_ms\0\u{3}undone_ms\0")
+  package static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}prescription\0\u{1}quantity\0\u{1}pack\0\u{1}memo\0\u{3}at_ms\0\u{3}undone_ms\0\u{3}is_erased\0")
 
   package mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -655,6 +786,7 @@ nonisolated extension WireFillState: SwiftProtobuf.Message, SwiftProtobuf._Messa
       case 4: try { try decoder.decodeSingularBytesField(value: &self.memo) }()
       case 5: try { try decoder.decodeSingularUInt64Field(value: &self.atMs) }()
       case 6: try { try decoder.decodeSingularUInt64Field(value: &self.undoneMs) }()
+      case 7: try { try decoder.decodeSingularBoolField(value: &self.isErased) }()
       default: break
       }
     }
@@ -679,6 +811,9 @@ nonisolated extension WireFillState: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if self.undoneMs != 0 {
       try visitor.visitSingularUInt64Field(value: self.undoneMs, fieldNumber: 6)
     }
+    if self.isErased != false {
+      try visitor.visitSingularBoolField(value: self.isErased, fieldNumber: 7)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -689,6 +824,7 @@ nonisolated extension WireFillState: SwiftProtobuf.Message, SwiftProtobuf._Messa
     if lhs.memo != rhs.memo {return false}
     if lhs.atMs != rhs.atMs {return false}
     if lhs.undoneMs != rhs.undoneMs {return false}
+    if lhs.isErased != rhs.isErased {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
