@@ -23,7 +23,7 @@ generate() {
 }
 
 elsewhere='vault|sidecar|notice|directory'
-for pair in Prescriptions:prescriptions SupplyChain:packs Insurance:claims; do
+for pair in Prescriptions:prescriptions SupplyChain:packs Insurance:claims Studies:studies; do
     generate "Sources/Features/${pair%:*}/Contract/Generated" "proto/cairn/v1/${pair#*:}.proto"
     elsewhere+="|${pair#*:}"
 done

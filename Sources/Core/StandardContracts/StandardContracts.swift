@@ -2,6 +2,7 @@ package import Contracts
 import InsuranceContract
 import PrescriptionsContract
 import ReleasesContract
+import StudiesContract
 import SupplyChainContract
 
 extension ContractRegistry {
@@ -17,6 +18,7 @@ extension ContractRegistry {
         Packs.self,
         PrescriptionContract.self,
         ClaimsContract.self,
+        StudyContract.self,
     ])
 }
 
