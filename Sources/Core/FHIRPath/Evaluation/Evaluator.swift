@@ -15,6 +15,8 @@ final class Evaluator {
 
     let options: FHIRPathOptions
     var patterns: [String: Regex<AnyRegexOutput>] = [:]
+    /// What the paths of a ViewDefinition ask for; `rowIndex` is nil for other expressions.
+    var view: (keys: ViewKeys, rowIndex: Int?) = (ViewKeys(), nil)
     private var steps = 0
 
     init(options: FHIRPathOptions) { self.options = options }
@@ -85,6 +87,7 @@ final class Evaluator {
         case .text(let name): return try apply(name, to: input, arguments: values())
         case .math(let name): return try apply(name, to: input, argument: values().first).collection
         case .model(let name): return try apply(name, to: input, argument: values().first ?? [])
+        case .view(let name): return try apply(name, to: input, argument: values().first)
         case .conversion(let type):
             return try convert(operand(input), to: type, unit: values().first).collection
         case .conversionTest(let type):
@@ -143,6 +146,7 @@ final class Evaluator {
     }
 
     private func constant(_ name: String, context: FHIRPathNode) throws -> Items {
+        if let index = view.rowIndex, name == "rowIndex" { return [.integer(index)] }
         switch name {
         case "context": return [.node(context)]
         case "resource": return [.node(context.resource)]

@@ -19,6 +19,12 @@ package final class FHIRPathNode: Sendable {
         self.init(json: resource, extras: nil, parent: nil, type: type, property: nil, index: nil)
     }
 
+    /// A value of a primitive type, outside any resource.
+    convenience init?(primitive: JSONView, typeName: String) {
+        guard let type = TypeModel.shared[typeName], type.kind == .primitive else { return nil }
+        self.init(json: primitive, extras: nil, parent: nil, type: type, property: nil, index: nil)
+    }
+
     private init(
         json: JSONView?, extras: JSONView?, parent: FHIRPathNode?, type: FHIRType,
         property: FHIRProperty?, index: Int?

@@ -31,11 +31,17 @@ enum Function: Sendable {
         case conformsTo, htmlChecks, now, today, timeOfDay
     }
 
+    /// What SQL on FHIR adds, or defines differently. Only the paths of a view have these.
+    enum View: String, Sendable {
+        case getResourceKey, getReferenceKey, join, lowBoundary, highBoundary
+    }
+
     case iteration(Iteration)
     case list(List)
     case text(Text)
     case math(Math)
     case model(Model)
+    case view(View)
     /// `toInteger()` and its kin.
     case conversion(SystemType)
     /// `convertsToInteger()` and its kin.
@@ -58,6 +64,7 @@ enum Function: Sendable {
 
     var argumentCount: ClosedRange<Int> {
         switch self {
+        case .view(let name): name == .getResourceKey ? 0...0 : 0...1
         case .iteration(.exists), .list(.join), .math(.round), .math(.lowBoundary),
             .math(.highBoundary), .conversion(.quantity), .conversionTest(.quantity):
             0...1

@@ -3,16 +3,21 @@ struct Parser {
     private var lexer: Lexer
     private var token = Lexer.Token.end
     private var nesting = 0
+    /// Nil unless the expression is a path of a ViewDefinition.
+    private let dialect: ViewDialect?
 
-    private init(_ text: String) { lexer = Lexer(text) }
+    private init(_ text: String, _ dialect: ViewDialect?) {
+        lexer = Lexer(text)
+        self.dialect = dialect
+    }
 
-    static func parse(_ text: String) throws(FHIRPathError) -> Syntax {
+    static func parse(_ text: String, dialect: ViewDialect? = nil) throws(FHIRPathError) -> Syntax {
         guard text.utf8.count <= FHIRPathLimits.sizeBytesMax else {
             throw FHIRPathError(
                 kind: .limit,
                 message: "the expression is longer than \(FHIRPathLimits.sizeBytesMax) bytes")
         }
-        var parser = Parser(text)
+        var parser = Parser(text, dialect)
         try parser.advance()
         let syntax = try parser.expression()
         guard case .end = parser.token else { throw parser.expected("an operator") }
@@ -90,7 +95,8 @@ struct Parser {
         case .symbol("%"):
             try advance()
             if case .literal(.string(let name)) = token { token = .delimited(name) }
-            form = .constant(try identifier("the name of a constant"))
+            let name = try identifier("the name of a constant")
+            form = try dialect?.constant(name, at: position) ?? .constant(name)
         case .symbol("$"):
             try advance()
             let variables: [String: Syntax.Form] = [
@@ -135,7 +141,8 @@ struct Parser {
             try expect(")")
             return try Syntax(.typeOperation(input, operation, type), at: position)
         }
-        guard let function = Function(name) else {
+        let own = dialect == nil ? nil : Function.View(rawValue: name)
+        guard let function = own.map(Function.view) ?? Function(name) else {
             throw .semantic("unknown function \(name)()", at: position)
         }
         var arguments: [Syntax] = []
@@ -150,6 +157,7 @@ struct Parser {
             throw .semantic(
                 "wrong number of arguments for \(name)(); expected \(range)", at: position)
         }
+        if own == .getReferenceKey { arguments = try arguments.map(ViewDialect.resourceType) }
         return try Syntax(.call(input, function, arguments), at: position)
     }
 

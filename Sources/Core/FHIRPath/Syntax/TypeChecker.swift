@@ -206,7 +206,7 @@ struct TypeChecker {
             var result = StaticType.unknown
             result.isOrdered = false
             return result
-        case .iteration, .math, .model: return .unknown
+        case .iteration, .math, .model, .view: return .unknown
         }
     }
 
