@@ -11,7 +11,11 @@ struct Parser {
         self.dialect = dialect
     }
 
-    static func parse(_ text: String, dialect: ViewDialect? = nil) throws(FHIRPathError) -> Syntax {
+    static func parse(_ text: String) throws(FHIRPathError) -> Syntax {
+        try parse(text, dialect: nil)
+    }
+
+    static func parse(_ text: String, dialect: ViewDialect?) throws(FHIRPathError) -> Syntax {
         guard text.utf8.count <= FHIRPathLimits.sizeBytesMax else {
             throw FHIRPathError(
                 kind: .limit,
