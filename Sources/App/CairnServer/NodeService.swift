@@ -99,6 +99,7 @@ struct NodeService: Service {
         var problem: String?
         var unfinished: String?
         var unreplaced: String?
+        var keysDue = ContinuousClock.now
         var unshared: String?
         var waited = false
         var telling = OutsideStatusLogger(logger: logger)
@@ -116,12 +117,10 @@ struct NodeService: Service {
                     logger.warning("an erasure is pending", metadata: ["why": "\(unfinished)"])
                 }
             }
-            let stale = node.secrets.problem ?? node.unknownKeys?.message
-            if unreplaced != stale {
-                unreplaced = stale
-                if let stale {
-                    logger.warning("cannot rotate a key", metadata: ["why": "\(stale)"])
-                }
+            // This decodes every node's entry in the state, which would keep an idle node busy.
+            if keysDue <= .now {
+                keysDue = .now + .seconds(2)
+                logKeyProblem(&unreplaced)
             }
             if unshared != node.sharing.problem {
                 unshared = node.sharing.problem
@@ -144,6 +143,14 @@ struct NodeService: Service {
             try? await Task.sleep(for: .milliseconds(200))
         }
         tellOrphans(&collected, &problem)
+    }
+
+    private func logKeyProblem(_ before: inout String?) {
+        let problem = node.secrets.problem ?? node.unknownKeys?.message
+        if problem != before, let problem {
+            logger.warning("cannot rotate a key", metadata: ["why": "\(problem)"])
+        }
+        before = problem
     }
 
     private func logDiskSpace(_ waited: inout Bool) {
