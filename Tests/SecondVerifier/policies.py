@@ -9,7 +9,7 @@ ROLES = {
     "radiographer", "pharmacist", "insurer-officer", "researcher", "auditor", "privacy-officer",
     "patient", "guardian",
 }  # fmt: skip
-OFFICERS: set[str] = {"insurer-officer", "supply-chain-officer"}
+OFFICERS: set[str] = {"insurer-officer", "supply-chain-officer", "administrator"}
 AUTHORS = {
     "practitioner", "nurse", "registration-clerk", "laboratory-technician", "radiographer",
     "pharmacist",

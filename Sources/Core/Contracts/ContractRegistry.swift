@@ -38,7 +38,7 @@ package final class ContractRegistry: Sendable {
     /// - people: 2 adds attributes and binds passkeys to a site, 3 adds leaving and key recovery, 4
     ///   records who vouches for attributes.
     /// - records: 2 adds hand-overs and commitments by element, 3 lets insurer and supply chain
-    ///   officers write.
+    ///   officers and administrators write.
     private static let builtIn: [Contracts.Name: ClosedRange<UInt32>] = [
         .members: 1...5, .people: 1...4, .records: 1...3, .approvals: 1...1,
     ]

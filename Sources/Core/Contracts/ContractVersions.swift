@@ -15,7 +15,7 @@ package enum ContractVersions {
     static let membersVersion: UInt32 = 2
     /// The version of it with which roles come and go, and all contracts are stricter.
     static let strictVersion: UInt32 = 4
-    /// The version of the records contract from which insurer and supply chain officers write.
+    /// The version of the records contract from which officers and administrators write.
     package static let officersVersion: UInt32 = 3
 
     /// What a ledger runs that was founded before versions were in the state.

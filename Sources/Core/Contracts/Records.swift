@@ -53,10 +53,12 @@ enum Records {
         try claim(transaction, command, authority, context, &state)
     }
 
-    /// Whether an officer writes, as they may in commands of any version once the ledger runs
-    /// version 3. What they may write, their node decides.
+    /// Whether an officer or administrator writes, as they may in commands of any version once the
+    /// ledger runs version 3. What they may write, their node decides.
     private static func isOfficer(_ authority: Authority, _ state: StateOverlay) throws -> Bool {
-        let officers = SignaturePolicy.or([.role(.insurerOfficer), .role(.supplyChainOfficer)])
+        let officers = SignaturePolicy.or([
+            .role(.insurerOfficer), .role(.supplyChainOfficer), .role(.administrator),
+        ])
         return try officers.isMet(by: authority.signers, at: authority.member)
             && ContractVersions.table(state).contracts.contains {
                 $0.name == Contracts.Name.records.rawValue
