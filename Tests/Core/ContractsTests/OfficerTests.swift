@@ -34,12 +34,14 @@ import Testing
         let version = VersionCommands.version("records", 3)
         try stage.accept(stage.versions(VersionCommands.activate([version], at: height)))
         #expect(try write(insurer, home.doctor) == [.policyNotMet, nil])
+        #expect(try write(home.administrator) == [.policyNotMet])
         if isListed { #expect(try write(supplier) == [.policyNotMet]) }
         try #require(stage.next <= height)
 
         try stage.wait(for: height)
         if !isListed { #expect(try enrol(supplier) == nil) }
         #expect(try write(insurer, supplier, auditor) == [nil, nil, .policyNotMet])
+        #expect(try write(home.administrator) == [nil])
         #expect(
             try stage.ledger.state(.parameters, as: WireParameters.self)?.roles == roles.sorted())
     }

@@ -8,7 +8,7 @@ import Testing
     @Test func retiredRoleStaysWithItsHolders() throws {
         let stage = try Stage()
         let (home, guest) = (stage.home, try stage.guest())
-        let chief = home.administrator
+        let (chief, auditor) = (home.administrator, try stage.enrol("auditor", 900))
         func role(_ name: String, _ like: String = "", version: UInt32 = 4) throws
             -> RefusalReason?
         {
@@ -26,14 +26,14 @@ import Testing
                 stage.people(PeopleCommands.grant("midwife", to: person.id), by: chief))
         }
         func write() throws -> RefusalReason? {
-            try stage.submit(stage.records([stage.write(stage.draw())], by: chief))
+            try stage.submit(stage.records([stage.write(stage.draw())], by: auditor))
         }
         #expect(try role("midwife", "nurse", version: 3) == .malformed)
-        #expect(try grant(to: chief) == .unknownRole)
+        #expect(try grant(to: auditor) == .unknownRole)
         #expect(try role("midwife", "nurse") == nil)
         #expect(try role("midwife", "nurse") == .alreadyExists)
         #expect(try write() == .policyNotMet)
-        #expect(try grant(to: chief) == nil)
+        #expect(try grant(to: auditor) == nil)
         #expect(try write() == nil)
 
         #expect(try role("midwife") == nil)

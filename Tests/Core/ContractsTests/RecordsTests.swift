@@ -74,11 +74,11 @@ import Testing
                 stamps: [(.onBehalf, stage.home.nodeKey)]
             ) { $0.onBehalf = .init(evidence: leaf(1), tier: 0) })
         #expect(try record(stage, id)?.version == 1)
-        let administrator = try stage.records(
-            [stage.write(stage.draw())], author: stage.home.administrator,
+        let auditor = try stage.records(
+            [stage.write(stage.draw())], author: stage.enrol("auditor", 900),
             stamps: [(.onBehalf, stage.home.nodeKey)]
         ) { $0.onBehalf = .init(evidence: leaf(1), tier: 0) }
-        #expect(try stage.submit(administrator) == .policyNotMet)
+        #expect(try stage.submit(auditor) == .policyNotMet)
     }
 
     @Test func satisfiedWriteCreatesNothingAndItsClaimLeadsToTheWinner() throws {

@@ -95,9 +95,10 @@ extension RefusedCase {
             }
         },
         .init(.policyNotMet, "receivers lend the author no role") { stage in
-            try stage.submit(
-                stage.handedOver([stage.write(stage.draw())], by: stage.home.administrator) {
-                    try Stage.chain($0, [stage.home.administrator.key, stage.home.doctor.key])
+            let auditor = try stage.enrol("auditor", 900)
+            return try stage.submit(
+                stage.handedOver([stage.write(stage.draw())], by: auditor) {
+                    try Stage.chain($0, [auditor.key, stage.home.doctor.key])
                 })
         },
     ]

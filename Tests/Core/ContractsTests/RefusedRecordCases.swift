@@ -3,9 +3,9 @@ import LedgerCore
 
 extension RefusedCase {
     static let recordCases: [RefusedCase] = [
-        .init(.policyNotMet, "an administrator writes") { stage in
-            try stage.submit(
-                stage.records([stage.write(stage.draw())], by: stage.home.administrator))
+        .init(.policyNotMet, "an auditor writes") { stage in
+            let auditor = try stage.enrol("auditor", 900)
+            return try stage.submit(stage.records([stage.write(stage.draw())], by: auditor))
         },
         .init(.recordExists, "created again") { stage in
             let record = stage.draw()

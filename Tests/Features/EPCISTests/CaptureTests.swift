@@ -131,8 +131,10 @@ import Testing
             ] {
                 #expect(reply.status == 403 && reply.shows("epcisException:SecurityException"))
             }
-            let refusal = try await net[1].enrol(.administrator).capture(Self.valid)
-            #expect(refusal.status == 403 && refusal.shows("supply-chain-officer"))
+            let administrator = try await net[1].enrol(.administrator)
+            #expect(try await administrator.capture(Self.valid).shows(#""success":true"#))
+            let patient = #"{"resourceType":"Patient"}"#
+            #expect(try await administrator.post("/fhir/Patient", json: patient).status == 403)
             for path in ["/fhir?_count=100", "/fhir/_history"] {
                 let reply = try await doctor.get(path)
                 #expect(reply.status == 200 && !reply.shows("EPCIS"), "\(path)")

@@ -194,9 +194,7 @@ import Testing
     @Test func aRestartStoresTheEventOfAnInterruptedCommand() async throws {
         try await with(["Maker"]) { network in
             let maker = network[0].administrator
-            try await network[0].enrol(.administrator).act(
-                "products", Self.product, fails: "supply-chain-officer")
-            try await maker.act("products", Self.product)
+            try await network[0].enrol(.administrator).act("products", Self.product)
             network[0].node.services.add(Crash())
             let order = #"{"gtin":"\#(Self.gtin)","lot":"L7","expiry":"2099-01","count":2}"#
             try await maker.act("commission", order, key: "once", fails: "crashed")

@@ -67,12 +67,6 @@ package final class EventRepository: Sendable {
 
     /// Refuses a caller whose write would be refused, before participants do what cannot be undone.
     package func requireAuthor(_ caller: Caller) async throws {
-        guard (Role.recordAuthors + [.supplyChainOfficer]).contains(where: caller.holds) else {
-            throw NodeError(
-                .forbidden,
-                "the ledger stores no records for an administrator without another role",
-                hint: "add the role supply-chain-officer with `cairn person grant`")
-        }
         // Planning checks how the caller authenticated against the member's policy.
         _ = try await plan([], type: RepositoryRecord.jobType, id: "", nowMs, caller)
     }
