@@ -1,5 +1,4 @@
 import Contracts
-import FoundationEssentials
 import LedgerCore
 
 /// One member's step on a policy or a claim.
@@ -18,7 +17,9 @@ struct CaseChange {
     }
 
     /// Refuses unless the step is a party's, by a person there who has one of the roles.
-    private func require(_ roles: [Role], at party: Data, _ state: StateOverlay) throws {
+    private func require(_ roles: [Role], at party: some Sequence<UInt8>, _ state: StateOverlay)
+        throws
+    {
         guard Identifier(party) == member else { throw Refusal(.notCustodian) }
         guard let signer = try Authority.signer(person, state), signer.member == member,
             SignaturePolicy.or(roles.map { .role($0) }).isMet(by: [signer], at: member)
@@ -34,7 +35,8 @@ struct CaseChange {
     }
 
     private mutating func open(
-        record: Data, insurer: Data, _ context: BlockContext, _ state: StateOverlay
+        record: some Sequence<UInt8>, insurer: some Sequence<UInt8>, _ context: BlockContext,
+        _ state: StateOverlay
     ) throws {
         guard let recordID = Identifier(record), let insurerID = Identifier(insurer) else {
             throw Refusal(.malformed)
@@ -43,7 +45,8 @@ struct CaseChange {
         guard try state.takesPart(insurerID) else { throw Refusal(.unknownSubject) }
         try state.requireRecord(recordID, of: member)
         (entry.member, entry.person) = (member.bytes.field, person.bytes.field)
-        (entry.record, entry.insurer, entry.sinceMs) = (record, insurer, context.timeMs)
+        (entry.record, entry.insurer) = (recordID.bytes.field, insurerID.bytes.field)
+        entry.sinceMs = context.timeMs
         try requireStaff(state)
     }
 
@@ -149,7 +152,7 @@ struct CaseChange {
             state)
         guard try state.claim(holding: turn) == nil else { throw Refusal(.caseChanged) }
         state.set(.insuranceToken(turn), token)
-        try hold(decision.services, &state)
+        try hold(decision.services.map { Digest($0) }, &state)
         (entry.status, entry.officer) = (decision.status, person.bytes.field)
         if decision.isPayable {
             (entry.payment, entry.approval) = (.due, decision.file.outcome)
@@ -165,7 +168,7 @@ struct CaseChange {
     }
 
     /// Takes these service tokens, and releases the claim's others unless it keeps them.
-    private mutating func hold(_ services: [Data], _ state: inout StateOverlay) throws {
+    private mutating func hold(_ services: [Digest?], _ state: inout StateOverlay) throws {
         if !entry.keepsServices {
             for held in entry.services.compactMap({ Digest($0) }) {
                 state.remove(.insuranceToken(held))
@@ -173,11 +176,11 @@ struct CaseChange {
             entry.services = []
         }
         for service in services {
-            guard let wanted = Digest(service) else { throw Refusal(.malformed) }
+            guard let wanted = service else { throw Refusal(.malformed) }
             switch try state.claim(holding: wanted) {
             case nil:
                 state.set(.insuranceToken(wanted), token)
-                entry.services.append(service)
+                entry.services.append(wanted.bytes.field)
             case id: continue
             default: throw Refusal(.serviceClaimed)
             }

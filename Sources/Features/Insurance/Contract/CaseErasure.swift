@@ -1,5 +1,4 @@
 import Contracts
-import FoundationEssentials
 import LedgerCore
 
 /// Carries an erasure over to the case files of a claim or policy.
@@ -19,8 +18,10 @@ enum CaseErasure {
         else { throw Refusal(.malformed) }
         var erasure = WireErasureState()
         var records = [Identifier]()
-        func erase(_ field: Data, after cause: WireErasureState, _ state: inout StateOverlay) throws
-        {
+        func erase(
+            _ field: some Sequence<UInt8>, after cause: WireErasureState,
+            _ state: inout StateOverlay
+        ) throws {
             guard let record = Identifier(field) else { throw Refusal(.malformed) }
             (erasure.asker, erasure.officer) = (cause.asker, cause.officer)
             let guarded = try state.value(.recordGuard(record), as: WireRecordGuardState.self)
@@ -79,7 +80,7 @@ enum CaseErasure {
 
 extension StateOverlay {
     /// The approved erasure of a record.
-    fileprivate func erasure(ofRecord field: Data) throws -> WireErasureState {
+    fileprivate func erasure(ofRecord field: some Sequence<UInt8>) throws -> WireErasureState {
         guard let record = Identifier(field),
             let source = try value(.record(record), as: WireRecordState.self),
             let id = Digest(source.erasure),
