@@ -13,7 +13,10 @@ import Synchronization
 enum ClaimsBench {
     /// As many as one guardian may sign at once.
     private static let policies = 200
-    private static let connections = 96
+    /// One for each policy, since decisions on a policy are made in turn.
+    private static let connections = policies
+    /// Requests at once while policies are signed, so that they share blocks.
+    private static let setupConnections = 32
     private static let plan = """
         {"id":"bench","currency":"USD","deductible":"200.00","annualLimit":"1000000.00",\
         "copayment":{"percent":20},"services":[{"code":"99213","tariff":"110.00"}]}
@@ -84,7 +87,7 @@ enum ClaimsBench {
                 roles: [Role.guardian.rawValue]))
         _ = try await insurer.withClient { try await post($0, "/api/v1/insurance-plans", plan) }
         try await BenchNetwork.settle(members)
-        let signings = try await provider.withClient { client in
+        let signings = try await wide(provider, provider.wallet) { client in
             _ = try await post(client, "/fhir", patients(of: guardian.person))
             return try await each(Array(0..<policies)) {
                 try await post(
@@ -93,13 +96,12 @@ enum ClaimsBench {
                         + #""plan":"bench","start":"1900-01-01"}"#)
             }
         }
-        _ = try await insurer.withClient { client in
+        _ = try await wide(insurer, insurer.wallet) { client in
             try await each(signings) {
                 try await post(client, "/api/v1/policies/\($0["id"]?.string ?? "")/issue", "{}")
             }
         }
-        _ = try await CairnHTTPClient.with(server: provider.address, credentials: .wallet(guardian))
-        { client in
+        _ = try await wide(provider, guardian) { client in
             try await each(signings) {
                 try await client.submit(
                     Hex.decode($0["signCommand"]?.string ?? "") ?? [], to: "claims", guardian,
@@ -117,14 +119,24 @@ enum ClaimsBench {
         }
     }
 
-    /// A few at a time.
+    private static func wide<Result: Sendable>(
+        _ member: BenchMember, _ wallet: Wallet, _ body: (CairnHTTPClient) async throws -> Result
+    ) async throws -> Result {
+        try await CairnHTTPClient.with(
+            server: member.address, credentials: .wallet(wallet), connections: setupConnections,
+            body: body)
+    }
+
+    /// Several at a time.
     private static func each<Item: Sendable, Result: Sendable>(
         _ items: [Item], _ body: @escaping @Sendable (Item) async throws -> Result
     ) async throws -> [Result] {
         try await withThrowingTaskGroup(of: Result.self) { group in
             var results = [Result]()
             for (place, item) in items.enumerated() {
-                if place >= 8, let result = try await group.next() { results.append(result) }
+                if place >= setupConnections, let result = try await group.next() {
+                    results.append(result)
+                }
                 group.addTask { try await body(item) }
             }
             for try await result in group { results.append(result) }

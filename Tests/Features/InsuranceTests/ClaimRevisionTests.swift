@@ -1,8 +1,11 @@
 import FHIR
 import FHIRAPI
+import FeatureKit
 import Foundation
 import LedgerCore
 import LedgerRuntime
+import NodeSupport
+import RecordStore
 import Testing
 
 @testable import Insurance

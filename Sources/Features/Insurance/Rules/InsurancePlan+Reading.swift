@@ -26,8 +26,8 @@ extension InsurancePlan {
         guard currency != nil || view["currency"] == nil else {
             throw plan.error("currency", "an ISO 4217 code such as USD")
         }
-        guard let id = try plan.text("id"),
-            id.wholeMatch(of: /[A-Za-z0-9][A-Za-z0-9.-]{0,63}/) != nil
+        guard let id = try plan.text("id"), ReferenceTarget.isID(id),
+            !id.hasPrefix("."), !id.hasPrefix("-")
         else { throw plan.error("id", "1 to 64 letters, digits, hyphens or dots") }
         self.init(
             id: id, name: try plan.text("name") ?? id, currency: currency,

@@ -134,7 +134,7 @@ enum InsuranceCall: String {
     case enrol = "insurance.enrol"
     /// An `Eligibility`, answered with a CoverageEligibilityResponse.
     case eligibility = "insurance.eligibility"
-    /// A `ClaimSubmission`, answered with a `ClaimReport`.
+    /// A `[ClaimSubmission]`, answered with `[ClaimReport?]`.
     case submit = "insurance.submit"
     /// A claim's id, answered with a `ClaimReport`.
     case report = "insurance.report"

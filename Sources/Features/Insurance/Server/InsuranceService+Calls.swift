@@ -40,7 +40,8 @@ extension InsuranceService: MemberCallHandler {
             return true
         case .eligibility:
             return try await eligibility(call.question(as: InsuranceCall.Eligibility.self))
-        case .submit: return try await receive(call.question(as: ClaimSubmission.self), from: asker)
+        case .submit:
+            return try await receive(call.question(as: [ClaimSubmission].self), from: asker)
         case .report:
             let (id, entry) = try await addressed(call.question(as: String.self), by: asker)
             return try await report(id, entry)

@@ -317,7 +317,7 @@ extension InsuranceService {
         if entry.status == .submitted {
             let submission = try await submission(id, entry, claim, reader, cited: cited)
             try await reader.trail.settle(reader.request)
-            report = try await ask(entry.insurer, .submit, submission)
+            report = try await send(submission, to: entry.insurer)
             entry = try await self.entry(id, revision: report.revision)
         }
         if report.outcome?.commitment ?? Data() != entry.commitment {

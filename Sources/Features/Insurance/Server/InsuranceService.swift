@@ -32,6 +32,7 @@ final class InsuranceService: Sendable {
     let backlog = Watched(Backlog())
     /// Claims that a request is seeing through, so that the worker need not.
     let submitting = Mutex(Set<Identifier>())
+    let outbox = Mutex(Outbox())
     let accounts = Mutex(AccountCache())
     /// Set once the node serves HTTP.
     let proofs = Mutex<ProofMaker?>(nil)

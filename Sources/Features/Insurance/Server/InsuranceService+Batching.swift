@@ -1,0 +1,85 @@
+import FoundationEssentials
+import LedgerCore
+import NodeSupport
+import RecordStore
+import Synchronization
+
+/// Submissions on their way to insurers, by claim.
+struct Outbox: Sendable {
+    /// In one call, which has to be answered within seconds.
+    static let claimsMax = 128
+    /// Half of what a call holds, which leaves room for base64.
+    private static let bytesMax = 2 << 20
+    /// A line's tokens, or its outcome.
+    private static let lineBytes = 400
+
+    /// By insurer, oldest first.
+    var waiting: [Data: [ClaimSubmission]] = [:]
+    var answers: [String: Result<ClaimReport, any Error>] = [:]
+
+    /// Takes a waiting submission, and as many others as fit its call.
+    mutating func batch(with id: String, for insurer: Data) -> [ClaimSubmission] {
+        let all = waiting[insurer] ?? []
+        var batch = all.filter { $0.id == id }
+        guard let own = batch.first else { return [] }
+        var (rest, bytes) = ([ClaimSubmission](), Self.size(own))
+        for other in all where other.id != id {
+            bytes += Self.size(other)
+            if batch.count < Self.claimsMax, bytes <= Self.bytesMax {
+                batch.append(other)
+            } else {
+                rest.append(other)
+            }
+        }
+        waiting[insurer] = rest.isEmpty ? nil : rest
+        return batch
+    }
+
+    private static func size(_ submission: ClaimSubmission) -> Int {
+        ([submission.claim] + submission.cited).reduce(submission.tokens.count * lineBytes) {
+            $0 + $1.content.count + lineBytes
+        }
+    }
+}
+
+/// Members have few connections to each other, and an answer takes two blocks. So the claims that
+/// arrive during one call travel together in the next.
+extension InsuranceService {
+    /// The caller has the claim's turn.
+    func send(_ submission: ClaimSubmission, to insurer: Data) async throws -> ClaimReport {
+        outbox.withLock { $0.waiting[insurer, default: []].append(submission) }
+        let turn = await turns.take(["call \(Hex.encode(insurer))"])
+        defer { turn.end() }
+        let batch = outbox.withLock { $0.batch(with: submission.id, for: insurer) }
+        let unanswered = NodeError(.conflict, "the insurer could not adjudicate the claim")
+        if !batch.isEmpty {
+            var (reports, failure): ([ClaimReport?], any Error) = ([], unanswered)
+            do { reports = try await ask(insurer, .submit, batch) } catch { failure = error }
+            outbox.withLock { [reports, failure] outbox in
+                for (place, sent) in batch.enumerated() {
+                    let report = place < reports.count ? reports[place] : nil
+                    outbox.answers[sent.id] = report.map { .success($0) } ?? .failure(failure)
+                }
+            }
+        }
+        let answer = outbox.withLock { $0.answers.removeValue(forKey: submission.id) }
+        return try (answer ?? .failure(unanswered)).get()
+    }
+
+    /// Adjudicates claims side by side; `nil` for one that the provider has to send again.
+    func receive(_ batch: [ClaimSubmission], from provider: Identifier) async throws
+        -> [ClaimReport?]
+    {
+        guard batch.count <= Outbox.claimsMax else {
+            throw NodeError(.tooLarge, "a call has more than \(Outbox.claimsMax) claims")
+        }
+        return await withTaskGroup(of: (Int, ClaimReport?).self) { group in
+            for (place, submission) in batch.enumerated() {
+                group.addTask { (place, try? await self.receive(submission, from: provider)) }
+            }
+            var reports = [ClaimReport?](repeating: nil, count: batch.count)
+            for await (place, report) in group { reports[place] = report }
+            return reports
+        }
+    }
+}
