@@ -2,6 +2,7 @@ import ArgumentParser
 import FHIR
 import FHIRAPI
 import Foundation
+import LedgerCore
 import NodeSupport
 import TestSupport
 import Testing
