@@ -129,7 +129,7 @@ struct ClaimRevisionTests {
         let visit = #"{"resourceType":"Encounter","id":"x"\#(Stage.visit(of: "42"))}"#
         for (entries, words) in [
             ([good, Stage.claim(Stage.line("B", "1"), visit: "x"), visit], "another patient"),
-            ([good, Stage.claim(Stage.line("B", "1"), more: #","colour":1"#)], "claim 2"),
+            ([good, Stage.claim(Stage.line("B", "1"), more: #","colour":1"#)], "colour"),
         ] {
             let list = entries.map { #"{"resource":\#($0)}"# }.joined(separator: ",")
             let reply = try await stage.clerk.post(
