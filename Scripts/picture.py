@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
-"""Makes the README's pictures, docs/images/console-light.png and docs/images/console-dark.png.
+"""Makes the screenshots in docs/images.
 
-Starts a sample network as `make run` does, in a folder of its own, logs the hospital's doctor in
-with headless Chromium, and takes the main patient's page. Needs .build/release/cairn
-(`make build`), chromium and chromium-driver (`Scripts/install-packages.sh --tests`).
+Starts the demo in a folder of its own, and takes the main patient's page, a pack's journey and a
+claim with headless Chromium. Needs .build/release/cairn (`make build`), chromium and
+chromium-driver (`Scripts/install-packages.sh --tests`).
 """
 import os
 import signal
@@ -15,13 +15,14 @@ from browser import Browser, driver
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 WIDTH, HEIGHT = 1280, 1100
-WHO = "doctor"
+GUIDE_HEIGHT = 860
 PATIENT = "Castellanos"
-SECONDS_MAX = 120
+WARM_PACK = "(01)09528731000027(21)IG77311001"
+SECONDS_MAX = 300
 
 
-def start(folder, port):
-    """Starts both members, and waits until they are loaded."""
+def start(folder: str, port: int) -> subprocess.Popen:
+    """Starts the demo, and waits until it is ready."""
     command = [f"{ROOT}/.build/release/cairn", "demo", "--data", folder, "--port", str(port)]
     network = subprocess.Popen(command, text=True, stdout=subprocess.PIPE,
                                stderr=subprocess.STDOUT)
@@ -33,28 +34,61 @@ def start(folder, port):
     sys.exit(f"the network did not start:\n{said}")
 
 
-def main():
+def log_in(browser: Browser, url: str, label: str) -> None:
+    """Chooses a person on the start page, which leads to their own member."""
+    browser.open(url)
+    browser.run(f"document.querySelector('a[href$=\"#as={label}\"]').click()")
+    browser.wait("location.pathname === '/home' && document.readyState === 'complete'")
+
+
+def save(browser: Browser, name: str) -> None:
+    browser.picture(f"{ROOT}/docs/images/{name}.png")
+    print(f"docs/images/{name}.png")
+    browser.quit()
+
+
+def take_patient(driver_port: int, url: str, theme: str) -> None:
+    browser = Browser(driver_port, WIDTH, HEIGHT, theme == "dark")
+    log_in(browser, url, "doctor")
+    browser.open(f"{url}/patients?q={PATIENT}")
+    browser.wait("document.querySelector('main a[href*=\"/patients/\"]')")
+    browser.run("document.querySelector('main a[href*=\"/patients/\"]').click()")
+    browser.wait("document.querySelector('#list li')")
+    save(browser, f"console-{theme}")
+
+
+def take_journey(driver_port: int, url: str) -> None:
+    browser = Browser(driver_port, WIDTH, GUIDE_HEIGHT)
+    log_in(browser, url, "hospital-pharmacist")
+    browser.open(f"{url}/packs/journey?code={WARM_PACK}")
+    save(browser, "pack-journey")
+
+
+def take_claim(driver_port: int, url: str) -> None:
+    browser = Browser(driver_port, WIDTH, GUIDE_HEIGHT)
+    log_in(browser, url, "insurer-officer")
+    browser.run("[...document.links].find((link) => link.innerText.includes('MRI')).click()")
+    browser.wait("location.pathname.startsWith('/claims/') && document.readyState === 'complete'")
+    save(browser, "claim")
+
+
+def main() -> None:
     port = int(os.environ.get("CAIRN_PORT", "18480"))
+    url = f"http://localhost:{port}"
     signal.alarm(SECONDS_MAX)
     with tempfile.TemporaryDirectory() as folder:
         network = start(folder, port)
         program, driver_port = driver()
         try:
             for theme in ["light", "dark"]:
-                browser = Browser(driver_port, WIDTH, HEIGHT, theme == "dark")
-                browser.open(f"http://localhost:{port}/#as={WHO}")
-                browser.wait("location.pathname === '/home'")
-                browser.open(f"http://localhost:{port}/patients?q={PATIENT}")
-                browser.wait("document.querySelector('main a[href*=\"/patients/\"]')")
-                browser.run("document.querySelector('main a[href*=\"/patients/\"]').click()")
-                browser.wait("document.querySelector('#list li')")
-                browser.picture(f"{ROOT}/docs/images/console-{theme}.png")
-                print(f"docs/images/console-{theme}.png")
-                browser.quit()
+                take_patient(driver_port, url, theme)
+            take_journey(driver_port, url)
+            take_claim(driver_port, url)
         finally:
             program.terminate()
             network.send_signal(signal.SIGINT)
             network.communicate()
 
 
-main()
+if __name__ == "__main__":
+    main()

@@ -18,8 +18,10 @@ func concurrently<Item: Sendable>(
 func waitUntil(_ failure: String, log: String, _ isDone: () async throws -> Bool) async throws {
     let (pollMs, pollsMax) = (100, 600)
     for _ in 0..<pollsMax {
+        let began = ContinuousClock.now
         if try await isDone() { return }
-        try await Task.sleep(for: .milliseconds(pollMs))
+        // A slow poll competes with the work that it waits for.
+        try await Task.sleep(for: max(.milliseconds(pollMs), began.duration(to: .now)))
     }
     throw CommandFailure(.server, "cannot-start", failure, hint: "see \(log)")
 }
@@ -32,13 +34,12 @@ extension DemoLayout {
     /// that fails does not stop the demo: in a folder from an earlier version, the user may have
     /// removed what it builds on.
     func step(_ name: String, _ work: () async throws -> Void) async throws {
-        let mark = "\(finishedSteps)/\(name)"
-        guard !FileManager.default.fileExists(atPath: mark) else { return }
+        guard !isFinished(name) else { return }
         do {
-            try await work()
+            try await retryingWhileUnavailable(work)
             try FileManager.default.createDirectory(
                 atPath: finishedSteps, withIntermediateDirectories: true)
-            try FileWriting.write([], to: mark)
+            try FileWriting.write([], to: "\(finishedSteps)/\(name)")
         } catch {
             try Task.checkCancellation()
             let cause = CommandFailure(error).message
@@ -46,6 +47,23 @@ extension DemoLayout {
                 TerminalText.escaped("warning: step \(name) waits for the next start: \(cause)")
                     + "\n")
         }
+    }
+
+    func isFinished(_ step: String) -> Bool {
+        FileManager.default.fileExists(atPath: "\(finishedSteps)/\(step)")
+    }
+
+    /// On a busy machine, a member can miss the few seconds that another waits for its answer.
+    private func retryingWhileUnavailable(_ work: () async throws -> Void) async throws {
+        let (retriesMax, pauseMs) = (8, 500)
+        for _ in 0..<retriesMax {
+            do {
+                return try await work()
+            } catch let error where CommandFailure(error).message.contains("(503)") {
+                try await Task.sleep(for: .milliseconds(pauseMs))
+            }
+        }
+        try await work()
     }
 
     /// Runs a command at a person's member with their wallet, and returns its output.

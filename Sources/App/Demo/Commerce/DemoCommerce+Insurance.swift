@@ -139,13 +139,14 @@ extension DemoCommerce {
             ])
         }
         let insurer = JSONObject(["display": claim.officer.member.name])
+        let coverage = try await coverage(of: claim, at: doctor) ?? insurer
         let resource = JSONObject([
             "resourceType": "Claim", "status": "active",
             "type": Self.concept(Self.terminology + "claim-type", "professional"), "use": "claim",
             "patient": patient, "created": date, "insurer": insurer,
             "provider": JSONObject(["display": DemoMember.hospital.name]),
             "priority": Self.concept(Self.terminology + "processpriority", "normal"),
-            "insurance": [JSONObject(["sequence": 1, "focal": true, "coverage": insurer])],
+            "insurance": [JSONObject(["sequence": 1, "focal": true, "coverage": coverage])],
             "item": items, "total": money(claim.services.map(\.dollars).reduce(0, +)),
         ])
         let response = try await doctor.send(
@@ -154,6 +155,14 @@ extension DemoCommerce {
         let id = response["id"]?.string ?? ""
         try await wait(for: id, at: doctor) { $0 != "submitted" }
         return id
+    }
+
+    /// A reference to the patient's Coverage with the claim's insurer.
+    private func coverage(of claim: DemoClaim, at client: DemoClient) async throws -> JSONObject? {
+        let found = try await client.list("entry", at: "/fhir/Coverage?patient=\(claim.patient)")
+            .compactMap { $0["resource"] }
+            .first { $0.items("payor").first?["display"]?.string == claim.officer.member.name }
+        return found?["id"]?.string.map { Self.reference("Coverage/\($0)") }
     }
 
     /// The insurer pays, and the hospital confirms it.
