@@ -98,19 +98,17 @@ struct DemoPeople {
 
     /// Puts everybody on each member's start page. The ports can differ from the previous run.
     func offerLogins(prescriptionToken: String?) throws {
-        var suggestions = Self.suggestions
-        if let prescriptionToken {
-            suggestions[DemoUser.pharmacist.label]?.append(" Her token: \(prescriptionToken)")
-        }
         for member in layout.members {
             let logins = layout.users.map { user in
                 let home = user.member
                 let title = user.title.prefix(1).uppercased() + user.title.dropFirst()
                 // The patient signs for her account at the clinic in the same browser.
                 let accounts = user.role == "patient" ? [user, .clinicPatient] : [user]
+                let token = user.label == DemoUser.pharmacist.label ? prescriptionToken : nil
+                let suggestion = Self.suggestions[user.label] ?? ""
                 return LoginChoice(
                     label: user.label, name: user.name, title: "\(title), \(home.name)",
-                    suggestion: suggestions[user.label] ?? "",
+                    suggestion: suggestion + (token == nil ? "" : " Copy her token:"), code: token,
                     account: home == member
                         ? .local(person: user.person, keys: accounts.compactMap(browserKey))
                         : .remote(url: layout.url(home)))

@@ -32,16 +32,22 @@ package struct LoginChoice: Codable, Sendable {
     let title: String
     /// What to try as this person.
     let suggestion: String
+    /// Text to copy for it, such as a prescription's token.
+    let code: String?
     let account: Account
 
     /// A person takes under a kilobyte.
     private static let fileBytesMax = 256 * 1024
 
-    package init(label: String, name: String, title: String, suggestion: String, account: Account) {
+    package init(
+        label: String, name: String, title: String, suggestion: String, code: String? = nil,
+        account: Account
+    ) {
         self.label = label
         self.name = name
         self.title = title
         self.suggestion = suggestion
+        self.code = code
         self.account = account
     }
 

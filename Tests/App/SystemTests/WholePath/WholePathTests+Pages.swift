@@ -16,10 +16,10 @@ extension WholePathTests {
             ])
         let browser = try await Browser.start(width: 1_600)
         try await browser.open(report.members[0].url)
-        let start = try await browser.text("document.body.innerText")
-        let token = try #require(start.firstMatch(of: #/token: (\w+)/#)?.1, "\(start)")
+        let token = try await browser.text(
+            "document.querySelector('.sample-people code').innerText")
         try await look("full-start", browser)
-        try await dispense(String(token), try await logIn("pharmacist", browser))
+        try await dispense(token, try await logIn("pharmacist", browser))
         try await traceAndRecall(browser)
         try await decideAndPay(browser)
         try await prescribe(try await logIn("doctor", browser))

@@ -34,5 +34,7 @@ extension SampleLoginFeature: PageContributor, LogInPageContributor {
             html.element("span", [("class", "quiet")], login.title)
             html.element("span", login.suggestion)
         }
+        // Text inside a link cannot be selected with the mouse.
+        if let code = login.code { html.element("code", code) }
     }
 }
