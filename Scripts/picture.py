@@ -61,6 +61,7 @@ def take_journey(driver_port: int, url: str) -> None:
     browser = Browser(driver_port, WIDTH, GUIDE_HEIGHT)
     log_in(browser, url, "hospital-pharmacist")
     browser.open(f"{url}/packs/journey?code={WARM_PACK}")
+    browser.wait("document.querySelector('main').innerText.includes('14.8')")
     save(browser, "pack-journey")
 
 
