@@ -162,6 +162,7 @@ let features = [
         ],
         [.contract, .assets, .tests]),
     Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
+    Feature("Studies", uses: ["AuditReports"], [.contract, .tests]),
 ]
 
 let system: [Target] = [
