@@ -16,7 +16,7 @@ extension Syntax {
         case .call(let input, _, let arguments): parts = [input] + arguments
         case .member(let input, _), .typeOperation(let input, _, _): parts = [input]
         case .indexer(let left, let right), .binary(_, let left, let right): parts = [left, right]
-        case .unary(_, let operand): parts = [operand]
+        case .unary(_, let operand), .direct(_, let operand): parts = [operand]
         case .union(let branches): parts = branches
         case .literal, .this, .index, .total, .constant, .typeFilter: parts = []
         }

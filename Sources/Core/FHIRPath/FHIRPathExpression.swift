@@ -9,11 +9,6 @@ package struct FHIRPathExpression: Sendable {
         syntax = try Parser.parse(text)
     }
 
-    /// Parses a path of a ViewDefinition, for `ViewPathEvaluator`.
-    package init(_ text: String, dialect: ViewDialect) throws(FHIRPathError) {
-        syntax = try Parser.parse(text, dialect: dialect)
-    }
-
     /// Checks the expression against the type of its input, such as `Patient`, without data: that
     /// its elements and types exist, and that functions get what they take.
     package func check(contextType: String) throws(FHIRPathError) {

@@ -74,6 +74,9 @@ final class Evaluator {
             return try distinct(branches.flatMap { try evaluate($0, in: scope) })
         case .typeOperation(let input, let operation, let type):
             return try apply(operation, type, to: input, in: scope)
+        case .direct(let path, let original):
+            return try single(scope.this).flatMap { try follow(path, from: $0) }
+                ?? evaluate(original, in: scope)
         }
     }
 

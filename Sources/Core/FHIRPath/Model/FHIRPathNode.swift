@@ -25,6 +25,11 @@ package final class FHIRPathNode: Sendable {
         self.init(json: primitive, extras: nil, parent: nil, type: type, property: nil, index: nil)
     }
 
+    /// An element somewhere below `ancestor`, in the same resource. It knows no `location`.
+    convenience init(_ json: JSONView, type: FHIRType, below ancestor: FHIRPathNode) {
+        self.init(json: json, extras: nil, parent: ancestor, type: type, property: nil, index: nil)
+    }
+
     private init(
         json: JSONView?, extras: JSONView?, parent: FHIRPathNode?, type: FHIRType,
         property: FHIRProperty?, index: Int?

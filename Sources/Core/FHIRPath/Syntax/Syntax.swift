@@ -16,6 +16,8 @@ final class Syntax: Sendable {
         /// A chain of `|`, kept flat: search parameters have dozens of branches.
         case union([Syntax])
         case typeOperation(Syntax?, TypeOperator, TypeSpecifier)
+        /// A shortcut in a path of a view, and what it stands for.
+        case direct(DirectPath, Syntax)
     }
 
     let form: Form
@@ -27,7 +29,7 @@ final class Syntax: Sendable {
         self.position = position
         let children: [Syntax?] =
             switch form {
-            case .literal, .this, .index, .total, .constant, .typeFilter: []
+            case .literal, .this, .index, .total, .constant, .typeFilter, .direct: []
             case .member(let input, _), .typeOperation(let input, _, _): [input]
             case .call(let input, _, let arguments): [input] + arguments
             case .indexer(let left, let right), .binary(_, let left, let right): [left, right]

@@ -76,7 +76,7 @@ struct TypeChecker {
         case .indexer(let input, let index):
             try require(type(index).mayBe(.integer), "an Integer as the index", at: index.position)
             return try ordered(type(input), at: syntax.position)
-        case .unary(_, let operand): return try type(operand)
+        case .unary(_, let operand), .direct(_, let operand): return try type(operand)
         case .binary(let infix, let left, let right):
             return try binary(infix, type(left), type(right), at: syntax.position)
         case .union(let branches):

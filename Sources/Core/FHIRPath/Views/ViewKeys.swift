@@ -29,19 +29,23 @@ package struct ViewKeys: Sendable {
 
     /// What a literal reference points to; nil for a contained, conditional or unknown target.
     package func target(of reference: String) -> (type: String, key: String)? {
-        let bytes = reference.utf8
-        if bytes.starts(with: "urn:".utf8) { return entries[reference] }
-        guard !bytes.contains(where: { $0 == UInt8(ascii: "?") || $0 == UInt8(ascii: "#") }) else {
-            return nil
+        if reference.hasPrefix("urn:") { return entries[reference] }
+        var text = reference
+        return text.withUTF8 { bytes in
+            if bytes.contains(where: { $0 == UInt8(ascii: "?") || $0 == UInt8(ascii: "#") }) {
+                return nil
+            }
+            var end = bytes.count
+            func lastSegment() -> String {
+                let start = bytes[..<end].lastIndex(of: UInt8(ascii: "/")).map { $0 + 1 } ?? 0
+                defer { end = max(0, start - 1) }
+                return String(
+                    decoding: UnsafeBufferPointer(rebasing: bytes[start..<end]), as: UTF8.self)
+            }
+            var (id, type) = (lastSegment(), lastSegment())
+            if type == "_history" { (id, type) = (lastSegment(), lastSegment()) }
+            return !id.isEmpty && TypeModel.shared[type]?.kind == .resource ? (type, id) : nil
         }
-        var parts = bytes.split(separator: UInt8(ascii: "/"))
-        if parts.count > 3, parts[parts.count - 2].elementsEqual("_history".utf8) {
-            parts.removeLast(2)
-        }
-        guard let id = parts.popLast(), let type = parts.last.map({ String(Substring($0)) }),
-            TypeModel.shared[type]?.kind == .resource
-        else { return nil }
-        return (type, String(Substring(id)))
     }
 
     private static func key(ofFullURL url: String) -> String {

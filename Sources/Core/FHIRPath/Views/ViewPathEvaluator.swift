@@ -14,8 +14,13 @@ package struct ViewPathEvaluator {
 
     /// The result for the resource, or for an item that another path returned.
     package func evaluate(
-        _ path: FHIRPathExpression, on focus: FHIRPathValue, rowIndex: Int
+        _ path: ViewPath, on focus: FHIRPathValue, rowIndex: Int
     ) throws -> [FHIRPathValue] {
+        if case .direct(let direct, _) = path.syntax.form,
+            let items = try evaluator.follow(direct, from: focus)
+        {
+            return items
+        }
         evaluator.view.rowIndex = rowIndex
         return try evaluator.evaluate(
             path.syntax, in: Evaluator.Scope(context: focus.node ?? resource, this: [focus]))
