@@ -158,6 +158,7 @@ let features = [
         "Prescriptions",
         uses: ["CQREncode", "MemberCalls", "Notifications", "Sharing", "SupplyChainContract"],
         [.contract, .assets, .tests]),
+    Feature("Views", uses: ["FHIRPath"], [.tests]),
     Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
 ]
 

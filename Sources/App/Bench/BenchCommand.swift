@@ -67,6 +67,9 @@ package struct BenchCommand: AsyncParsableCommand {
               claims  claims per second from a provider to an insurer, among three member \
             processes, each adjudicated under a signed policy and answered with a stored \
             ClaimResponse. The bound is storing the Claim alone.
+              views   Observations per second that one core turns from an NDJSON file into CSV \
+            with a ViewDefinition of ten columns, as `cairn view run` does. The bound is reading \
+            and parsing the file alone.
 
             Benchmarks run in a temporary folder, which is removed afterwards. Each result comes \
             with a bound measured in the same run: on a busy machine, the ratio is more \
@@ -93,14 +96,14 @@ package struct BenchCommand: AsyncParsableCommand {
         case receipts
         case vaultShare = "vault-share"
         case vaultErase = "vault-erase"
-        case decision, timing, match, epcis, dispense, claims
+        case decision, timing, match, epcis, dispense, claims, views
     }
 
     @Argument(
         help: """
             ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
             file, vault-small, vault-share, vault-erase, receipts, decision, timing, match, \
-            epcis, dispense or claims.
+            epcis, dispense, claims or views.
             """)
     var name: Name
 
@@ -194,6 +197,7 @@ package struct BenchCommand: AsyncParsableCommand {
             case .epcis: try await EPCISBench.run(seconds: seconds, packs: prefill, folder: folder)
             case .dispense: try await DispenseBench.run(seconds: seconds, folder: folder)
             case .claims: try await ClaimsBench.run(seconds: seconds, folder: folder)
+            case .views: try ViewsBench.run(seconds: seconds, folder: folder)
             case .match:
                 try await MatchBench.run(seconds: seconds, patients: prefill, folder: folder)
             }

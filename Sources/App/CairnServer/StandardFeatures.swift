@@ -29,6 +29,7 @@ import SampleLogin
 import Sharing
 import SupplyChain
 import Terminology
+import Views
 
 /// The composition root: the one list of features.
 package enum StandardFeatures {
@@ -62,6 +63,7 @@ package enum StandardFeatures {
         TerminologyFeature.self,
         SampleLoginFeature.self,
         BulkExportFeature.self,
+        ViewsFeature.self,
         GovernanceFeature.self,
     ]
 }

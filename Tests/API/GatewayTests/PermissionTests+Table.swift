@@ -209,6 +209,8 @@ extension PermissionTests {
         ("POST /identity/{id}", "pc"),
         ("GET /fhir/Observation/$lastn", "pcr"),
         ("POST /fhir/Observation/$lastn", "pcr"),
+        ("GET /fhir/ViewDefinition/$run", "pcr"),
+        ("POST /fhir/ViewDefinition/$run", "pcr"),
         ("GET /fhir/{type}/{id}/$validate", "pcr"),
         ("POST /fhir/{type}/{id}/$validate", "pcr"),
         ("GET /fhir/$reindex", "au"),

@@ -39,7 +39,8 @@ struct Question: Sendable {
     /// All ways to records but searches of one type (`Probes`), in the order in which they are
     /// asked: what would destroy something if it were not hidden comes last.
     static let all: [Question] =
-        reads + careForms + orders + operations + identity + wideSearches + silent + writes
+        reads + careForms + orders + operations + views + identity + wideSearches + silent
+        + writes
 
     /// A record of somebody of whom the nurse may know nothing.
     private static let sugar = "Observation/parent-sugar"
@@ -73,6 +74,18 @@ struct Question: Sendable {
         "Patient/child/$summary", "Observation/$lastn?patient=parent",
         "Observation/$lastn?patient=child,parent", "\(sugar)/$validate",
     ].flatMap { [Question("GET", "/fhir/\($0)"), Question("POST", "/fhir/\($0)")] }
+
+    /// Tables of all Conditions that there are, and of one patient's.
+    private static var views: [Question] {
+        let view = #"{"resource":"Condition","select":[{"column":[{"name":"id","path":"id"}]}]}"#
+        let encoded = view.utf8.map { "%" + String($0, radix: 16) }.joined()
+        let body =
+            #"{"resourceType":"Parameters","parameter":"#
+            + #"[{"name":"viewResource","resource":\#(view)}]}"#
+        return ["_format=csv", "patient=parent", "patient=child"].map {
+            Question("POST", "/fhir/ViewDefinition/$run?\($0)", body: body)
+        } + [Question("GET", "/fhir/ViewDefinition/$run?viewResource=\(encoded)")]
+    }
 
     /// Matching and linking. None of them writes: no Patient is linked to itself.
     private static var identity: [Question] {

@@ -58,6 +58,7 @@ struct CommandTests {
         ["policy"], ["policy", "request"], ["policy", "issue"], ["policy", "sign"],
         ["policy", "end"], ["policy", "list"], ["policy", "show"], ["policy", "check"],
         ["policy", "plans"], ["policy", "add-plan"], ["policy", "insurers"],
+        ["view"], ["view", "run"],
         ["label"], ["label", "set"], ["label", "show"], ["label", "renew"],
     ]
 
