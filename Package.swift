@@ -161,6 +161,7 @@ let features = [
             "SupplyChainContract",
         ],
         [.contract, .assets, .tests]),
+    Feature("Views", uses: ["FHIRPath"], [.tests]),
     Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
     Feature("Studies", uses: ["AuditReports"], [.contract, .tests]),
 ]
