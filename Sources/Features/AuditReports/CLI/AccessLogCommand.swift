@@ -88,6 +88,7 @@ struct AccessListCommand: AsyncParsableCommand {
             event["period"]?["start"]?.string ?? event["recorded"]?.string,
             person,
             roles?.joined(separator: ","), detail("kind"),
+            detail("queries").flatMap { Int($0) }.map { "for research (queries: \($0))" },
             detail("member").map { "at \($0)" }, AccessText.basis(detail("rule") ?? ""),
         ].compactMap { $0 }.joined(separator: "  ")
     }

@@ -67,7 +67,7 @@ extension Handlers {
         let home = try node.engine.state.member(node.identity.member)?.description_p.name ?? ""
         var entries: [AccessGroup: AccessEntry] = [:]
         for receipt in found.receipts {
-            let atMs = Int64(clamping: receipt.there?.place.atMs ?? receipt.atMs)
+            let atMs = Int64(clamping: receipt.readMs)
             let group = AccessGroup(
                 person: trace.readers == .name ? Identifier(receipt.person) : nil,
                 roles: try unit(of: receipt, trace).map { [$0] } ?? receipt.roles,

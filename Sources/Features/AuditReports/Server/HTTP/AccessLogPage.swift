@@ -33,10 +33,12 @@ extension Handlers {
             let looker = Looker(
                 person: trace.readers == .name ? Identifier(receipt.person) : nil, roles: roles,
                 member: try self.place(of: receipt),
-                lastMs: Int64(clamping: receipt.there?.place.atMs ?? receipt.atMs))
+                lastMs: Int64(clamping: receipt.readMs))
             let place = lookers.firstIndex(where: looker.isSame) ?? lookers.count
             if place == lookers.count { lookers.append(looker) }
-            lookers[place].counts[receipt.kind, default: 0] += 1
+            let queries = StudyQueries(receipt)
+            let kind = queries == nil ? receipt.kind : StudyQueries.rule
+            lookers[place].counts[kind, default: 0] += Int(clamping: queries?.count ?? 1)
             if receipt.rule == AccessStep.emergency.rawValue {
                 lookers[place].usedBreakGlass = true
             }
@@ -91,6 +93,7 @@ private struct Looker {
         ("opening", "opened records"), ("listing", "found them in lists"),
         ("export", "exported records"), ("refusal", "was refused"),
         ("erasure", "had records permanently erased"),
+        (StudyQueries.rule, "used them for research in an approved study"),
     ]
 
     static func lead(_ found: AccessLog.Page) -> String {

@@ -177,6 +177,9 @@ extension Handlers {
         if !isOwn { request.purpose = .hoperat }
         var note = AccessNote(kind, of: subject, nil)
         note.step = isOwn ? .own : nil
+        for source in node.services.all((any DeferredAuditSource).self) {
+            try await source.enterEvents(of: subject)
+        }
         try await node.access.log.keep(request, [note])
         let policy = try node.engine.state.accessPolicy(of: node.identity.member)
         let readers = isOwn ? Trace.Readers(rawValue: policy.readers) : nil

@@ -23,7 +23,10 @@ struct AuditEvent {
 
     /// What another member's node told of it.
     private var there: WireToldRead? { receipt.there }
+    private var queries: StudyQueries? { StudyQueries(receipt) }
     private var observer: String { there == nil ? "\(node)" : Hex.encode(receipt.told.node) }
+    /// Only who made a request here has roles, and a tier.
+    private var isRequest: Bool { there == nil && queries == nil && !receipt.roles.isEmpty }
     private var isSearch: Bool { receipt.kind == "listing" }
     private var isRefused: Bool { receipt.kind == "refusal" }
     private var isErasure: Bool { receipt.kind == "erasure" }
@@ -42,11 +45,11 @@ struct AuditEvent {
             isErasure ? "delete" : isSearch ? "search" : "read", to: &writer)
         writer.endArray()
         writer.member("action", isErasure ? "D" : isSearch ? "E" : "R")
-        if let there {
+        if there != nil || queries != nil {
             writer.key("period")
             writer.beginObject()
-            for end in ["start", "end"] {
-                writer.member(end, Instant.format(Int64(clamping: there.place.atMs)))
+            for (end, ms) in [("start", queries?.firstMs), ("end", nil)] {
+                writer.member(end, Instant.format(Int64(clamping: ms ?? receipt.readMs)))
             }
             writer.endObject()
         }
@@ -91,8 +94,8 @@ struct AuditEvent {
         [
             ("kind", receipt.kind), ("rule", receipt.rule), ("basis", Hex.encode(receipt.basis)),
             ("records", "\(receipt.records.count)"), ("member", member ?? ""),
-            // Only who made a request here has one, and roles.
-            ("tier", there != nil || receipt.roles.isEmpty ? "" : "\(receipt.tier)"),
+            ("tier", isRequest ? "\(receipt.tier)" : ""),
+            ("queries", queries.map { "\($0.count)" } ?? ""),
         ].filter { !$0.1.isEmpty }
     }
 

@@ -1,0 +1,45 @@
+import AccessPolicy
+import Contracts
+import LedgerCore
+import LedgerRuntime
+import RecordStore
+import Vault
+
+/// A patient's objection, or an exception in their consent, that speaks against research.
+///
+/// It keeps the whole patient out, also where it is about some of their records only.
+struct ResearchObjection: Sendable {
+    let subject: Identifier
+    private let rule: AccessRule
+
+    /// `nil` for a basis that is over, another member's, or silent on research.
+    init?(_ id: Digest, _ basis: WireBasisState, _ access: AccessControl) throws {
+        guard basis.opened.isPatientsWord, basis.endedBy.isEmpty,
+            Identifier(basis.custodian) == access.member,
+            let terms = try access.records.vault.keystore.shareTerms(basis.opened.terms),
+            let rule = AccessRule(id, basis.opened, terms),
+            rule.kind == .objection
+                ? rule.provision.purposes.contains(.hresch)
+                : rule.exceptions.contains(where: \.namesResearch),
+            let subject = try Identifier(terms.patient).flatMap(access.records.index.subject(of:))
+        else { return nil }
+        (self.subject, self.rule) = (subject, rule)
+    }
+
+    /// One that names research holds against every study. One for all purposes holds against the
+    /// studies of those whom it names: keeping out one doctor says nothing about research.
+    func holds(against study: Study?, atMs nowMs: UInt64) -> Bool {
+        guard rule.isInForce(atMs: nowMs) else { return false }
+        if rule.kind == .consent || rule.provision.namesResearch { return true }
+        switch rule.provision.whom {
+        case .anyone, .role(.researcher, _): return true
+        case .staff(let member): return member == study?.sponsor
+        case .people(let people): return people.contains { $0 == study?.researcher }
+        case .role, .attribute, .team: return false
+        }
+    }
+}
+
+extension AccessRule.Provision {
+    fileprivate var namesResearch: Bool { purposes != .all && purposes.contains(.hresch) }
+}

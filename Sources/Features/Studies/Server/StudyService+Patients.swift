@@ -1,0 +1,211 @@
+package import AccessPolicy
+import Consent
+import Contracts
+import FeatureKit
+import Identity
+package import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+package import StudiesContract
+
+/// What a patient can say.
+package enum ResearchAnswer: String, Sendable, CaseIterable {
+    case yes = "in"
+    case no = "out"
+    /// Removes an earlier choice.
+    case standard = "default"
+    case enrol, withdraw
+
+    var isAboutTrial: Bool { self == .enrol || self == .withdraw }
+
+    fileprivate var wire: WireResearchAnswer {
+        switch self {
+        case .yes, .enrol: .yes
+        case .no, .withdraw: .no
+        case .standard: .unspecified
+        }
+    }
+}
+
+/// What a patient said about research, and what follows from it.
+struct ResearchStanding {
+    struct Line {
+        let study: Study
+        let answer: PatientAnswer?
+        let takesPart: Bool
+        let isEnrolled: Bool
+        /// When it used their data, the oldest first.
+        let usesMs: [UInt64]
+    }
+
+    let isOptOut: Bool
+    let general: PatientAnswer?
+    /// Whether a consent rule keeps them out of all research.
+    let objects: Bool
+    /// The studies that this member approved, and those that concerned the patient before.
+    let lines: [Line]
+}
+
+extension StudyService {
+    /// The command that a patient or guardian signs.
+    ///
+    /// - Parameter study: `nil` for all research.
+    package func command(_ answer: ResearchAnswer, subjects: [Identifier], study: Study?) throws
+        -> StudyAct
+    {
+        let tokens = try tokens(answer, subjects, study)
+        return answer.isAboutTrial ? .enrol(tokens, answer.wire) : .choose(tokens, answer.wire)
+    }
+
+    /// Enters an answer from paper forms that patients signed.
+    ///
+    /// - Parameter recorder: a staff member or privacy officer of this member.
+    /// - Returns: the patients whose own choice stays as it is.
+    @discardableResult
+    package func record(
+        _ answer: ResearchAnswer, subjects: [Identifier], study: Study?, by recorder: Identifier
+    ) async throws -> Set<Identifier> {
+        guard answer != .enrol else {
+            throw NodeError(.forbidden, "only the patient or a guardian can sign an enrolment")
+        }
+        let tokens = try tokens(answer, subjects, study)
+        for start in stride(from: 0, to: tokens.count, by: PatientChoices.tokensMax) {
+            let some = Array(tokens[start...].prefix(PatientChoices.tokensMax))
+            let refusal = try await submit(
+                answer.isAboutTrial
+                    ? .enrol(some, answer.wire, recorder: recorder)
+                    : .choose(some, answer.wire, recorder: recorder))
+            if let refusal { throw LedgerProblem.error(refusal.rawValue) }
+        }
+        guard !answer.isAboutTrial else { return [] }
+        return Set(
+            try subjects.filter { subject in
+                let entry = try self.answer(of: subject, study?.id)
+                guard entry?.isRecorded == true, answer == .yes, study != nil else {
+                    return entry?.isRecorded == false
+                }
+                let general = try self.answer(of: subject, nil)
+                return PatientAnswer.resolve(general: general, specific: entry) == false
+            })
+    }
+
+    private func tokens(_ answer: ResearchAnswer, _ subjects: [Identifier], _ study: Study?) throws
+        -> [Identifier]
+    {
+        try requireActive()
+        if let study, study.verdict(of: member) == nil {
+            throw NodeError(.unprocessable, "\(try name(of: member)) is not part of this study")
+        }
+        guard answer.isAboutTrial else {
+            return try subjects.map { try ResearchToken.choice($0, study?.id) }
+        }
+        guard let study, study.isTrial else {
+            throw NodeError(
+                .unprocessable, "this needs a study whose protocol is on the ledger",
+                hint: "name a study that was proposed with --protocol")
+        }
+        let concerned = try subjects.filter { try answer == .enrol || isEnrolled($0, in: study) }
+        guard answer == .withdraw || isEnrolling(study) else {
+            throw NodeError(.conflict, "this trial is not open at \(try name(of: member))")
+        }
+        guard !concerned.isEmpty else {
+            throw NodeError(.conflict, "the patient is not enrolled in this trial")
+        }
+        return try concerned.map { try ResearchToken.enrolment($0, study) }
+    }
+
+    private func isEnrolling(_ study: Study) -> Bool {
+        study.isTrial && study.status == .active && study.verdict(of: member) == .approved
+    }
+
+    /// Whether a patient has signed an enrolment in a trial, and has not withdrawn.
+    package func isEnrolled(_ subject: Identifier, in study: Study) throws -> Bool {
+        guard study.isTrial else { return false }
+        let key = StateKey.enrolment(try ResearchToken.enrolment(subject, study), of: member)
+        return try state.overlay.value(key, as: WireResearchChoiceState.self)?
+            .enrols(in: study.entry) ?? false
+    }
+
+    private func answer(of subject: Identifier, _ study: Identifier?) throws -> PatientAnswer? {
+        let key = StateKey.choice(try ResearchToken.choice(subject, study), of: member)
+        return try state.overlay.value(key, as: WireResearchChoiceState.self).map(PatientAnswer.init)
+    }
+
+    func standing(of patient: ResearchPatient) throws -> ResearchStanding {
+        let (subject, nowMs) = (patient.subject, nowMs)
+        let isOptOut = try state.overlay.research().isOptOut
+        let general = try answer(of: subject, nil)
+        let objections = try access.consents.given(about: patient.row.record).compactMap { id in
+            try state.basis(id).flatMap { try ResearchObjection(id, $0, access) }
+        }
+        let used = try uses.uses(of: subject)
+        let lines = try all().compactMap { study -> ResearchStanding.Line? in
+            guard let verdict = study.verdict(of: member) else { return nil }
+            let specific = try answer(of: subject, study.id)
+            let isOpen = verdict == .approved && !study.isOver
+            let line = ResearchStanding.Line(
+                study: study, answer: specific,
+                takesPart: isOpen && patient.sensitivity.isPermitted(by: study.classes)
+                    && PatientAnswer.resolve(general: general, specific: specific) ?? isOptOut
+                    && !objections.contains { $0.holds(against: study, atMs: nowMs) },
+                isEnrolled: try isEnrolled(subject, in: study),
+                usesMs: used[study.id]?.map(\.atMs) ?? [])
+            let isChosen = specific != nil && !study.isOver
+            return isOpen || isChosen || line.isEnrolled || !line.usesMs.isEmpty ? line : nil
+        }
+        return ResearchStanding(
+            isOptOut: isOptOut, general: general,
+            objects: objections.contains { $0.holds(against: nil, atMs: nowMs) }, lines: lines)
+    }
+}
+
+extension StudyService: IntentValidator {
+    /// Tokens are public, so anybody could sign a choice under another patient's.
+    package func validate(_ intent: Intent, _ stamps: [EStamp], _ reader: RecordReader?)
+        async throws
+    {
+        guard intent.contract == Contracts.Name.studies.rawValue else { return }
+        try requireActive()
+        let command = try Wire.decode(
+            WireStudyCommand.self, from: intent.command, what: "command",
+            limitBytes: WireLimit.intentBytes)
+        switch command.command {
+        case .choose(let choices):
+            try await require(choices, of: intent.author) { subject, studies in
+                try ([nil] + studies.map(\.id)).map { try ResearchToken.choice(subject, $0) }
+            }
+        case .enrol(let choices):
+            try await require(choices, of: intent.author) { subject, studies in
+                try studies.filter { choices.answer == .no || isEnrolling($0) }
+                    .map { try ResearchToken.enrolment(subject, $0) }
+            }
+        default: return
+        }
+    }
+
+    private func require(
+        _ choices: WireResearchChoices, of author: Identifier,
+        among tokens: (Identifier, [Study]) throws -> [Identifier]
+    ) async throws {
+        let studies = try all().filter { $0.verdict(of: member) != nil }
+        let selves = try records.patients(ofPerson: author).map(\.record)
+            .compactMap(records.index.subject(of:))
+        let wards = try records.index.wards(of: author, atMs: Int64(clamping: access.clock())).keys
+        var allowed = Set<Identifier>()
+        for subject in selves + wards where try await decides(author, for: subject) {
+            allowed.formUnion(try tokens(subject, studies))
+        }
+        guard choices.tokens.allSatisfy({ Identifier($0).map(allowed.contains) ?? false }) else {
+            throw NodeError(
+                .forbidden, "the signer is not authorised to make this choice for the patient",
+                hint: "it must be signed by the patient, or by a guardian with no limit of scope")
+        }
+    }
+
+    /// A study may use any class of data, so a guardian who is kept from one does not decide.
+    func decides(_ person: Identifier, for subject: Identifier) async throws -> Bool {
+        guard let speaker = try await records.speaker(person, for: subject) else { return false }
+        return speaker.capacity != .witnessed && speaker.except.isEmpty
+    }
+}

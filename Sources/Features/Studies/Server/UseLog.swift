@@ -1,0 +1,188 @@
+import AccessAudit
+import AccessPolicy
+import AuditReports
+import Contracts
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import StudiesContract
+import Synchronization
+
+/// Which queries used which patients' data at this node.
+///
+/// A query writes one encrypted file, with the patients who joined or left since the study's last
+/// query, and one audit event about nobody that has the file's digest. A patient's own audit events
+/// follow from the files when their access log is opened.
+final class UseLog: Sendable {
+    static let folderName = "study-uses"
+    /// Eight bytes each for 30 million patients.
+    private static let fileBytesMax = 256 << 20
+    private static let dayMs: UInt64 = 86_400_000
+
+    private struct Contents {
+        /// By study, the oldest first.
+        var uses: [Identifier: [WireStudyUse]] = [:]
+        var newestMs: UInt64 = 0
+        /// The patients of each study's last use, by `Selection.version`.
+        var versions: [Identifier: Digest] = [:]
+    }
+
+    private let access: AccessControl
+    private let folder: String
+    private let seal: AccessSeal
+    /// Read when it is first needed.
+    private let contents = Mutex<Contents?>(nil)
+    private let turns = KeyedMutex()
+
+    init(_ access: AccessControl) {
+        self.access = access
+        folder = access.directory.path + "/" + Self.folderName
+        seal = AccessSeal(access.identity)
+    }
+
+    func record(_ participants: Participants, query: Digest, isExport: Bool) async throws {
+        let study = participants.study
+        var use = WireStudyUse()
+        (use.study, use.query, use.isExport) = (study.id.bytes.field, query.bytes.field, isExport)
+        let bytes = try withContents { contents in
+            use.atMs = max(access.clock(), contents.newestMs + 1)
+            if contents.versions[study.id] != participants.version {
+                var before = Set<UInt64>()
+                for earlier in contents.uses[study.id] ?? [] {
+                    before.subtract(earlier.removed)
+                    before.formUnion(earlier.added)
+                }
+                use.added = participants.selection.marks.filter { before.remove($0) == nil }
+                use.removed = before.sorted()
+            }
+            let bytes = Wire.encode(use)
+            try write(bytes, number: use.atMs)
+            contents.uses[study.id, default: []].append(use)
+            (contents.newestMs, contents.versions[study.id]) = (use.atMs, participants.version)
+            return bytes
+        }
+        var receipt = receipt(of: study.id, study.entry, isExport: isExport)
+        receipt.evidence = Digest.sha256(bytes).bytes.field
+        try await access.log.keep([receipt])
+    }
+
+    /// When each study used a patient's data, the oldest use first.
+    func uses(of subject: Identifier) throws -> [Identifier: [(atMs: UInt64, isExport: Bool)]] {
+        try withContents { $0.uses }.reduce(into: [:]) { found, study in
+            let mark = ResearchToken.mark(try ResearchToken.choice(subject, study.key))
+            var isIn = false
+            for use in study.value {
+                isIn = isIn ? !use.removed.hasSorted(mark) : use.added.hasSorted(mark)
+                if isIn { found[study.key, default: []].append((use.atMs, use.isExport)) }
+            }
+        }
+    }
+
+    private func receipt(of id: Identifier, _ study: WireStudyState, isExport: Bool)
+        -> WireAccessReceipt
+    {
+        var receipt = WireAccessReceipt()
+        (receipt.atMs, receipt.salt) = (access.clock(), WireAccessReceipt.freshSalt())
+        (receipt.person, receipt.member) = (study.researcher, study.sponsor)
+        receipt.roles = [Role.researcher.rawValue]
+        receipt.purpose = PurposeOfUse.hresch.rawValue
+        receipt.kind = (isExport ? AccessNote.Kind.export : .listing).rawValue
+        (receipt.rule, receipt.basis) = (StudyQueries.rule, id.bytes.field)
+        return receipt
+    }
+
+    // MARK: Files
+
+    private func withContents<Result>(_ body: (inout Contents) throws -> Result) throws -> Result {
+        try contents.withLock { kept in
+            // After a failed write, only the disk knows whether the file is there.
+            var contents = try kept.take() ?? read()
+            let result = try body(&contents)
+            kept = contents
+            return result
+        }
+    }
+
+    private func read() throws -> Contents {
+        var contents = Contents()
+        guard FileSystem.exists(folder) else { return contents }
+        for number in try FileSystem.names(in: folder).compactMap({ UInt64($0) }).sorted() {
+            let sealed = try FileSystem.read("\(folder)/\(number)", limitBytes: Self.fileBytesMax)
+            guard let bytes = try? seal.open(sealed, number: Self.binding(number)),
+                let use = try? Wire.decode(
+                    WireStudyUse.self, from: bytes, what: "use", limitBytes: Self.fileBytesMax),
+                let study = Identifier(use.study)
+            else {
+                throw NodeError(
+                    .damaged, "the file \(Self.folderName)/\(number) cannot be decrypted",
+                    hint: "restore it to the node's data directory from a backup")
+            }
+            contents.uses[study, default: []].append(use)
+            contents.newestMs = number
+        }
+        return contents
+    }
+
+    private func write(_ bytes: [UInt8], number: UInt64) throws {
+        if !FileSystem.exists(folder) {
+            try FileSystem.makeDirectory(folder, mode: 0o700)
+            try FileSystem.syncParent(of: folder)
+        }
+        try FileSystem.write(
+            try seal.seal(bytes, number: Self.binding(number)), to: "\(folder)/\(number)",
+            mode: 0o600)
+    }
+
+    /// No batch of audit events has such a number.
+    private static func binding(_ number: UInt64) -> UInt64 { number | 1 << 62 }
+}
+
+extension UseLog: DeferredAuditSource {
+    /// One event for each study, day and kind of use, so that research buries no other read.
+    func enterEvents(of subject: Identifier) async throws {
+        let turn = await turns.take(["\(subject)"])
+        defer { turn.end() }
+        let all = try uses(of: subject)
+        guard let firstMs = all.values.compactMap(\.first?.atMs).min() else { return }
+        var entered: [Identifier: UInt64] = [:]
+        // A clock may have been set back since the first use.
+        _ = try access.log.receipts(of: subject, newest: 1) {
+            entered.count >= all.count || $0.atMs + Self.dayMs < firstMs
+        } where: { receipt in
+            if let queries = StudyQueries(receipt), let study = Identifier(receipt.basis) {
+                entered[study] = entered[study] ?? queries.lastMs
+            }
+            return false
+        }
+        var receipts: [(lastMs: UInt64, receipt: WireAccessReceipt)] = []
+        for (id, uses) in all {
+            guard let study = try access.state.overlay.study(id) else { continue }
+            let days = Dictionary(grouping: uses.filter { $0.atMs > entered[id] ?? 0 }) {
+                [$0.atMs / Self.dayMs, $0.isExport ? 1 : 0]
+            }
+            for day in days.values {
+                guard let first = day.first, let last = day.last else { continue }
+                var receipt = receipt(of: id, study, isExport: last.isExport)
+                receipt.subject = subject.bytes.field
+                receipt.evidence =
+                    StudyQueries(firstMs: first.atMs, lastMs: last.atMs, count: UInt64(day.count))
+                    .evidence.field
+                receipts.append((last.atMs, receipt))
+            }
+        }
+        try await access.log.keep(receipts.sorted { $0.lastMs < $1.lastMs }.map(\.receipt))
+    }
+}
+
+extension [UInt64] {
+    /// Binary search.
+    fileprivate func hasSorted(_ value: UInt64) -> Bool {
+        var (low, high) = (0, count)
+        while low < high {
+            let middle = (low + high) / 2
+            if self[middle] < value { low = middle + 1 } else { high = middle }
+        }
+        return low < count && self[low] == value
+    }
+}
