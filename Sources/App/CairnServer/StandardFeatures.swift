@@ -27,6 +27,7 @@ import Releases
 import Replicas
 import SampleLogin
 import Sharing
+import Studies
 import SupplyChain
 import Terminology
 
@@ -58,6 +59,7 @@ package enum StandardFeatures {
         SupplyChainFeature.self,
         PrescriptionsFeature.self,
         InsuranceFeature.self,
+        StudiesFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         SampleLoginFeature.self,
