@@ -150,7 +150,9 @@ extension UseLog: DeferredAuditSource {
         _ = try access.log.receipts(of: subject, newest: 1) {
             entered.count >= all.count || $0.atMs + Self.dayMs < firstMs
         } where: { receipt in
-            if let queries = StudyQueries(receipt), let study = Identifier(receipt.basis) {
+            if let queries = StudyQueries(receipt), let study = Identifier(receipt.basis),
+                all[study] != nil
+            {
                 entered[study] = entered[study] ?? queries.lastMs
             }
             return false

@@ -1,0 +1,202 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+import StudiesContract
+
+/// A patient's Research page, and the paper form that staff record.
+extension StudyPages {
+    private func patient(_ id: String) async throws -> ResearchPatient {
+        try await service.patient(id, try handlers.reader(call))
+    }
+
+    /// The patient's name, or their id for an officer who may not read it.
+    private func name(_ row: VersionRow) async throws -> String {
+        let reader = try handlers.reader(call)
+        guard try reader.referenced(type: "Patient", id: row.fhirID) != nil else {
+            return row.reference
+        }
+        let stored = try await reader.read(type: "Patient", id: row.fhirID)
+        return try JSONDocument(parsing: stored.served()).root["name"]?.humanName ?? row.reference
+    }
+
+    func ownResearchPage() async throws -> Response {
+        let records = service.records
+        let selves = try records.patients(ofPerson: caller.person)
+        var rows = Array(selves.prefix(1))
+        rows += try service.access.own(caller).keys.sorted()
+            .flatMap { try records.index.records(ofSubject: $0, type: "Patient") }
+            .filter { !$0.deleted && !selves.contains($0) }
+        if rows.count == 1 { return try await researchPage(try await patient(rows[0].fhirID)) }
+        var items: [WorkItem] = []
+        for row in rows {
+            items.append(WorkItem(try await name(row), path: "/patients/\(row.fhirID)/research"))
+        }
+        return await page("Research") {
+            $0.worklist(items, empty: "No record is linked to your account yet. Ask at reception.")
+        }
+    }
+
+    func researchPage() async throws -> Response {
+        try await researchPage(try await patient(try call.resourceID(0)))
+    }
+
+    private func researchPage(_ patient: ResearchPatient) async throws -> Response {
+        try service.requireActive()
+        let standing = try service.standing(of: patient)
+        let isSelf = try service.records.patients(ofPerson: caller.person).contains(patient.row)
+        let view = ResearchView(
+            patient: patient, standing: standing, whose: isSelf ? "your" : "this patient's",
+            sponsors: try standing.lines.reduce(into: [:]) {
+                $0[$1.study.id] = try service.name(of: $1.study.sponsor)
+            })
+        return await page(isSelf ? "Research" : "Research: \(try await name(patient.row))") {
+            view.write(&$0)
+        }
+    }
+
+    func choose() async throws -> Response {
+        let patient = try await patient(try call.resourceID(0))
+        let values = try await FormValues(call)
+        let statement = try service.statement(
+            try ResearchAnswer(typed: values["answer"], for: "answer"), patient,
+            try values["study"].map(service.study(named:)))
+        return try await signaturePage(
+            "Research: \(try await name(patient.row))", statement, next: patient.path)
+    }
+
+    func paperForm() async throws -> Response {
+        let patient = try await patient(try call.resourceID(0))
+        let lines = try service.standing(of: patient).lines.filter { !$0.study.isOver }
+        var answers: [(ResearchAnswer, String)] = [
+            (.yes, "Agrees"), (.no, "Refuses"), (.standard, "Takes an earlier form back"),
+        ]
+        if lines.contains(where: \.isEnrolled) { answers.append((.withdraw, "Leaves the trial")) }
+        let scopes = [("all", "All research")] + lines.map { ("\($0.study.id)", $0.study.title) }
+        let fields = [
+            Field("study", "The form is about", .select(scopes), isRequired: true, initial: "all"),
+            Field(
+                "answer", "The patient", .radio(answers.map { ($0.rawValue, $1) }), isRequired: true
+            ),
+            Field(
+                "signed", "The patient or a guardian signed the form", .checkbox, isRequired: true),
+        ]
+        let form = Form(
+            "Record a paper form: \(try await name(patient.row))", action: patient.path + "-form",
+            fields: fields, cancel: patient.path)
+        return try await handlers.answer(call, form: form) { values in
+            let kept = try await service.record(
+                try ResearchAnswer(typed: values["answer"], for: "answer"),
+                subjects: [patient.subject],
+                study: lines.first { "\($0.study.id)" == values["study"] }?.study, by: caller.person
+            )
+            guard kept.isEmpty else {
+                throw FormError(
+                    nil, "The patient has signed a choice online, which only they can change.")
+            }
+            return .saved(next: patient.path)
+        }
+    }
+}
+
+/// The body of the Research page.
+private struct ResearchView {
+    let patient: ResearchPatient
+    let standing: ResearchStanding
+    let whose: String
+    let sponsors: [Identifier: String]
+
+    func write(_ html: inout HTML) {
+        let used = standing.lines.filter { !$0.usesMs.isEmpty }
+        let count = used.count == 1 ? "1 study has" : "\(used.count) studies have"
+        html.element(
+            "p", [("class", "lead")], "\(used.isEmpty ? "No study has" : count) used \(whose) data."
+        )
+        if !used.isEmpty { html.worklist(used.map(use), empty: "") }
+        html.section("All research", id: "all-research", general)
+        html.section("Studies", id: "studies") { html in
+            let lines = standing.lines.filter { !$0.study.isOver || $0.isEnrolled }
+            if lines.isEmpty { html.element("p", [("class", "quiet")], "No study is running.") }
+            for line in lines { html.element("div", [("class", "study")]) { study(line, &$0) } }
+        }
+    }
+
+    private func use(_ line: ResearchStanding.Line) -> WorkItem {
+        let times = line.usesMs.count == 1 ? "once, on" : "\(line.usesMs.count) times, last on"
+        return WorkItem(
+            line.study.title, path: "/studies/\(line.study.id)",
+            detail: "\(sponsors[line.study.id] ?? "") · \(times) "
+                + FHIRTime.minute(Int64(line.usesMs.last ?? 0)))
+    }
+
+    private func general(_ html: inout HTML) {
+        let isIn = !standing.objects && standing.general?.isIn ?? standing.isOptOut
+        html.element("p", [("id", "general")]) { html in
+            html.element("strong", "Approved studies may \(isIn ? "" : "not ")use \(whose) data. ")
+            html.text(
+                standing.objects
+                    ? "A rule under Sharing refuses research, and comes before any choice here."
+                    : source(standing.general)
+                        ?? "No choice was made, and in this network "
+                        + ResearchPolicy(isOptOut: standing.isOptOut).meaning + ".")
+        }
+        html.element(
+            "p", [("class", "quiet study-text")],
+            "Researchers never see who a patient is. The choice does not affect anybody's care, "
+                + "and a choice about one study comes first.")
+        html.element("div", [("class", "buttons")]) { html in
+            guard !patient.signsFor.isEmpty else {
+                return html.linkButton("Record a paper form", patient.path + "-form")
+            }
+            if standing.general?.isIn != true { button("Allow research", .yes, nil, &html) }
+            if standing.general?.isIn != false || standing.general?.isRecorded == true {
+                button("Refuse research", .no, nil, &html)
+            }
+        }
+    }
+
+    private func study(_ line: ResearchStanding.Line, _ html: inout HTML) {
+        let study = line.study
+        html.element("h3") { html in
+            html.element("a", [("href", "/studies/\(study.id)")], study.title)
+            html.element(
+                "span", [("class", "badge")], line.takesPart ? "Taking part" : "Not taking part")
+            if line.isEnrolled { html.element("span", [("class", "badge")], "Enrolled") }
+        }
+        html.element("p", [("class", "study-text")], study.purpose)
+        let terms = study.entry.terms
+        html.element(
+            "p", [("class", "quiet study-text")],
+            "\(sponsors[study.id] ?? ""), \(terms.period). It uses \(terms.data). "
+                + (source(line.answer) ?? ""))
+        guard !patient.signsFor.isEmpty else { return }
+        html.element("div", [("class", "buttons")]) { html in
+            if line.takesPart {
+                button("Leave this study", .no, study, &html)
+            } else if !standing.objects, !study.isOver {
+                button("Join this study", .yes, study, &html)
+            }
+            if line.answer != nil { button("Follow the general choice", .standard, study, &html) }
+            if line.isEnrolled { button("Withdraw from the trial", .withdraw, study, &html) }
+        }
+    }
+
+    private func source(_ answer: PatientAnswer?) -> String? {
+        answer.map {
+            ($0.isIn ? "Agreed " : "Refused ") + ($0.isRecorded ? "on a paper form." : "online.")
+        }
+    }
+
+    private func button(
+        _ label: String, _ answer: ResearchAnswer, _ study: Study?, _ html: inout HTML
+    ) {
+        html.postButton(
+            label, action: patient.path,
+            values: ["answer": answer.rawValue, "study": study.map { "\($0.id)" } ?? ""])
+    }
+}

@@ -1,0 +1,193 @@
+import Contracts
+import FHIR
+import FoundationEssentials
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import StudiesContract
+
+/// A command for somebody's own key, with the sentence that they sign.
+struct Statement {
+    let act: StudyAct
+    let sentence: String
+    let detail: String
+}
+
+/// What somebody can do with a study. `decline` also withdraws an approval.
+enum StudyAction: String, CaseIterable {
+    case approve, decline, close
+}
+
+/// Whether patients who have not chosen take part.
+enum ResearchPolicy: String, CaseIterable {
+    case optIn = "opt-in"
+    case optOut = "opt-out"
+
+    init(isOptOut: Bool) { self = isOptOut ? .optOut : .optIn }
+
+    var other: ResearchPolicy { self == .optIn ? .optOut : .optIn }
+
+    var meaning: String {
+        self == .optIn
+            ? "patients take part only if they agree" : "patients take part unless they refuse"
+    }
+}
+
+/// The policy, and the members that have voted for the other one.
+struct PolicyStanding {
+    let policy: ResearchPolicy
+    let voters: [(id: Identifier, name: String)]
+    let votesNeeded: Int
+}
+
+extension StudyService {
+    func statement(proposing terms: WireStudyTerms) throws -> Statement {
+        let names = try terms.members.compactMap { Identifier($0) }.map(name(of:)).sorted()
+        return Statement(
+            act: .propose(terms),
+            sentence: "I propose the study “\(terms.title)” to \(names.joined(separator: ", ")), "
+                + "\(terms.period), with a privacy budget of \(PrivacyBudget.text(terms.budget)).",
+            detail: "It uses \(terms.data). Its terms stay on the ledger for all members to read, "
+                + "and cannot be changed.")
+    }
+
+    /// Why a caller cannot do something; `nil` if they can.
+    func obstacle(to action: StudyAction, _ study: Study, for caller: Caller) -> NodeError? {
+        let isOfficer = caller.holds(.administrator) || caller.holds(.privacyOfficer)
+        guard !study.isOver else {
+            return NodeError(.conflict, "this study is \(study.status.rawValue)")
+        }
+        guard action != .close else {
+            return study.researcher == caller.person || isOfficer && study.sponsor == member
+                ? nil
+                : NodeError(
+                    .forbidden, "only its researcher or an officer of their member closes a study",
+                    hint: "`cairn study decline` ends your member's part in it")
+        }
+        guard isOfficer else {
+            return NodeError(.forbidden, "this needs the role administrator or privacy-officer")
+        }
+        guard let verdict = study.verdict(of: member) else {
+            return NodeError(.forbidden, "your member was not asked to take part in this study")
+        }
+        guard verdict == .unspecified || (verdict == .approved) == (action == .decline) else {
+            return NodeError(.conflict, "your member has already \(verdict.word) this study")
+        }
+        return nil
+    }
+
+    func statement(_ action: StudyAction, _ study: Study, by caller: Caller) throws -> Statement {
+        if let error = obstacle(to: action, study, for: caller) { throw error }
+        let (own, title) = (try name(of: member), "the study “\(study.title)”")
+        let terms = study.entry.terms
+        switch action {
+        case .approve:
+            return Statement(
+                act: .decide(study.id, approves: true),
+                sentence: "\(own) takes part in \(title) of \(try name(of: study.sponsor)), "
+                    + "\(terms.period).",
+                detail: "It uses \(terms.data), with a privacy budget of "
+                    + "\(PrivacyBudget.text(study.budget)). Patients' choices apply.")
+        case .decline:
+            let verb = study.verdict(of: member) == .approved ? "withdraws from" : "declines"
+            return Statement(
+                act: .decide(study.id, approves: false), sentence: "\(own) \(verb) \(title).",
+                detail: "No further query of it uses your patients' data.")
+        case .close:
+            return Statement(
+                act: .close(study.id), sentence: "I close \(title).",
+                detail: "It cannot be opened again, and what is left of its budget is lost.")
+        }
+    }
+
+    func statement(_ answer: ResearchAnswer, _ patient: ResearchPatient, _ study: Study?) throws
+        -> Statement
+    {
+        guard !patient.signsFor.isEmpty else {
+            throw NodeError(
+                .forbidden, "only the patient or a guardian signs a choice",
+                hint: "record a signed paper form with `cairn study consent --paper`")
+        }
+        let what = study.map { "the study “\($0.title)”" } ?? "approved studies"
+        let (sentence, detail) =
+            switch answer {
+            case .yes: ("I allow \(what) to use these health records.", "You can stop at any time.")
+            case .no:
+                (
+                    "I do not allow \(what) to use these health records.",
+                    "This applies from the next query. Earlier results stay as they are."
+                )
+            case .standard:
+                (
+                    "I remove my choice about \(what).",
+                    study == nil
+                        ? "The network's policy applies again."
+                        : "Your choice about all research applies again."
+                )
+            case .enrol:
+                (
+                    "I enrol in \(what), under the protocol with the digest "
+                        + "\(Hex.encode(study?.entry.terms.protocolDigest ?? .init())).",
+                    "You can withdraw at any time."
+                )
+            case .withdraw: ("I withdraw from \(what).", "You need not give a reason.")
+            }
+        return Statement(
+            act: try command(answer, subjects: patient.signsFor, study: study), sentence: sentence,
+            detail: detail + (study == nil ? " A choice about one study comes first." : ""))
+    }
+
+    func policy() throws -> PolicyStanding {
+        let (roll, research) = (try roll(), try state.overlay.research())
+        let voters = research.votes.filter { $0.atMs + Approvals.windowMaxMs >= nowMs }
+            .map { Identifier($0.member) }
+        return PolicyStanding(
+            policy: ResearchPolicy(isOptOut: research.isOptOut),
+            voters: roll.filter { voters.contains($0.id) }, votesNeeded: roll.count / 2 + 1)
+    }
+
+    func statement(voting policy: ResearchPolicy) throws -> Statement {
+        let standing = try self.policy()
+        guard policy != standing.policy || standing.voters.contains(where: { $0.id == member })
+        else { throw NodeError(.conflict, "the research policy is already \(policy.rawValue)") }
+        return Statement(
+            act: .vote(isOptOut: policy == .optOut),
+            sentence: "\(try name(of: member)) votes for the research policy \(policy.rawValue): "
+                + "\(policy.meaning).",
+            detail: "The policy changes once more than half of the members vote so within 31 days."
+        )
+    }
+}
+
+extension WireStudyTerms {
+    var period: String {
+        "from \(FHIRTime.day(Int64(fromMs))) to \(FHIRTime.day(Int64(untilMs) - 1))"
+    }
+
+    var data: String {
+        (types.isEmpty ? "all kinds of records" : types.joined(separator: ", "))
+            + (classes.isEmpty
+                ? ", without sensitive data" : ", including sensitive data on \(sensitiveWords)")
+    }
+
+    private var sensitiveWords: String {
+        classes.compactMap(Sensitivity.init(rawValue:)).map(\.topic).joined(separator: ", ")
+    }
+}
+
+extension Sensitivity {
+    var topic: String {
+        switch self {
+        case .hiv: "HIV"
+        case .psy: "mental health"
+        case .sud: "substance use"
+        case .ethud: "alcohol use"
+        case .opioidud: "opioid use"
+        case .sex: "sexual health"
+        case .gdis: "genetics"
+        case .sdv: "violence"
+        case .restricted: "restricted matters"
+        }
+    }
+}
