@@ -159,7 +159,7 @@ let features = [
         uses: ["CQREncode", "MemberCalls", "Notifications", "Sharing", "SupplyChainContract"],
         [.contract, .assets, .tests]),
     Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
-    Feature("Studies", uses: ["AuditReports"], [.contract, .tests]),
+    Feature("Studies", uses: ["AuditReports"], [.contract, .assets, .tests]),
 ]
 
 let system: [Target] = [

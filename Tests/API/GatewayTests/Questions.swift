@@ -39,7 +39,8 @@ struct Question: Sendable {
     /// All ways to records but searches of one type (`Probes`), in the order in which they are
     /// asked: what would destroy something if it were not hidden comes last.
     static let all: [Question] =
-        reads + careForms + orders + operations + identity + wideSearches + silent + writes
+        reads + careForms + orders + research + operations + identity + wideSearches + silent
+        + writes
 
     /// A record of somebody of whom the nurse may know nothing.
     private static let sugar = "Observation/parent-sugar"
@@ -65,6 +66,17 @@ struct Question: Sendable {
             Question("GET", "/orders/parent-order"),
             Question("POST", "/orders/parent-order/acknowledge"), repeats,
         ]
+    }
+
+    private static var research: [Question] {
+        var forms = Question(
+            "POST", "/api/v1/research-forms", body: #"{"answer":"default","patients":"parent"}"#)
+        forms.type = "application/json"
+        let paths = [
+            "/api/v1/patients/parent/research", "/patients/parent/research",
+            "/patients/parent/research-form",
+        ]
+        return [forms, Question("POST", paths[2])] + paths.map { Question("GET", $0) }
     }
 
     private static let operations: [Question] = [
@@ -337,6 +349,8 @@ struct Question: Sendable {
         "endPolicyFormSubmit", "billingPage", "requestPolicyForm", "requestPolicyFormSubmit",
         "eligibilityForm", "eligibilityFormSubmit", "authorisationForm", "authorisationFormSubmit",
         "billVisitForm", "billVisitFormSubmit", "billDispenseForm", "billDispenseFormSubmit",
+        // Refused to a nurse: StudyFlowTests asks as another patient.
+        "prepareResearchChoice", "ownResearchPage", "researchChoiceButton",
         // What somebody began themselves.
         "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
         "cancelUpload", "subscriptions", "subscription", "endSubscription",

@@ -58,6 +58,9 @@ struct CommandTests {
         ["policy"], ["policy", "request"], ["policy", "issue"], ["policy", "sign"],
         ["policy", "end"], ["policy", "list"], ["policy", "show"], ["policy", "check"],
         ["policy", "plans"], ["policy", "add-plan"], ["policy", "insurers"],
+        ["study"], ["study", "propose"], ["study", "approve"], ["study", "decline"],
+        ["study", "list"], ["study", "show"], ["study", "close"], ["study", "consent"],
+        ["study", "policy"],
         ["label"], ["label", "set"], ["label", "show"], ["label", "renew"],
     ]
 
