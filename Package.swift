@@ -163,7 +163,7 @@ let features = [
         [.contract, .assets, .tests]),
     Feature("Views", uses: ["FHIRPath"], [.tests]),
     Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
-    Feature("Studies", uses: ["AuditReports"], [.contract, .tests]),
+    Feature("Studies", uses: ["AuditReports"], [.contract, .assets, .tests]),
 ]
 
 let system: [Target] = [

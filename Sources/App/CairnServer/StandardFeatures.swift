@@ -27,6 +27,7 @@ import Releases
 import Replicas
 import SampleLogin
 import Sharing
+import Studies
 import SupplyChain
 import Terminology
 import Views
@@ -59,6 +60,7 @@ package enum StandardFeatures {
         SupplyChainFeature.self,
         PrescriptionsFeature.self,
         InsuranceFeature.self,
+        StudiesFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         SampleLoginFeature.self,

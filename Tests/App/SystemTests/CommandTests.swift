@@ -59,6 +59,9 @@ struct CommandTests {
         ["policy", "end"], ["policy", "list"], ["policy", "show"], ["policy", "check"],
         ["policy", "plans"], ["policy", "add-plan"], ["policy", "insurers"],
         ["view"], ["view", "run"],
+        ["study"], ["study", "propose"], ["study", "approve"], ["study", "decline"],
+        ["study", "list"], ["study", "show"], ["study", "close"], ["study", "consent"],
+        ["study", "policy"],
         ["label"], ["label", "set"], ["label", "show"], ["label", "renew"],
     ]
 
