@@ -1,0 +1,166 @@
+import CLIKit
+import CairnClient
+import FHIR
+import Identity
+import LedgerCore
+import NodeSupport
+import StudiesContract
+import SwiftProtobuf
+import Synchronization
+
+/// Cohort queries over HTTP at one member, each paid for on the ledger and computed anew.
+enum CohortBench {
+    private static let patientsUsual = 100_000
+    private static let bundlePatients = 250
+    /// Of each query; few enough for epsilon to grow by a thousandth each time.
+    private static let roundsMax = 50
+    private static let diabetes = "Condition?code=http://snomed.info/sct|44054006"
+    private static let weight = "Observation?code=http://loinc.org|29463-7"
+
+    private static let queries = [
+        (name: "code", words: "one code, in a tenth of the patients:", criterion: diabetes, by: ""),
+        ("code_all", "one code, in all patients:", weight, ""),
+        (
+            "code_value", "code and value, in half of the patients:",
+            weight + "&value-quantity=ge75|http://unitsofmeasure.org|kg", ""
+        ),
+        ("breakdown", "one code by gender and age band:", diabetes, "gender,age-band"),
+    ]
+
+    static func run(seconds: Int, patients: Int, folder: BenchFolder) async throws -> BenchResult {
+        let patients = patients == 0 ? patientsUsual : patients
+        let server = try ServerProcess(data: folder.path + "/data")
+        defer { server.stop() }
+        try await load(patients, try await requests(server))
+        let bound = try await ReadBench.get(
+            ["/fhir/" + diabetes.replacing("|", with: "%7C") + "&_summary=count"], on: 1,
+            for: .seconds(1), try await requests(server))
+        try await approveStudy(server)
+        let requests = try await requests(server)
+        let first = try await measure("Patient", by: "", seconds: 0, requests)
+        var results: [Measured] = []
+        for query in queries {
+            let share = Double(seconds) / Double(queries.count)
+            results.append(try await measure(query.criterion, by: query.by, seconds: share, requests))
+        }
+        let medians = zip(queries, results).map {
+            BenchResult.Detail(
+                name: $0.name + "_p50_ms", words: $0.words, value: $1.latencies.percentile(0.5),
+                unit: "ms")
+        }
+        let code = results[0]
+        return BenchResult(
+            name: "cohort", value: code.perSecond, unit: "queries/s", bound: bound.perSecond,
+            boundName: "a FHIR search that counts the same records",
+            p50Ms: code.latencies.percentile(0.5), p99Ms: code.latencies.percentile(0.99),
+            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
+            sample: code.done, seconds: code.seconds,
+            details: [
+                .init(name: "patients", words: "population:", value: Double(patients), unit: "patients"),
+                .init(
+                    name: "first_ms", words: "the first query, which decides who consents:",
+                    value: first.latencies.percentile(0.5), unit: "ms"),
+            ] + medians)
+    }
+
+    /// With a new token, since a long load may outlast one.
+    private static func requests(_ server: ServerProcess) async throws -> PreparedRequests {
+        let token = try await CairnHTTPClient.with(
+            server: try server.address(), credentials: .wallet(try server.administrator())
+        ) { try await $0.token().token }
+        return PreparedRequests(
+            server: try server.address(),
+            headers: [("Authorization", "Bearer \(token)"), ("Content-Type", "application/json")])
+    }
+
+    /// The administrator becomes the researcher, in a network whose patients opt out.
+    private static func approveStudy(_ server: ServerProcess) async throws {
+        let wallet = try server.administrator()
+        try await CairnHTTPClient.with(server: try server.address(), credentials: .wallet(wallet)) {
+            client in
+            func submit(_ act: StudyAct) async throws -> Digest {
+                try await client.submit(act.bytes, to: "studies", wallet, channel: "main")
+            }
+            let grant = PeopleCommand.grantRole(person: wallet.person, role: Role.researcher.rawValue)
+            _ = try await client.submit(
+                grant.bytes, to: "people", version: grant.version, wallet, channel: "main")
+            _ = try await submit(.vote(isOptOut: true))
+            var terms = WireStudyTerms()
+            (terms.title, terms.purpose) = ("Benchmark", "To measure cohort queries")
+            (terms.untilMs, terms.budget) = (StudyContract.timeMsMax, StudyContract.budgetMax)
+            terms.members = [wallet.member.bytes.field]
+            if let study = StudyContract.id(proposedIn: try await submit(.propose(terms))) {
+                _ = try await submit(.decide(study, approves: true))
+            }
+        }
+    }
+
+    private static func entries(of number: Int) -> [String] {
+        func entry(_ type: String, _ members: String) -> String {
+            #"{"resource":{"resourceType":"\#(type)","id":"p\#(number)",\#(members)},"#
+                + #""request":{"method":"PUT","url":"\#(type)/p\#(number)"}}"#
+        }
+        func about(_ system: String, _ code: String) -> String {
+            #""subject":{"reference":"Patient/p\#(number)"},"#
+                + #""code":{"coding":[{"system":"\#(system)","code":"\#(code)"}]}"#
+        }
+        let gender = number % 3 == 0 ? "male" : "female"
+        let weighed =
+            #","status":"final","effectiveDateTime":"2024-05-17","valueQuantity":{"value":"#
+            + #"\#(50 + number % 50),"system":"http://unitsofmeasure.org","code":"kg"}"#
+        let diagnosis = entry("Condition", about("http://snomed.info/sct", "44054006"))
+        return [
+            entry("Patient", #""gender":"\#(gender)","birthDate":"\#(1930 + number % 89)-05-17""#),
+            entry("Observation", about("http://loinc.org", "29463-7") + weighed),
+        ] + (number % 10 == 0 ? [diagnosis] : [])
+    }
+
+    private static func load(_ patients: Int, _ requests: PreparedRequests) async throws {
+        let next = Atomic(0)
+        try await requests.send(connections: 2) { _ in
+            let first = next.add(bundlePatients, ordering: .relaxed).oldValue
+            guard first < patients else { return nil }
+            let all = (first..<min(first + bundlePatients, patients)).flatMap(entries)
+            let bundle =
+                #"{"resourceType":"Bundle","type":"transaction","entry":["#
+                + all.joined(separator: ",") + "]}"
+            return .init("/fhir", body: Array(bundle.utf8))
+        } take: { _, answer in
+            try require(answer.status == 200, "loading returned status \(answer.status)")
+        }
+    }
+
+    /// Each round asks for more precision than the last, so that no earlier answer serves.
+    private static func measure(
+        _ criterion: String, by: String, seconds: Double, _ requests: PreparedRequests
+    ) async throws -> Measured {
+        let (results, start) = (Results(), ContinuousClock.now)
+        try await requests.send(connections: 1) { _ in
+            let round = results.measured.withLock { $0.done }
+            guard round == 0 || round < roundsMax && .now < start + .seconds(seconds) else {
+                return nil
+            }
+            let query =
+                #"{"criteria":["\#(criterion)"],"by":["\#(by)"],"#
+                + #""epsilon":0.\#((by.isEmpty ? 500 : 600) + round)}"#
+            return .init("/api/v1/cohorts/count", body: Array(query.utf8))
+        } take: { _, answer in
+            try require(answer.status == 200, "a query returned status \(answer.status)")
+            let result = try JSONDocument(parsing: answer.body).root
+            let spent = result["privacy"]?["epsilonSpent"]?.numberText
+            try require(result["total"]?.numberText != nil && spent != "0", "nothing was counted")
+            results.measured.withLock { measured in
+                measured.done += 1
+                measured.latencies.add(answer.took)
+            }
+        }
+        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+    }
+
+    private static func require(_ holds: Bool, _ problem: String) throws {
+        guard !holds else { return }
+        throw CommandFailure(
+            .checkFailed, "not-counted", problem,
+            hint: "run it again; if it persists, this is a bug in Cairn")
+    }
+}

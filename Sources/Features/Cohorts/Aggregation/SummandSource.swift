@@ -1,0 +1,87 @@
+import FoundationEssentials
+import LedgerCore
+package import Studies
+
+/// A member's part of a sum.
+package struct Summand: Codable, Sendable {
+    /// Masked on their way, and added modulo 2^64.
+    package var values: [Int64]
+    /// Are not masked. The sum has those of all members.
+    package var labels: [String]
+
+    package init(values: [Int64], labels: [String] = []) {
+        (self.values, self.labels) = (values, labels)
+    }
+}
+
+/// A service that computes a member's part of one kind of sum.
+package protocol SummandSource: Sendable {
+    /// `SumQuestion.name` of its questions.
+    var sumName: String { get }
+
+    /// Computes the part with its noise. It may block, and is called once for each payment.
+    ///
+    /// It MUST refuse a question whose privacy loss exceeds `question.milliEpsilon`, which is what
+    /// the ledger shows as paid.
+    func summand(_ question: SumQuestion, of study: Study, _ participants: Participants) throws
+        -> Summand
+}
+
+/// What all members are asked.
+package struct SumQuestion: Codable, Sendable {
+    /// Says which `SummandSource` answers.
+    package let name: String
+    package let body: String
+    /// What it costs, in thousandths of epsilon.
+    package let milliEpsilon: UInt64
+    /// The number of values in an answer.
+    package let length: Int
+
+    package init(name: String, body: String, milliEpsilon: UInt64, length: Int) {
+        (self.name, self.body, self.milliEpsilon, self.length) = (name, body, milliEpsilon, length)
+    }
+}
+
+/// The first call: asks a member for a key.
+struct SumOpening: Codable, Sendable {
+    static let call = "sums.open"
+
+    let study: String
+    /// The asking node's newest block.
+    let height: UInt64
+}
+
+/// A member's key for one sum.
+struct SumOffer: Codable, Sendable {
+    let node: String
+    /// X25519.
+    let key: Data
+    /// By the node, so that the researcher's node cannot put its own key in between.
+    let signature: Data
+    /// Changes with any record or research choice at the member, whatever a query matches.
+    let dataVersion: String
+
+    static func message(study: Identifier, key: Data) -> [UInt8] {
+        Array("cairn/v1/sum-key\0".utf8) + study.bytes + key
+    }
+}
+
+/// The second call: asks a member for its masked part.
+struct SumOrder: Codable, Sendable {
+    static let call = "sums.add"
+
+    let study: String
+    let question: SumQuestion
+    let offers: [SumOffer]
+    /// The block with the payment.
+    var height: UInt64 = 0
+
+    /// What is paid for. The members' keys are used once, so a payment buys one draw of noise. They
+    /// also keep the ledger from showing what was asked.
+    var digest: Digest {
+        get throws {
+            let paid = SumOrder(study: study, question: question, offers: offers)
+            return .sha256(Array("cairn/v1/sum\0".utf8) + (try canonicalJSON(paid)))
+        }
+    }
+}

@@ -1,0 +1,31 @@
+package import FHIR
+package import FeatureKit
+import NodeSupport
+package import RecordStore
+package import SearchIndex
+
+/// Counts, means and histograms over the patients of a study, without moving their records.
+package enum CohortsFeature: NodeFeature {
+    package static func open(_ context: NodeContext) {
+        let sums = SecureSums(context)
+        context.services.add(sums)
+        context.services.add(SumResponder(context))
+        context.services.add(CohortService(context, sums))
+    }
+}
+
+extension CohortsFeature: IndexContributor {
+    package static func indexEntries(of resource: JSONView?, _ row: VersionRow, isCopy: Bool)
+        -> [SearchEntry]
+    {
+        guard row.type == "Patient", !isCopy, let resource else { return [] }
+        return Demographics.entries(of: resource)
+    }
+}
+
+extension CairnNode {
+    /// Sums vectors over the members of a study.
+    package var secureSums: SecureSums { services[SecureSums.self] }
+
+    var cohorts: CohortService { services[CohortService.self] }
+}

@@ -1,0 +1,108 @@
+/// The answer to a `CohortRequest`. Every interval holds the true value 19 times in 20, or more.
+struct CohortResult: Codable, Sendable {
+    struct Interval<Value: Codable & Sendable>: Codable, Sendable {
+        let low, high: Value
+    }
+
+    struct Mean: Codable, Sendable {
+        /// `nil` where the noisy number of patients is not positive.
+        let value: Double?
+        let interval: Interval<Double>
+        let patients: Int64
+    }
+
+    /// In JSON, its labels are members named after their breakdowns.
+    struct Group: Sendable {
+        let labels: [(by: Breakdown, name: String)]
+        let count: Int64
+        let interval: Interval<Int64>
+        var mean: Mean?
+    }
+
+    struct Bin: Codable, Sendable {
+        let from, to: Double
+        let count: Int64
+        let interval: Interval<Int64>
+    }
+
+    struct Privacy: Codable, Sendable {
+        var mechanism = "discrete-laplace"
+        var confidence = 0.95
+        /// What this query cost; 0 if all of it was answered before.
+        let epsilonSpent: Double
+        let epsilonLeft: Double
+        /// Whether enough members took part to hide each one's share.
+        let secureAggregation: Bool
+    }
+
+    /// Is written as `null`, not left out.
+    @propertyWrapper
+    struct Nullable: Codable, Sendable {
+        var wrappedValue: Int64?
+
+        init(wrappedValue: Int64?) { self.wrappedValue = wrappedValue }
+        init(from decoder: any Decoder) throws { wrappedValue = try Int64?(from: decoder) }
+        func encode(to encoder: any Encoder) throws { try wrappedValue.encode(to: encoder) }
+    }
+
+    let study: String
+    /// `nil` if no member answered.
+    @Nullable var total: Int64? = nil
+    var interval: Interval<Int64>?
+    var groups: [Group] = []
+    var measure: Measure?
+    var mean: Mean?
+    var histogram: [Bin]?
+    /// The names of the members that are counted, and of those that are not.
+    let members, missing: [String]
+    let privacy: Privacy
+}
+
+extension CohortResult.Group: Codable {
+    private struct Key: CodingKey {
+        let stringValue: String
+        var intValue: Int? { nil }
+
+        init(_ name: String) { stringValue = name }
+        init?(stringValue: String) { self.stringValue = stringValue }
+        init?(intValue: Int) { nil }
+    }
+
+    init(from decoder: any Decoder) throws {
+        let object = try decoder.container(keyedBy: Key.self)
+        labels = try Breakdown.allCases.compactMap { by in
+            try object.decodeIfPresent(String.self, forKey: Key(by.rawValue)).map { (by, $0) }
+        }
+        count = try object.decode(Int64.self, forKey: Key("count"))
+        interval = try object.decode(CohortResult.Interval<Int64>.self, forKey: Key("interval"))
+        mean = try object.decodeIfPresent(CohortResult.Mean.self, forKey: Key("mean"))
+    }
+
+    func encode(to encoder: any Encoder) throws {
+        var object = encoder.container(keyedBy: Key.self)
+        for (by, name) in labels { try object.encode(name, forKey: Key(by.rawValue)) }
+        try object.encode(count, forKey: Key("count"))
+        try object.encode(interval, forKey: Key("interval"))
+        try object.encodeIfPresent(mean, forKey: Key("mean"))
+    }
+}
+
+extension CohortResult.Interval<Int64> {
+    var words: String { "\(low) to \(high)" }
+}
+
+extension CohortResult.Mean {
+    /// Such as "7.12 (6.9 to 7.31)".
+    var words: String {
+        guard let value else { return "too few patients" }
+        return "\(value.short) (\(interval.low.short) to \(interval.high.short))"
+    }
+}
+
+extension Double {
+    /// With three decimals at most.
+    var short: String {
+        let rounded = (self * 1_000).rounded() / 1_000
+        return Int(exactly: rounded).map { "\($0)" } ?? "\(rounded)"
+    }
+}

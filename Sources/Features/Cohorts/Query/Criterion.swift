@@ -1,0 +1,137 @@
+import FHIR
+import FHIRSearch
+import NodeSupport
+import SearchIndex
+
+/// A FHIR search in canonical form. A patient meets it by having a resource that matches.
+///
+/// It follows no reference to patient data: one patient's records could otherwise decide about many
+/// others, and the noise would not hide them.
+struct Criterion: Hashable, Comparable, Codable, Sendable {
+    struct Parameter: Hashable, Codable, Sendable {
+        let name, value: String
+    }
+
+    /// `SearchCriterion.termsMax` codes with their systems.
+    private static let textBytesMax = 16 * 1_024
+    /// Several steps of a chain.
+    private static let nameBytesMax = 200
+
+    let type: String
+    /// Sorted, as are the alternatives of each.
+    let parameters: [Parameter]
+
+    init(type: String, parameters: [Parameter]) {
+        self.type = type
+        self.parameters = Set(parameters).sorted { ($0.name, $0.value) < ($1.name, $1.value) }
+    }
+
+    static func < (left: Criterion, right: Criterion) -> Bool {
+        left.words.lexicographicallyPrecedes(right.words)
+    }
+
+    private var words: [String] { [type] + parameters.flatMap { [$0.name, $0.value] } }
+
+    /// The criteria that together mean a search as somebody typed it. Chains to the patient and
+    /// `_has` become criteria of their own.
+    static func all(of text: String) throws -> [Criterion] {
+        guard text.utf8.count <= textBytesMax else {
+            throw NodeError(.tooLarge, "a criterion exceeds \(textBytesMax) bytes")
+        }
+        let path = text.prefix { $0 != "?" }
+        let type = path.split { $0 == "/" || $0.isWhitespace }.last.map(String.init) ?? ""
+        // A unit such as % is seldom escaped by hand.
+        let query = text.dropFirst(path.count + 1).replacing(/%(?![0-9A-Fa-f]{2})/, with: "%25")
+        do {
+            return try split(type, try QueryString.pairs(String(query)))
+        } catch let failure as QueryString.Failure {
+            throw NodeError(.badRequest, failure.description)
+        }
+    }
+
+    private static func split(_ type: String, _ pairs: SearchQuery.Pairs) throws -> [Criterion] {
+        _ = try parse(type, [])
+        var (own, others) = ([Parameter](), [Criterion]())
+        for (name, value) in pairs {
+            guard name.utf8.count <= nameBytesMax else {
+                throw NodeError(.badRequest, "a parameter's name exceeds \(nameBytesMax) bytes")
+            }
+            // `_count`, `_sort` and their like select no patients.
+            guard try !parse(type, [(name, value)]).criteria.isEmpty else { continue }
+            if let chain = name.wholeMatch(of: /(?:patient|subject)(?::Patient)?\.(.+)/) {
+                others += try split("Patient", [(String(chain.1), value)])
+            } else if type == "Patient",
+                let has = name.wholeMatch(of: /_has:(\w+):(?:patient|subject):(.+)/)
+            {
+                others += try split(String(has.1), [(String(has.2), value)])
+            } else {
+                own.append(Parameter(name: name, value: canonical(value, of: name, type)))
+            }
+        }
+        return [Criterion(type: type, parameters: own)] + others
+    }
+
+    private static func canonical(_ value: String, of name: String, _ type: String) -> String {
+        let code = String(name.prefix { $0 != ":" })
+        guard let kind = SearchParameters.standard.parameter(code, of: type)?.kind,
+            !value.contains("\\")
+        else { return value }
+        let hasPrefix = [.date, .number, .quantity].contains(kind)
+        let terms = value.split(separator: ",").map { hasPrefix ? $0.trimmingPrefix("eq") : $0 }
+        return Set(terms).sorted().joined(separator: ",")
+    }
+
+    /// A conjunction in canonical form: sorted, with one criterion on the Patient at most.
+    static func conjunction(_ criteria: [Criterion]) -> [Criterion] {
+        let patient = criteria.filter { $0.type == "Patient" }.flatMap(\.parameters)
+        let merged = patient.isEmpty ? [] : [Criterion(type: "Patient", parameters: patient)]
+        let all = Set(criteria.filter { $0.type != "Patient" } + merged)
+        // A criterion adds nothing to a narrower one.
+        return all.filter { wide in
+            !all.contains {
+                $0 != wide && $0.type == wide.type
+                    && Set(wide.parameters).isSubset(of: $0.parameters)
+            }
+        }.sorted()
+    }
+
+    /// What the index is asked, and the resource types that this looks at.
+    func compiled() throws -> (clauses: [IndexClause], types: Set<String>) {
+        let query = try Self.parse(type, parameters.map { ($0.name, $0.value) })
+        guard query.codeSets.isEmpty else {
+            throw NodeError(
+                .badRequest, "a criterion cannot name a value set or a hierarchy of codes",
+                hint: "list the codes, separated by commas")
+        }
+        let clauses = query.criteria.map(\.clause)
+        let chains = clauses.filter(\.followsReferences)
+        guard chains.allSatisfy(\.leadsToMedicationOnly) else {
+            throw NodeError(
+                .badRequest, "a criterion can follow references only to the patient or a Medication",
+                hint: "give the other resource type a criterion of its own")
+        }
+        return (clauses, chains.isEmpty ? [type] : [type, "Medication"])
+    }
+
+    /// With R4's parameters alone, so that a criterion means the same at every member.
+    private static func parse(_ type: String, _ pairs: SearchQuery.Pairs) throws -> SearchQuery {
+        do { return try SearchQuery(type: type, parameters: pairs) } catch {
+            guard error.reason == .unknownType else {
+                throw NodeError(.badRequest, error.diagnostics)
+            }
+            throw NodeError(
+                .badRequest, "a criterion must start with a FHIR R4 resource type",
+                hint: "write it as a search, such as Condition?code=44054006")
+        }
+    }
+}
+
+extension IndexClause {
+    fileprivate var leadsToMedicationOnly: Bool {
+        switch self {
+        case .chain(let link, let inner): link.type == "Medication" && !inner.followsReferences
+        case .any(let clauses): clauses.allSatisfy(\.leadsToMedicationOnly)
+        default: false
+        }
+    }
+}

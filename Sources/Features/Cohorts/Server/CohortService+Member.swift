@@ -1,0 +1,75 @@
+import FoundationEssentials
+import NodeSupport
+import RecordStore
+import Studies
+import Synchronization
+
+/// The body of a `SumQuestion` about cohorts.
+struct CohortQuestion: Codable {
+    static let name = "cohort"
+    /// A total, groups, their means and a histogram.
+    static let statisticsMax = 5
+
+    let statistics: [Statistic]
+    /// Of each statistic.
+    let milliEpsilon: Int
+
+    var cost: UInt64 { UInt64(statistics.reduce(0) { $0 + $1.cost(milliEpsilon: milliEpsilon) }) }
+
+    var sumQuestion: SumQuestion {
+        get throws {
+            SumQuestion(
+                name: Self.name, body: String(decoding: try canonicalJSON(self), as: UTF8.self),
+                milliEpsilon: cost, length: statistics.reduce(0) { $0 + $1.length })
+        }
+    }
+
+    /// Refuses what is malformed or beyond a study's data.
+    func check(in study: Study) throws {
+        guard (1...Statistic.milliEpsilonMax).contains(milliEpsilon),
+            statistics.count <= Self.statisticsMax
+        else { throw NodeError(.badRequest, "the query's epsilon or size is out of range") }
+        for statistic in statistics {
+            guard let type = try statistic.types().sorted().first(where: { !study.covers(type: $0) })
+            else { continue }
+            throw NodeError(
+                .forbidden, "the study is not approved for \(type) records",
+                hint: "it covers " + study.types.joined(separator: ", "))
+        }
+    }
+}
+
+extension CohortService: SummandSource {
+    var sumName: String { CohortQuestion.name }
+
+    /// Each member adds the whole noise, so its patients' privacy depends on no other member.
+    func summand(_ sum: SumQuestion, of study: Study, _ participants: Participants) throws
+        -> Summand
+    {
+        guard let question = try? JSONDecoder().decode(CohortQuestion.self, from: Data(sum.body.utf8))
+        else { throw NodeError(.badRequest, "the query is not in the expected format") }
+        try question.check(in: study)
+        guard question.cost <= sum.milliEpsilon else {
+            throw NodeError(.forbidden, "the query costs more than was paid")
+        }
+        let addsNoise = protection.withLock { $0.addsNoise }
+        var random = SystemRandomNumberGenerator()
+        var evaluator = CohortEvaluator(records.index, participants)
+        var summand = Summand(values: [])
+        for statistic in question.statistics {
+            func noise(at place: Int) -> Int64 {
+                let noise = statistic.noise(at: place, milliEpsilon: question.milliEpsilon)
+                return addsNoise ? noise.sample(using: &random) : 0
+            }
+            summand.values += try evaluator.vector(statistic).enumerated().map { $1 + noise(at: $0) }
+            guard statistic.kind == .regions else { continue }
+            // Laplace thresholding: Korolova et al., "Releasing Search Queries and Clicks
+            // Privately" (2009).
+            let threshold = addsNoise ? Statistic.regionThreshold : 1
+            summand.labels = try evaluator.regions().map { (count: $1 + noise(at: 0), name: $0) }
+                .filter { $0.count >= threshold && !$0.name.isEmpty }
+                .sorted { $0 > $1 }.prefix(Statistic.regionsMax).map(\.name).sorted()
+        }
+        return summand
+    }
+}

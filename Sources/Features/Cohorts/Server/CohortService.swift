@@ -1,0 +1,148 @@
+import Contracts
+import FHIR
+import FeatureKit
+import FoundationEssentials
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Studies
+import Synchronization
+
+/// Answers a researcher's queries, and computes this member's part of anybody's.
+final class CohortService: Sendable {
+    /// Only tests change it, to show that their attacks work without it. No request or setting does.
+    struct Protection {
+        var addsNoise = true
+        var reusesAnswers = true
+    }
+
+    /// The sums for a query.
+    private struct Answers {
+        let round: SumRound
+        /// Empty if no member answered.
+        var estimates: [Estimate] = []
+    }
+
+    let protection = Mutex(Protection())
+    let records: Records
+    private let sums: SecureSums
+    private let clock: @Sendable () -> UInt64
+    private unowned let services: FeatureServices
+    /// A `NoisyVector` for each statistic. It is a released result, and no patient's data.
+    private let kept: SealedFolder
+    /// So that a query sent twice at once is paid for once.
+    private let turns = KeyedMutex()
+
+    init(_ context: NodeContext, _ sums: SecureSums) {
+        (records, self.sums, clock, services) = (
+            context.records, sums, context.clock, context.services
+        )
+        kept = SealedFolder(context.configuration.directory.path + "/cohorts", context.identity)
+    }
+
+    func count(_ request: CohortRequest, by caller: Caller) async throws -> CohortResult {
+        let studies = services[StudyService.self]
+        let study = try studies.study(for: caller, named: request.study)
+        var plan = try QueryPlan(request, day: FHIRTime.date(Int64(clock())))
+        try plan.question.check(in: study)
+        let turn = await turns.take(["\(try name(of: plan.total, study.id, []))"])
+        defer { turn.end() }
+        var spent: UInt64 = 0
+        if plan.needsRegions {
+            let question = CohortQuestion(
+                statistics: [Statistic(kind: .regions)], milliEpsilon: Statistic.milliEpsilonMax)
+            let found = try await answers(to: question, study, &spent)
+            plan.take(regions: found.estimates.first?.vector.labels ?? [])
+        }
+        let answers = try await answers(to: plan.question, study, &spent)
+        let members = answers.round.members
+        var result = CohortResult(
+            study: "\(study.id)", members: try names(of: members),
+            missing: try names(of: answers.round.missing),
+            privacy: .init(
+                epsilonSpent: Double(spent) / 1_000,
+                epsilonLeft: Double(try studies.study(study.id)?.remaining ?? 0) / 1_000,
+                secureAggregation: members.count >= SumRound.hidingMembersMin))
+        for estimate in answers.estimates { result.add(estimate) }
+        return result
+    }
+
+    /// Pays only for the statistics that were not answered on the same data before.
+    private func answers(to question: CohortQuestion, _ study: Study, _ spent: inout UInt64)
+        async throws -> Answers
+    {
+        var absent = Set<Identifier>()
+        while true {
+            let round = await sums.open(study, without: absent)
+            try Task.checkCancellation()
+            guard !round.members.isEmpty else { return Answers(round: round) }
+            var vectors: [Statistic: NoisyVector] = [:]
+            for statistic in question.statistics where protection.withLock({ $0.reusesAnswers }) {
+                vectors[statistic] = try earlier(statistic, question.milliEpsilon, round)
+            }
+            let rest = CohortQuestion(
+                statistics: question.statistics.filter { vectors[$0] == nil },
+                milliEpsilon: question.milliEpsilon)
+            do {
+                spent += rest.cost
+                vectors.merge(try await ask(rest, round)) { _, new in new }
+            } catch let dropout as SumDropout {
+                absent.formUnion(dropout.members)
+                continue
+            }
+            let estimates = question.statistics.compactMap { statistic in
+                vectors[statistic].map { Estimate(statistic: statistic, vector: $0) }
+            }
+            return Answers(round: round, estimates: estimates)
+        }
+    }
+
+    /// An answer on the same data that is at least as precise.
+    private func earlier(_ statistic: Statistic, _ milliEpsilon: Int, _ round: SumRound) throws
+        -> NoisyVector?
+    {
+        guard let bytes = kept.read(try name(of: statistic, round.study, round.members)),
+            let vector = try? JSONDecoder().decode(NoisyVector.self, from: Data(bytes)),
+            vector.dataVersion == round.dataVersion, vector.milliEpsilon >= milliEpsilon,
+            vector.values.count == statistic.length
+        else { return nil }
+        return vector
+    }
+
+    private func ask(_ question: CohortQuestion, _ round: SumRound) async throws
+        -> [Statistic: NoisyVector]
+    {
+        guard !question.statistics.isEmpty else { return [:] }
+        let sum = try await sums.sum(try question.sumQuestion, in: round)
+        guard sum.values.allSatisfy({ $0.magnitude < NoisyVector.magnitudeMax }) else {
+            throw NodeError(
+                .unavailable, "the members' answers do not add up",
+                hint: "try again; if it persists, a member's node is faulty")
+        }
+        var (values, vectors) = (sum.values[...], [Statistic: NoisyVector]())
+        for statistic in question.statistics {
+            let vector = NoisyVector(
+                dataVersion: round.dataVersion, milliEpsilon: question.milliEpsilon,
+                draws: round.members.count, values: Array(values.prefix(statistic.length)),
+                labels: sum.labels)
+            values = values.dropFirst(statistic.length)
+            vectors[statistic] = vector
+            try kept.write(
+                try canonicalJSON(vector), as: try name(of: statistic, round.study, round.members))
+        }
+        return vectors
+    }
+
+    private func name(of statistic: Statistic, _ study: Identifier, _ members: [Identifier]) throws
+        -> Identifier
+    {
+        let input = study.bytes + (try canonicalJSON(statistic)) + members.flatMap(\.bytes)
+        return Identifier(Digest.sha256(input).bytes.prefix(Identifier.size)) ?? study
+    }
+
+    private func names(of members: [Identifier]) throws -> [String] {
+        try members.map { try records.state.member($0)?.description_p.name ?? "\($0)" }.sorted()
+    }
+}

@@ -1,0 +1,84 @@
+import LedgerCore
+
+/// The members' sum for a statistic, as it is kept for repeated queries.
+struct NoisyVector: Codable, Sendable {
+    /// A hundred million patients at `Measure.stepsMax` stay below it; a stray mask does not.
+    static let magnitudeMax: UInt64 = 1 << 48
+
+    /// `SumRound.dataVersion`.
+    let dataVersion: String
+    let milliEpsilon: Int
+    /// The members that each added noise.
+    let draws: Int
+    let values: [Int64]
+    let labels: [String]
+}
+
+/// A statistic with its sum. Everything here is post-processing.
+struct Estimate {
+    let statistic: Statistic
+    let vector: NoisyVector
+
+    private func margin(at place: Int, risk: Double) -> Int64 {
+        statistic.noise(at: place, milliEpsilon: vector.milliEpsilon)
+            .margin(draws: vector.draws, risk: risk)
+    }
+
+    /// Counts that are not negative and add up to `total`, or to their own noisy sum.
+    func counts(total: Int64? = nil) -> [(count: Int64, interval: CohortResult.Interval<Int64>)] {
+        let (noisy, margin) = (vector.values, margin(at: 0, risk: 0.05))
+        return zip(Consistency.fit(noisy, to: total ?? noisy.reduce(0, +)), noisy).map {
+            ($0, .init(low: min($0, max(0, $1 - margin)), high: max($0, $1 + margin, margin)))
+        }
+    }
+
+    /// Each group's mean. Its interval holds when those of its count and its sum both do.
+    func means(of measure: Measure) -> [CohortResult.Mean] {
+        let (countMargin, sumMargin) = (margin(at: 0, risk: 0.025), margin(at: 1, risk: 0.025))
+        return stride(from: 0, to: vector.values.count, by: 2).map { place in
+            let (count, sum) = (vector.values[place], vector.values[place + 1])
+            let corners = [max(1, count - countMargin), max(1, count + countMargin)].flatMap { n in
+                [sum - sumMargin, sum + sumMargin].map {
+                    measure.value(steps: Double($0) / Double(n))
+                }
+            }
+            return CohortResult.Mean(
+                value: count > 0 ? measure.value(steps: Double(sum) / Double(count)) : nil,
+                interval: .init(
+                    low: corners.min() ?? measure.min, high: corners.max() ?? measure.max),
+                patients: max(0, count))
+        }
+    }
+}
+
+extension CohortResult {
+    /// Takes estimates in the order total, groups, means, histogram.
+    mutating func add(_ estimate: Estimate) {
+        let statistic = estimate.statistic
+        switch statistic.kind {
+        case .regions: break
+        case .count where statistic.by.isEmpty:
+            let first = estimate.counts().first
+            (total, interval) = (first?.count, first?.interval)
+        case .count:
+            var labels: [[(by: Breakdown, name: String)]] = [[]]
+            for (by, names) in zip(statistic.by, statistic.domains) {
+                labels = labels.flatMap { start in names.map { start + [(by, $0)] } }
+            }
+            groups = zip(labels, estimate.counts(total: total)).map {
+                Group(labels: $0, count: $1.count, interval: $1.interval)
+            }
+        case .mean(let measure) where statistic.by.isEmpty:
+            (self.measure, mean) = (measure, estimate.means(of: measure).first)
+        case .mean(let measure):
+            for (place, mean) in zip(groups.indices, estimate.means(of: measure)) {
+                groups[place].mean = mean
+            }
+        case .histogram(let measure, let bins):
+            let edges = measure.edges(bins: bins)
+            histogram = estimate.counts().enumerated().map {
+                Bin(from: edges[$0], to: edges[$0 + 1], count: $1.count, interval: $1.interval)
+            }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+/// The statistics that answer a request.
+struct QueryPlan {
+    let total: Statistic
+    private var groups: Statistic
+    private let measure: Measure?
+    private let bins: Int
+    private let milliEpsilon: Int
+
+    init(_ request: CohortRequest, day: String) throws {
+        let cohort = try Cohort(criteria: request.criteria ?? [], exclude: request.exclude ?? [])
+        total = Statistic(kind: .count, cohort: cohort)
+        groups = total
+        groups.by = try Breakdown.all(named: request.by ?? [])
+        if groups.by.contains(.ageBand) { groups.day = day }
+        if groups.by.contains(.region) { groups.regions = Self.canonical(request.regions ?? []) }
+        measure = try request.resolvedMeasure()
+        bins = request.bins ?? Measure.binsDefault
+        milliEpsilon = try request.milliEpsilon()
+    }
+
+    private static func canonical(_ regions: [String]) -> [String] {
+        Set(regions.map(Demographics.tidy)).subtracting(["", "other"]).sorted()
+    }
+
+    var needsRegions: Bool { groups.by.contains(.region) && groups.regions.isEmpty }
+
+    /// Takes as many of the regions that members named as the limit on groups allows.
+    mutating func take(regions: [String]) {
+        let room = min(Statistic.regionsMax, Statistic.groupsMax / groups.groupCount - 1)
+        let valid = Self.canonical(regions).filter { $0.utf8.count <= Statistic.regionBytesMax }
+        groups.regions = Array(valid.prefix(room))
+    }
+
+    var question: CohortQuestion {
+        var statistics = groups.by.isEmpty ? [total] : [total, groups]
+        if let measure {
+            statistics += statistics.map { $0.with(.mean(measure)) }
+            statistics.append(total.with(.histogram(measure, bins: bins)))
+        }
+        return CohortQuestion(statistics: statistics, milliEpsilon: milliEpsilon)
+    }
+}
+
+extension Statistic {
+    fileprivate func with(_ kind: Kind) -> Statistic {
+        Statistic(kind: kind, cohort: cohort, by: by, regions: regions, day: day)
+    }
+}

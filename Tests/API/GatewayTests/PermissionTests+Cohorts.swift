@@ -1,0 +1,5 @@
+extension PermissionTests {
+    static let cohortRoutes: [(route: String, who: String)] = [
+        ("POST /api/v1/cohorts/count", "E"), ("GET /cohorts", "E"), ("POST /cohorts", "E"),
+    ]
+}

@@ -1,0 +1,152 @@
+@testable import Cohorts
+import FHIR
+import FeatureKit
+import Foundation
+import LedgerCore
+import MemberCalls
+import NodeSupport
+@testable import NodeTestSupport
+import Studies
+import StudiesContract
+import Testing
+
+/// Three members. The steps share one network, since starting it costs more than they do.
+@Suite struct FederationTests {
+    private let diabetes = "Condition?code=44054006"
+
+    @Test func withoutNoiseResultsEqualBruteForce() async throws {
+        try await TestNetwork.with(["North", "South", "West"]) { network in
+            let people = try await StudyPopulation(network, patients: 42)
+            let study = try await people.study(budget: 100)
+            people.protect(addsNoise: false)
+            // A copy is counted by its custodian alone.
+            try await network[0].share(patient: "p0", with: network[1])
+            try await network.eventually("the copy arrives") {
+                try await network[1].administrator.find(diabetes + "&_count=100").count == 13
+            }
+            try await totals(people)
+            try await groups(people)
+            try await means(people)
+            try await console(people)
+            try await membersCheckThePayment(people, study)
+            try await withdrawalAndSilence(people)
+        }
+    }
+
+    private func totals(_ people: StudyPopulation) async throws {
+        let cases: [([String], [String], (Subject) -> Bool)] = [
+            ([], [], { _ in true }), ([diabetes], [], { $0.hasDiabetes }),
+            (["Condition?code=none"], [], { _ in false }),
+            ([diabetes], ["Condition?code=59621000"], { $0.hasDiabetes && !$0.hasHypertension }),
+            (
+                [diabetes, "Observation?code=29463-7&value-quantity=gt70|http://unitsofmeasure.org|kg"],
+                [], { $0.hasDiabetes && $0.weight > 70 }
+            ),
+            (
+                ["Patient"], [diabetes + "&patient.gender=male"],
+                { !($0.hasDiabetes && $0.gender == "male") }
+            ),
+        ]
+        for (criteria, exclude, test) in cases {
+            let result = try await people.count(.init(criteria: criteria, exclude: exclude))
+            #expect(result.total == people.expected(test), "\(criteria) \(exclude)")
+            #expect(result.missing.isEmpty && result.privacy.secureAggregation)
+        }
+        let beyond = try await people.send(.init(criteria: ["Procedure?code=1"]))
+        #expect(beyond.status == 403 && beyond.shows("not approved for Procedure"))
+    }
+
+    private func groups(_ people: StudyPopulation) async throws {
+        let cases: [(String, (Subject) -> [String])] = [
+            ("age-band,gender", { [$0.gender, $0.ageBand] }),
+            ("region,race", { [$0.region, $0.isAsian ? "asian" : "white"] }),
+            ("sdoh,ethnicity", { ["unknown", $0.isHomeless ? "housing" : "none-recorded"] }),
+            ("housing", { [$0.isHomeless ? "recorded" : "not-recorded"] }),
+        ]
+        for (by, labels) in cases {
+            let result = try await people.count(.init(criteria: ["Observation"], by: [by]))
+            #expect(result.groups.map(\.count).reduce(0, +) == people.expected { _ in true })
+            for group in result.groups {
+                let names = group.labels.map(\.name)
+                #expect(group.count == people.expected { labels($0) == names }, "\(names)")
+            }
+        }
+    }
+
+    private func means(_ people: StudyPopulation) async throws {
+        let result = try await people.count(
+            .init(criteria: [diabetes], by: ["gender"], measure: "29463-7"))
+        func isMean(_ mean: CohortResult.Mean?, of test: (Subject) -> Bool) -> Bool {
+            let cohort = people.subjects.filter { $0.consents && $0.hasDiabetes && test($0) }
+            let sum = cohort.map { min($0.weight, 200) }.reduce(0, +)
+            return abs((mean?.value ?? 0) - Double(sum) / Double(cohort.count)) < 1e-4
+        }
+        #expect(isMean(result.mean) { _ in true })
+        #expect(isMean(result.groups[1].mean) { $0.gender == "male" })
+        let bins = (0..<10).map { bin in
+            people.expected { $0.hasDiabetes && min($0.weight, 199) / 20 == bin }
+        }
+        #expect(result.histogram?.map(\.count) == bins)
+    }
+
+    private func console(_ people: StudyPopulation) async throws {
+        #expect(try await people.researcher.page("/cohorts").contains("Diabetes 100"))
+        let page = try await people.researcher.post(
+            "/cohorts",
+            form: [
+                "diagnosis": "44054006, 1", "youngest": "50", "by": "region", "measure": "29463-7",
+                "regions": "MA," + TestPerson.markup,
+            ])
+        let total = people.expected { $0.hasDiabetes && $0.ageBand >= "50" }
+        #expect(page.shows("About \(total) patients", "By region", "Body weight (kg)", "<rect"))
+    }
+
+    /// The researcher's node asks a member directly.
+    private func membersCheckThePayment(_ people: StudyPopulation, _ id: Identifier) async throws {
+        let (node, member) = (people.network[0].node, people.network[1].id)
+        let study = try #require(try node.studies.study(id))
+        let total = Statistic(kind: .count)
+        let honest = try CohortQuestion(statistics: [total], milliEpsilon: 500).sumQuestion
+        let cheap = SumQuestion(name: honest.name, body: honest.body, milliEpsilon: 1, length: 1)
+        func offers() async -> [SumOffer] { await node.secureSums.open(study).offers.map(\.offer) }
+        func ask(_ question: SumQuestion, _ offers: [SumOffer], pays: Bool = true) async throws
+            -> [Int64]?
+        {
+            var order = SumOrder(study: "\(id)", question: question, offers: offers)
+            if pays {
+                order.height = try await node.studies.spend(
+                    id, query: try order.digest, epsilon: question.milliEpsilon)
+            }
+            let part: Summand? = try? await node.memberCalls.ask(member, SumOrder.call, order)
+            return part?.values
+        }
+        let round = await offers()
+        #expect(try await ask(honest, round, pays: false) == nil)
+        let part = try #require(try await ask(honest, round))
+        #expect(part[0].magnitude > 1 << 24)
+        #expect(try await ask(honest, round) == part)
+        // Fewer keys would take masks off the same part.
+        let own = "\(people.network[1].node.identity.node)"
+        #expect(try await ask(honest, round.filter { $0.node == own }) == nil)
+        #expect(try await ask(cheap, await offers()) == nil)
+        let swapped = zip(await offers(), round).map { new, old in
+            new.node == own
+                ? new : SumOffer(node: new.node, key: old.key, signature: new.signature, dataVersion: "")
+        }
+        #expect(try await ask(honest, swapped) == nil)
+    }
+
+    private func withdrawalAndSilence(_ people: StudyPopulation) async throws {
+        let (query, leaver) = (CohortRequest(criteria: [diabetes]), people.subjects[4])
+        let again = try await people.count(query)
+        #expect(again.privacy.epsilonSpent == 0)
+        try await people.record(.no, [leaver], at: people.home(of: leaver))
+        #expect(try await people.count(query).total == people.expected(\.hasDiabetes) - 1)
+        let silent = people.network[2]
+        try await people.network.stop(silent)
+        let result = try await people.count(query)
+        #expect(result.missing == ["West"] && result.members == ["North", "South"])
+        #expect(!result.privacy.secureAggregation)
+        #expect(result.total == people.expected { $0.hasDiabetes && people.home(of: $0) !== silent } - 1)
+    }
+}
