@@ -17,8 +17,8 @@ enum CohortBench {
     private static let diabetes = "Condition?code=http://snomed.info/sct|44054006"
     private static let weight = "Observation?code=http://loinc.org|29463-7"
 
-    private static let queries = [
-        (name: "code", words: "one code, in a tenth of the patients:", criterion: diabetes, by: ""),
+    private static let queries: [(name: String, words: String, criterion: String, by: String)] = [
+        ("code", "one code, in a tenth of the patients:", diabetes, ""),
         ("code_all", "one code, in all patients:", weight, ""),
         (
             "code_value", "code and value, in half of the patients:",
@@ -41,7 +41,8 @@ enum CohortBench {
         var results: [Measured] = []
         for query in queries {
             let share = Double(seconds) / Double(queries.count)
-            results.append(try await measure(query.criterion, by: query.by, seconds: share, requests))
+            results.append(
+                try await measure(query.criterion, by: query.by, seconds: share, requests))
         }
         let medians = zip(queries, results).map {
             BenchResult.Detail(
@@ -56,7 +57,9 @@ enum CohortBench {
             fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 256 * 1024),
             sample: code.done, seconds: code.seconds,
             details: [
-                .init(name: "patients", words: "population:", value: Double(patients), unit: "patients"),
+                .init(
+                    name: "patients", words: "population:", value: Double(patients),
+                    unit: "patients"),
                 .init(
                     name: "first_ms", words: "the first query, which decides who consents:",
                     value: first.latencies.percentile(0.5), unit: "ms"),
@@ -81,7 +84,8 @@ enum CohortBench {
             func submit(_ act: StudyAct) async throws -> Digest {
                 try await client.submit(act.bytes, to: "studies", wallet, channel: "main")
             }
-            let grant = PeopleCommand.grantRole(person: wallet.person, role: Role.researcher.rawValue)
+            let grant = PeopleCommand.grantRole(
+                person: wallet.person, role: Role.researcher.rawValue)
             _ = try await client.submit(
                 grant.bytes, to: "people", version: grant.version, wallet, channel: "main")
             _ = try await submit(.vote(isOptOut: true))

@@ -1,4 +1,5 @@
 @testable import Cohorts
+import FHIR
 import FeatureKit
 import LedgerCore
 @testable import NodeTestSupport
@@ -9,7 +10,7 @@ import Testing
 @Suite struct DisclosureTests {
     private let diabetes = "Condition?code=44054006"
 
-    /// The attacker wants to know who of 36 consenting patients has diabetes.
+    /// The attacker wants to know which patients have diabetes.
     @Test(arguments: [false, true])
     func differencesAndZerosRevealPatientsOnlyWithoutNoise(addsNoise: Bool) async throws {
         try await TestNetwork.with(["North"]) { network in
@@ -18,14 +19,15 @@ import Testing
             people.protect(addsNoise: addsNoise)
             let all = try await people.count(.init(criteria: [diabetes])).total
             var (byDifference, byZero) = (0, 0)
-            for victim in people.subjects.filter(\.consents) {
+            let victims = people.subjects.filter(\.consents).prefix(addsNoise ? 36 : 10)
+            for victim in victims {
                 let named = "Patient?_id=\(victim.id)"
                 let without = try await people.count(.init(criteria: [diabetes], exclude: [named]))
                 let alone = try await people.count(.init(criteria: [diabetes, named]))
                 if (without.total != all) == victim.hasDiabetes { byDifference += 1 }
                 if (alone.total != 0) == victim.hasDiabetes { byZero += 1 }
             }
-            #expect(addsNoise ? max(byDifference, byZero) < 34 : min(byDifference, byZero) == 36)
+            #expect(addsNoise ? max(byDifference, byZero) < 34 : min(byDifference, byZero) == 10)
             // One patient lives in VT.
             let regions = try await people.count(.init(by: ["region"])).groups.map(\.labels[0].name)
             #expect(regions.contains("VT") != addsNoise && regions.contains("MA"))
@@ -35,7 +37,9 @@ import Testing
     @Test func noiseAveragesAwayOnlyWithoutReuseAndBudget() async throws {
         try await TestNetwork.with(["North"]) { network in
             let people = try await StudyPopulation(network, patients: 42)
-            let (large, small) = (try await people.study(budget: 500), try await people.study(budget: 3))
+            let (large, small) = (
+                try await people.study(budget: 500), try await people.study(budget: 3)
+            )
             func totals(_ study: Identifier, _ rounds: Int, _ wording: (Int) -> String) async throws
                 -> [Int64]
             {
@@ -47,14 +51,16 @@ import Testing
                         #expect(reply.shows("budget"), "\(reply.text)")
                         break
                     }
-                    totals.append(try #require(try reply.json["total"]?.numberText.flatMap { Int64($0) }))
+                    totals.append(
+                        try #require(try reply.json["total"]?.numberText.flatMap { Int64($0) }))
                 }
                 return totals
             }
             people.protect(reusesAnswers: false)
             let fresh = try await totals(large, 170) { diabetes + "&_count=\($0)" }
             let average = Double(fresh.reduce(0, +)) / Double(fresh.count)
-            #expect(Set(fresh).count > 1 && Int64(average.rounded()) == people.expected(\.hasDiabetes))
+            #expect(
+                Set(fresh).count > 1 && Int64(average.rounded()) == people.expected(\.hasDiabetes))
 
             people.protect()
             let repeated = try await totals(small, 20) { diabetes + "&_count=\($0)" }

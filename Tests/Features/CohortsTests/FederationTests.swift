@@ -39,7 +39,10 @@ import Testing
             (["Condition?code=none"], [], { _ in false }),
             ([diabetes], ["Condition?code=59621000"], { $0.hasDiabetes && !$0.hasHypertension }),
             (
-                [diabetes, "Observation?code=29463-7&value-quantity=gt70|http://unitsofmeasure.org|kg"],
+                [
+                    diabetes,
+                    "Observation?code=29463-7&value-quantity=gt70|http://unitsofmeasure.org|kg",
+                ],
                 [], { $0.hasDiabetes && $0.weight > 70 }
             ),
             (
@@ -104,7 +107,7 @@ import Testing
     /// The researcher's node asks a member directly.
     private func membersCheckThePayment(_ people: StudyPopulation, _ id: Identifier) async throws {
         let (node, member) = (people.network[0].node, people.network[1].id)
-        let study = try #require(try node.studies.study(id))
+        let study = try node.studies.study(id)
         let total = Statistic(kind: .count)
         let honest = try CohortQuestion(statistics: [total], milliEpsilon: 500).sumQuestion
         let cheap = SumQuestion(name: honest.name, body: honest.body, milliEpsilon: 1, length: 1)
@@ -131,7 +134,8 @@ import Testing
         #expect(try await ask(cheap, await offers()) == nil)
         let swapped = zip(await offers(), round).map { new, old in
             new.node == own
-                ? new : SumOffer(node: new.node, key: old.key, signature: new.signature, dataVersion: "")
+                ? new
+                : SumOffer(node: new.node, key: old.key, signature: new.signature, dataVersion: "")
         }
         #expect(try await ask(honest, swapped) == nil)
     }
@@ -147,6 +151,8 @@ import Testing
         let result = try await people.count(query)
         #expect(result.missing == ["West"] && result.members == ["North", "South"])
         #expect(!result.privacy.secureAggregation)
-        #expect(result.total == people.expected { $0.hasDiabetes && people.home(of: $0) !== silent } - 1)
+        #expect(
+            result.total == people.expected { $0.hasDiabetes && people.home(of: $0) !== silent } - 1
+        )
     }
 }

@@ -55,10 +55,12 @@ import Testing
         }
     }
 
-    @Test(arguments: [
-        ([4, 0, 6], 10, [4, 0, 6]), ([22, -3, 2, 11], 29, [20, 0, 0, 9]), ([-2, -1], 3, [1, 2]),
-        ([5, 1], -2, [0, 0]), ([3, 2, -9], 4, [3, 1, 0]),
-    ] as [([Int64], Int64, [Int64])])
+    @Test(
+        arguments: [
+            ([4, 0, 6], 10, [4, 0, 6]), ([22, -3, 2, 11], 29, [20, 0, 0, 9]),
+            ([-2, -1], 3, [1, 2]),
+            ([5, 1], -2, [0, 0]), ([3, 2, -9], 4, [3, 1, 0]),
+        ] as [([Int64], Int64, [Int64])])
     func groupsAddUpToTheTotal(noisy: [Int64], total: Int64, fitted: [Int64]) {
         #expect(Consistency.fit(noisy, to: total) == fitted)
     }

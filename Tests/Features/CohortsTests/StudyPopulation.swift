@@ -39,7 +39,8 @@ struct Subject {
             #""gender":"\#(gender)","birthDate":"\#(year - 35 - number % 4 * 10)-06-01","#
             + #""address":[{"state":"\#(region)"}],"extension":[{"url":"http://hl7.org/fhir/us/"#
             + #"core/StructureDefinition/us-core-race","extension":[{"url":"ombCategory","#
-            + #""valueCoding":{"code":"\#(isAsian ? "2028-9" : "2106-3")"}}]}]"#
+            + #""valueCoding":{"system":"urn:oid:2.16.840.1.113883.6.238","#
+            + #""code":"\#(isAsian ? "2028-9" : "2106-3")"}}]}]"#
         let codes = [
             ("44054006", hasDiabetes), ("44054006", number % 4 == 0), ("59621000", hasHypertension),
             ("Z59.01", isHomeless),
@@ -61,7 +62,7 @@ struct StudyPopulation {
     init(_ network: TestNetwork, patients: Int) async throws {
         self.network = network
         subjects = (0..<patients).map(Subject.init)
-        researcher = try await network[0].enrol(.researcher)
+        researcher = try await network[0].enrol(.researcher, .practitioner)
         let year = try #require(Int(FHIRTime.date(Int64(network.nowMs)).prefix(4)))
         for member in network.members {
             let own = subjects.filter { home(of: $0) === member }
@@ -80,7 +81,7 @@ struct StudyPopulation {
 
     func home(of subject: Subject) -> TestMember { network[subject.number % network.members.count] }
 
-    func record(_ answer: WireResearchAnswer, _ own: [Subject], at member: TestMember) async throws {
+    func record(_ answer: ResearchAnswer, _ own: [Subject], at member: TestMember) async throws {
         let ids = try own.compactMap {
             try member.node.records.index.found(type: "Patient", fhirID: $0.id)?.data.subject
         }
@@ -100,7 +101,8 @@ struct StudyPopulation {
         let id = try #require(StudyContract.id(proposedIn: proposal))
         try await network.agree()
         for member in network.members {
-            try await member.administrator.stamp("studies", StudyAct.decide(id, approves: true).bytes)
+            try await member.administrator.stamp(
+                "studies", StudyAct.decide(id, approves: true).bytes)
         }
         try await network.agree()
         return id

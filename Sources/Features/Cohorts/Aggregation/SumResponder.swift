@@ -1,5 +1,6 @@
 import Contracts
 import Crypto
+import FHIRSearch
 import FeatureKit
 import FoundationEssentials
 import Identity
@@ -63,7 +64,7 @@ final class SumResponder: MemberCallHandler {
         guard engine.heads.height >= opening.height, records.index.parameters.isComplete else {
             throw NodeError(.unavailable, "the member's node is catching up")
         }
-        guard let id = Identifier(hex: opening.study), let study = try studies.study(id),
+        guard let id = Identifier(hex: opening.study), let study = try? studies.study(id),
             study.sponsor == member, study.status == .active,
             study.approvers.contains(identity.member)
         else { throw NodeError(.forbidden, "the study is not in force at this member") }
@@ -71,7 +72,8 @@ final class SumResponder: MemberCallHandler {
         let secret = Curve25519.KeyAgreement.PrivateKey()
         let key = secret.publicKey.rawRepresentation
         rounds.withLock {
-            $0[id] = ($0[id] ?? []).suffix(Self.roundsMax - 1)
+            $0[id] =
+                ($0[id] ?? []).suffix(Self.roundsMax - 1)
                 + [(key, .offered(secret.rawRepresentation))]
         }
         return SumOffer(
@@ -86,7 +88,10 @@ final class SumResponder: MemberCallHandler {
         let newest = IndexHistoryQuery(
             type: nil, sinceMs: nil, limit: Self.versionsCompared, cursor: nil)
         let (versions, last, key) = try records.index.ask {
-            (try $0.history(newest, in: .whole).versions, try $0.lastPosition, $0.rootOfOtherIndices)
+            (
+                try $0.history(newest, in: .whole).versions, try $0.lastPosition,
+                $0.rootOfOtherIndices
+            )
         }
         let state = records.state.overlay
         let counters =

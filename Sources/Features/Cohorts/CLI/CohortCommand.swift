@@ -27,12 +27,12 @@ struct CohortCommand: AsyncParsableCommand {
 
 
                 """
-                + CommandStatus.discussion(
-                    examples: """
-                          cairn cohort count 'Condition?code=44054006' --by gender,age-band --json
-                          cairn cohort count Patient --exclude 'Condition?code=59621000'
-                          cairn cohort count 'Condition?code=44054006' --measure 4548-4
-                        """))
+                    + CommandStatus.discussion(
+                        examples: """
+                              cairn cohort count 'Condition?code=44054006' --by gender --json
+                              cairn cohort count Patient --exclude 'Condition?code=59621000'
+                              cairn cohort count 'Condition?code=44054006' --measure 4548-4
+                            """))
 
         @Argument(help: ArgumentHelp("FHIR searches that a patient meets.", valueName: "criterion"))
         var criteria: [String] = []
@@ -129,7 +129,9 @@ extension CohortResult {
             lines += ["", "mean of \(measure.code)\(unit): \(mean.words)"]
             lines += Self.table(
                 [["from", "to", "patients", "interval"]]
-                    + histogram.map { [$0.from.short, $0.to.short, "\($0.count)", $0.interval.words] })
+                    + histogram.map {
+                        [$0.from.short, $0.to.short, "\($0.count)", $0.interval.words]
+                    })
         }
         return lines + [
             "", "members: \(members.isEmpty ? "none" : members.joined(separator: ", "))",

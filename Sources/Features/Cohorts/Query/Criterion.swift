@@ -107,7 +107,8 @@ struct Criterion: Hashable, Comparable, Codable, Sendable {
         let chains = clauses.filter(\.followsReferences)
         guard chains.allSatisfy(\.leadsToMedicationOnly) else {
             throw NodeError(
-                .badRequest, "a criterion can follow references only to the patient or a Medication",
+                .badRequest,
+                "a criterion can follow references only to the patient or a Medication",
                 hint: "give the other resource type a criterion of its own")
         }
         return (clauses, chains.isEmpty ? [type] : [type, "Medication"])

@@ -30,7 +30,8 @@ struct CohortQuestion: Codable {
             statistics.count <= Self.statisticsMax
         else { throw NodeError(.badRequest, "the query's epsilon or size is out of range") }
         for statistic in statistics {
-            guard let type = try statistic.types().sorted().first(where: { !study.covers(type: $0) })
+            guard
+                let type = try statistic.types().sorted().first(where: { !study.covers(type: $0) })
             else { continue }
             throw NodeError(
                 .forbidden, "the study is not approved for \(type) records",
@@ -46,7 +47,8 @@ extension CohortService: SummandSource {
     func summand(_ sum: SumQuestion, of study: Study, _ participants: Participants) throws
         -> Summand
     {
-        guard let question = try? JSONDecoder().decode(CohortQuestion.self, from: Data(sum.body.utf8))
+        guard
+            let question = try? JSONDecoder().decode(CohortQuestion.self, from: Data(sum.body.utf8))
         else { throw NodeError(.badRequest, "the query is not in the expected format") }
         try question.check(in: study)
         guard question.cost <= sum.milliEpsilon else {
@@ -61,7 +63,9 @@ extension CohortService: SummandSource {
                 let noise = statistic.noise(at: place, milliEpsilon: question.milliEpsilon)
                 return addsNoise ? noise.sample(using: &random) : 0
             }
-            summand.values += try evaluator.vector(statistic).enumerated().map { $1 + noise(at: $0) }
+            summand.values += try evaluator.vector(statistic).enumerated().map {
+                $1 + noise(at: $0)
+            }
             guard statistic.kind == .regions else { continue }
             // Laplace thresholding: Korolova et al., "Releasing Search Queries and Clicks
             // Privately" (2009).

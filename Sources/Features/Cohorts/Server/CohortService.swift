@@ -12,7 +12,8 @@ import Synchronization
 
 /// Answers a researcher's queries, and computes this member's part of anybody's.
 final class CohortService: Sendable {
-    /// Only tests change it, to show that their attacks work without it. No request or setting does.
+    /// Only tests change it, to show that their attacks work without it. No request or setting
+    /// does.
     struct Protection {
         var addsNoise = true
         var reusesAnswers = true
@@ -63,7 +64,7 @@ final class CohortService: Sendable {
             missing: try names(of: answers.round.missing),
             privacy: .init(
                 epsilonSpent: Double(spent) / 1_000,
-                epsilonLeft: Double(try studies.study(study.id)?.remaining ?? 0) / 1_000,
+                epsilonLeft: Double(try studies.study(study.id).remaining) / 1_000,
                 secureAggregation: members.count >= SumRound.hidingMembersMin))
         for estimate in answers.estimates { result.add(estimate) }
         return result

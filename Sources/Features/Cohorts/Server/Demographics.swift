@@ -57,7 +57,9 @@ struct Demographics {
         for (code, record) in rows {
             guard let subject = subjects[record] else { continue }
             let fields = code.utf8.split(separator: 0x09, omittingEmptySubsequences: false)
-            if fields.count == 6 { found[subject] = Demographics(fields: fields.map(Substring.init)) }
+            if fields.count == 6 {
+                found[subject] = Demographics(fields: fields.map(Substring.init))
+            }
         }
         return found
     }

@@ -41,8 +41,8 @@ package struct Participants: Sendable {
 
 /// What stands for a patient on the ledger.
 ///
-/// A subject is 128 random bits that never leave the patient's member, so nobody else can tell whose
-/// a token is, which study it is about, or that two tokens belong together.
+/// A subject is 128 random bits that never leave the patient's member, so nobody else can tell
+/// whose a token is, which study it is about, or that two tokens belong together.
 enum ResearchToken {
     private static let choicePrefix = Array("cairn/v1/study-choice\0".utf8)
     private static let enrolmentPrefix = Array("cairn/v1/study-enrolment\0".utf8)

@@ -106,7 +106,8 @@ final class Roster: Sendable {
                 chosen.append((patient.subject, token))
             }
         }
-        // As in the access decision, a refusal follows links between Patients and a permit does not.
+        // As in the access decision, a refusal follows links between Patients and a permit does
+        // not.
         var before: Int
         repeat {
             before = refusers.count
@@ -197,7 +198,8 @@ final class Roster: Sendable {
         }
         return Patient(
             subject: subject, token: try ResearchToken.choice(subject, nil),
-            sensitivity: found.data.sensitivity, isReplaced: ReplacedMark.isIn(entries), links: links)
+            sensitivity: found.data.sensitivity, isReplaced: ReplacedMark.isIn(entries),
+            links: links)
     }
 }
 

@@ -129,7 +129,8 @@ extension StudyService {
 
     private func answer(of subject: Identifier, _ study: Identifier?) throws -> PatientAnswer? {
         let key = StateKey.choice(try ResearchToken.choice(subject, study), of: member)
-        return try state.overlay.value(key, as: WireResearchChoiceState.self).map(PatientAnswer.init)
+        return try state.overlay.value(key, as: WireResearchChoiceState.self).map(
+            PatientAnswer.init)
     }
 
     func standing(of patient: ResearchPatient) throws -> ResearchStanding {

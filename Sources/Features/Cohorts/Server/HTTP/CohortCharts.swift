@@ -103,13 +103,16 @@ extension HTML {
                     "text", [("x", middle), ("y", share(high, most)), ("dy", "-4")], "\(bin.count)")
                 html.tick(bin.from, at: share(left, steps))
             }
-            if bins.count > Self.barsUsual, let first = bins.first { html.tick(first.from, at: "0") }
+            if bins.count > Self.barsUsual, let first = bins.first {
+                html.tick(first.from, at: "0")
+            }
             if let last = bins.last { html.tick(last.to, at: "100%") }
         }
     }
 
     private mutating func tick(_ value: Double, at place: String) {
-        element("text", [("class", "tick"), ("x", place), ("y", "100%"), ("dy", "16")], value.short)
+        element(
+            "text", [("class", "tick"), ("x", place), ("y", "100%"), ("dy", "16")], value.short)
     }
 }
 

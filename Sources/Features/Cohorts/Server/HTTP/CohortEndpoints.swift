@@ -19,7 +19,8 @@ extension CohortsFeature: EndpointProvider {
                 let request = try await call.body.collect(limitBytes: CohortRequest.bytesMax) {
                     try CohortRequest(json: $0)
                 }
-                let result = try await handlers.node.cohorts.count(request, by: call.requireCaller())
+                let result = try await handlers.node.cohorts.count(
+                    request, by: call.requireCaller())
                 return .json(try canonicalJSON(result), isFHIR: false)
             }
         ]

@@ -56,7 +56,10 @@ extension Handlers {
 private enum QueryBuilder {
     private static let codeFields = [
         (name: "diagnosis", label: "Diagnosis codes", type: "Condition", example: "44054006"),
-        ("medication", "Medication codes", "MedicationRequest", "860975"),
+        (
+            name: "medication", label: "Medication codes", type: "MedicationRequest",
+            example: "860975"
+        ),
     ]
 
     static func fields(_ studies: [Study]) -> [Field] {
@@ -84,7 +87,8 @@ private enum QueryBuilder {
                 "exclude", "Exclusions", .lines,
                 hint: "One on each line, such as Condition?code=59621000."),
             Field(
-                "by", "Break down by", .checkboxes(Breakdown.allCases.map { ($0.rawValue, $0.title) })),
+                "by", "Break down by",
+                .checkboxes(Breakdown.allCases.map { ($0.rawValue, $0.title) })),
             Field(
                 "measure", "Mean and histogram of",
                 .select(Measure.known.map { ($0.measure.code, $0.title) })),
