@@ -160,6 +160,7 @@ let features = [
         [.contract, .assets, .tests]),
     Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
     Feature("Studies", uses: ["AuditReports"], [.contract, .tests]),
+    Feature("Cohorts", uses: ["MemberCalls", "Studies"], [.assets, .tests]),
 ]
 
 let system: [Target] = [

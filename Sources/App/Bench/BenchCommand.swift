@@ -67,6 +67,9 @@ package struct BenchCommand: AsyncParsableCommand {
               claims  claims per second from a provider to an insurer, among three member \
             processes, each adjudicated under a signed policy and answered with a stored \
             ClaimResponse. The bound is storing the Claim alone.
+              cohort  cohort queries per second at a member with 100,000 patients (or --prefill \
+            N), each paid for on the ledger, with consent applied and its use logged. Also the \
+            latency by code, by code and value, and with a breakdown. The bound is a FHIR count.
 
             Benchmarks run in a temporary folder, which is removed afterwards. Each result comes \
             with a bound measured in the same run: on a busy machine, the ratio is more \
@@ -93,14 +96,14 @@ package struct BenchCommand: AsyncParsableCommand {
         case receipts
         case vaultShare = "vault-share"
         case vaultErase = "vault-erase"
-        case decision, timing, match, epcis, dispense, claims
+        case decision, timing, match, epcis, dispense, claims, cohort
     }
 
     @Argument(
         help: """
             ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
             file, vault-small, vault-share, vault-erase, receipts, decision, timing, match, \
-            epcis, dispense or claims.
+            epcis, dispense, claims or cohort.
             """)
     var name: Name
 
@@ -116,8 +119,8 @@ package struct BenchCommand: AsyncParsableCommand {
     @Option(
         help: """
             With ledger: number of transactions in the ledger for the second measurement. With \
-            decision: number of consents in force. With match: number of Patients. With epcis: \
-            number of packs.
+            decision: number of consents in force. With match and cohort: number of Patients. \
+            With epcis: number of packs.
             """)
     var prefill = 0
 
@@ -150,8 +153,9 @@ package struct BenchCommand: AsyncParsableCommand {
         guard name == .ledger || writes == LedgerLoad.writesUsual else {
             throw ValidationError("--writes only applies to ledger")
         }
-        guard [.ledger, .decision, .match, .epcis].contains(name) || prefill == 0 else {
-            throw ValidationError("--prefill only applies to ledger, decision, match and epcis")
+        guard [.ledger, .decision, .match, .epcis, .cohort].contains(name) || prefill == 0 else {
+            throw ValidationError(
+                "--prefill only applies to ledger, decision, match, epcis and cohort")
         }
         guard (0...BenchCommand.prefillMax).contains(prefill), (1...16).contains(writes) else {
             throw ValidationError(
@@ -194,6 +198,8 @@ package struct BenchCommand: AsyncParsableCommand {
             case .epcis: try await EPCISBench.run(seconds: seconds, packs: prefill, folder: folder)
             case .dispense: try await DispenseBench.run(seconds: seconds, folder: folder)
             case .claims: try await ClaimsBench.run(seconds: seconds, folder: folder)
+            case .cohort:
+                try await CohortBench.run(seconds: seconds, patients: prefill, folder: folder)
             case .match:
                 try await MatchBench.run(seconds: seconds, patients: prefill, folder: folder)
             }

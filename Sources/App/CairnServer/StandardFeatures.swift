@@ -3,6 +3,7 @@ import Backup
 import BreakGlass
 import BulkExport
 import Care
+import Cohorts
 import Consent
 import Corrections
 import Directory
@@ -60,6 +61,7 @@ package enum StandardFeatures {
         PrescriptionsFeature.self,
         InsuranceFeature.self,
         StudiesFeature.self,
+        CohortsFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         SampleLoginFeature.self,

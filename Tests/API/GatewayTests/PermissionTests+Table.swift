@@ -6,7 +6,7 @@ extension PermissionTests {
     /// Capitals name fewer: see `capitals`. Patients in the console, who may see their own record,
     /// are looked at apart.
     static let expected =
-        listedRoutes + careRoutes + epcisRoutes + packRoutes + insurancePageRoutes
+        listedRoutes + careRoutes + epcisRoutes + packRoutes + insurancePageRoutes + cohortRoutes
 
     private static let listedRoutes: [(route: String, who: String)] = [
         ("GET /livez", "*"),

@@ -46,6 +46,7 @@ struct CommandTests {
         ["pack", "unpack"], ["pack", "ship"], ["pack", "receive"], ["pack", "cancel"],
         ["pack", "temperature"], ["pack", "dispense"], ["pack", "undo"], ["pack", "destroy"],
         ["pack", "recall"],
+        ["cohort"], ["cohort", "count"],
         ["release"], ["release", "ask"], ["release", "list"], ["release", "fetch"],
         ["release", "policy"], ["approve"], ["inbox"],
         ["patient"], ["patient", "queue"], ["patient", "links"], ["patient", "link"],
