@@ -38,16 +38,22 @@ enum CohortBench {
         try await approveStudy(server)
         let requests = try await requests(server)
         let first = try await measure("Patient", by: "", seconds: 0, requests)
-        var results: [Measured] = []
-        for query in queries {
-            let share = Double(seconds) / Double(queries.count)
-            results.append(
-                try await measure(query.criterion, by: query.by, seconds: share, requests))
-        }
-        let medians = zip(queries, results).map {
-            BenchResult.Detail(
-                name: $0.name + "_p50_ms", words: $0.words, value: $1.latencies.percentile(0.5),
-                unit: "ms")
+        var (results, medians) = ([Measured](), [BenchResult.Detail]())
+        for (name, words, criterion, by) in queries {
+            let (share, before) = (
+                Double(seconds) / Double(queries.count), server.processorSeconds()
+            )
+            let result = try await measure(criterion, by: by, seconds: share, requests)
+            let processorMs = 1_000 * (server.processorSeconds() - before) / Double(result.done)
+            results.append(result)
+            medians += [
+                .init(
+                    name: name + "_p50_ms", words: words, value: result.latencies.percentile(0.5),
+                    unit: "ms"),
+                .init(
+                    name: name + "_cpu_ms", words: "  the node's processor time:",
+                    value: processorMs, unit: "ms"),
+            ]
         }
         let code = results[0]
         return BenchResult(
@@ -92,7 +98,7 @@ enum CohortBench {
             var terms = WireStudyTerms()
             (terms.title, terms.purpose) = ("Benchmark", "To measure cohort queries")
             (terms.untilMs, terms.budget) = (StudyContract.timeMsMax, StudyContract.budgetMax)
-            terms.members = [wallet.member.bytes.field]
+            terms.members = wallet.member.map { [$0.bytes.field] } ?? []
             if let study = StudyContract.id(proposedIn: try await submit(.propose(terms))) {
                 _ = try await submit(.decide(study, approves: true))
             }
