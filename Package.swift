@@ -164,6 +164,7 @@ let features = [
     Feature("Views", uses: ["FHIRPath"], [.tests]),
     Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
     Feature("Studies", uses: ["AuditReports"], [.contract, .assets, .tests]),
+    Feature("Cohorts", uses: ["MemberCalls", "Studies"], [.assets, .tests]),
 ]
 
 let system: [Target] = [

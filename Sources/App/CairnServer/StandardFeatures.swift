@@ -3,6 +3,7 @@ import Backup
 import BreakGlass
 import BulkExport
 import Care
+import Cohorts
 import Consent
 import Corrections
 import Directory
@@ -61,6 +62,7 @@ package enum StandardFeatures {
         PrescriptionsFeature.self,
         InsuranceFeature.self,
         StudiesFeature.self,
+        CohortsFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         SampleLoginFeature.self,

@@ -7,6 +7,7 @@ extension PermissionTests {
     /// are looked at apart.
     static let expected =
         listedRoutes + careRoutes + epcisRoutes + packRoutes + insurancePageRoutes + studyRoutes
+        + cohortRoutes
 
     private static let listedRoutes: [(route: String, who: String)] = [
         ("GET /livez", "*"),
