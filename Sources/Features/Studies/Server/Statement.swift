@@ -42,11 +42,14 @@ struct PolicyStanding {
 }
 
 extension StudyService {
+    static let showHint = "`cairn study show` has the study's status and approvals"
+
     func statement(proposing terms: WireStudyTerms) throws -> Statement {
-        let names = try terms.members.compactMap { Identifier($0) }.map(name(of:)).sorted()
+        let names = try terms.members.compactMap { Identifier($0) }.map(name(of:)).sorted().joined(
+            separator: ", ")
         return Statement(
             act: .propose(terms),
-            sentence: "I propose the study “\(terms.title)” to \(names.joined(separator: ", ")), "
+            sentence: "I propose the study “\(terms.title)” to \(names), "
                 + "\(terms.period), with a privacy budget of \(PrivacyBudget.text(terms.budget)).",
             detail: "It uses \(terms.data). Its terms stay on the ledger for all members to read, "
                 + "and cannot be changed.")
@@ -56,7 +59,8 @@ extension StudyService {
     func obstacle(to action: StudyAction, _ study: Study, for caller: Caller) -> NodeError? {
         let isOfficer = caller.holds(.administrator) || caller.holds(.privacyOfficer)
         guard !study.isOver else {
-            return NodeError(.conflict, "this study is \(study.status.rawValue)")
+            return NodeError(
+                .conflict, "this study is \(study.status.rawValue)", hint: Self.showHint)
         }
         guard action != .close else {
             return study.researcher == caller.person || isOfficer && study.sponsor == member
@@ -72,7 +76,9 @@ extension StudyService {
             return NodeError(.forbidden, "your member was not asked to take part in this study")
         }
         guard verdict == .unspecified || (verdict == .approved) == (action == .decline) else {
-            return NodeError(.conflict, "your member has already \(verdict.word) this study")
+            return NodeError(
+                .conflict, "your member has already \(verdict.word) this study", hint: Self.showHint
+            )
         }
         return nil
     }
@@ -150,7 +156,11 @@ extension StudyService {
     func statement(voting policy: ResearchPolicy) throws -> Statement {
         let standing = try self.policy()
         guard policy != standing.policy || standing.voters.contains(where: { $0.id == member })
-        else { throw NodeError(.conflict, "the research policy is already \(policy.rawValue)") }
+        else {
+            throw NodeError(
+                .conflict, "the research policy is already \(policy.rawValue)",
+                hint: "`cairn study policy` shows it")
+        }
         return Statement(
             act: .vote(isOptOut: policy == .optOut),
             sentence: "\(try name(of: member)) votes for the research policy \(policy.rawValue): "

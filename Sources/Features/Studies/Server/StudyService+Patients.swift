@@ -107,10 +107,13 @@ extension StudyService {
         }
         let concerned = try subjects.filter { try answer == .enrol || isEnrolled($0, in: study) }
         guard answer == .withdraw || isEnrolling(study) else {
-            throw NodeError(.conflict, "this trial is not open at \(try name(of: member))")
+            throw NodeError(
+                .conflict, "this trial is not open at \(try name(of: member))", hint: Self.showHint)
         }
         guard !concerned.isEmpty else {
-            throw NodeError(.conflict, "the patient is not enrolled in this trial")
+            throw NodeError(
+                .conflict, "the patient is not enrolled in this trial",
+                hint: "`cairn study consent` shows enrolments")
         }
         return try concerned.map { try ResearchToken.enrolment($0, study) }
     }

@@ -29,7 +29,7 @@ extension StudiesFeature: EndpointProvider {
             ]
         ) { try $0.service.statement(proposing: try $0.service.terms(of: try $0.proposal)).json },
         route(.get, "studies/{id}", "readStudy", .ownPeople, "A study, its approvals and budget.") {
-            try $0.json(try $0.service.study(named: $0.call.argument(0)))
+            try $0.json(try $0.service.study(named: $0.call.studyName))
         },
         route(
             .post, "study-actions", "prepareStudyAction", .roles(officers.union([.researcher])),
@@ -54,7 +54,8 @@ extension StudiesFeature: EndpointProvider {
             "A patient's choices, and the studies that used their data.", traits: [.onRecords]
         ) { try $0.service.standing(of: try await $0.patient($0.call.resourceID(0))).json },
         route(
-            .post, "patients/{id}/research", "prepareResearchChoice", .roles(choosers),
+            .post, "patients/{id}/research", "prepareResearchChoice",
+            .roles(choosers.union(recorders)),
             "Prepares a patient's choice: in, out, default, enrol or withdraw." + toSign,
             fields: ["answer", "study"], traits: [.onRecords]
         ) {

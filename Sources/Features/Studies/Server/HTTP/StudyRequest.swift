@@ -129,6 +129,11 @@ struct StudyRequest: Sendable {
     }
 }
 
+extension Call {
+    /// The path's argument, which is percent-encoded if it is a title.
+    var studyName: String { (try? QueryString.pairs("name=" + argument(0)))?.first?.value ?? "" }
+}
+
 /// An array that is written also when it is empty.
 struct JSONList<Element: JSONWritable>: JSONWritable {
     private let elements: [Element]

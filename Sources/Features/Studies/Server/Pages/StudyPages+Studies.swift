@@ -90,7 +90,7 @@ extension StudyPages {
     }
 
     func studyPage() async throws -> Response {
-        let study = try service.study(named: call.argument(0))
+        let study = try service.study(named: call.studyName)
         let terms = study.entry.terms
         let person =
             try await handlers.name(of: study.researcher, isOwn: false)
@@ -162,7 +162,7 @@ extension StudyPages {
 
     func act() async throws -> Response {
         let action = try StudyAction(typed: try await FormValues(call)["action"], for: "action")
-        let study = try service.study(named: call.argument(0))
+        let study = try service.study(named: call.studyName)
         return try await signaturePage(
             study.title, try service.statement(action, study, by: caller),
             next: "/studies/\(study.id)")
