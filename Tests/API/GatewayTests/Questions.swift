@@ -39,9 +39,8 @@ struct Question: Sendable {
     /// All ways to records but searches of one type (`Probes`), in the order in which they are
     /// asked: what would destroy something if it were not hidden comes last.
     static let all: [Question] =
-        reads + careForms + orders + operations + views + identity + wideSearches + silent
-        reads + careForms + orders + research + operations + identity + wideSearches + silent
-        + writes
+        reads + careForms + orders + research + operations + views + identity + wideSearches
+        + silent + writes
 
     /// A record of somebody of whom the nurse may know nothing.
     private static let sugar = "Observation/parent-sugar"
