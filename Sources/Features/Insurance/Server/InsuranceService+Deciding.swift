@@ -10,11 +10,14 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import Synchronization
 
 /// The insurer's side of a claim.
 extension InsuranceService {
     /// How often a decision is made anew because another insurer or node came first.
     private static let attemptsMax = 4
+    /// A transaction with fewer writes is decoded quickly.
+    private static let importWritesMin = 16
 
     /// The file in the version that the ledger's entry names.
     func file(_ id: Identifier, _ entry: WireInsuranceEntry) async throws -> ClaimFile? {
@@ -49,14 +52,23 @@ extension InsuranceService {
             let secret = Digest(hex: opening.secret),
             let id = Digest(hex: opening.transaction),
             let entry = try? state.record(record), Identifier(entry.custodian) == provider,
-            let intent = try? records.reader.accepted(id)?.transaction.intent,
-            intent.contract == Contracts.Name.records.rawValue,
-            let write = try? RecordsCommand.writes(intent.command).first(where: {
+            let write = try? writes(in: id).first(where: {
                 $0.record == record && $0.previous &+ 1 == opening.version
             })
         else { return false }
         let content = [UInt8](opening.content)
         return write.commitment.opens(content, secret: secret) { ElementLines.visit(content, $0) }
+    }
+
+    /// What an accepted transaction wrote.
+    private func writes(in id: Digest) throws -> [RecordsCommand.Write] {
+        if let last = lastImport.withLock({ $0 }), last.id == id { return last.writes }
+        guard let intent = try records.reader.accepted(id)?.transaction.intent,
+            intent.contract == Contracts.Name.records.rawValue
+        else { return [] }
+        let writes = try RecordsCommand.writes(intent.command)
+        if writes.count >= Self.importWritesMin { lastImport.withLock { $0 = (id, writes) } }
+        return writes
     }
 
     /// Applies the plan and records the decision. The caller has the claim's turn.

@@ -34,6 +34,8 @@ final class InsuranceService: Sendable {
     let submitting = Mutex(Set<Identifier>())
     let outbox = Mutex(Outbox())
     let accounts = Mutex(AccountCache())
+    /// Claims often cite records of one import, whose transaction is slow to decode.
+    let lastImport = Mutex<(id: Digest, writes: [RecordsCommand.Write])?>(nil)
     /// Set once the node serves HTTP.
     let proofs = Mutex<ProofMaker?>(nil)
     /// Each insurer's officers, as of a count of changes to people.
