@@ -23,7 +23,17 @@ package struct ResourceFile {
         flush: ([UInt8]) throws -> Void
     ) throws {
         let flushBytes = 64 << 10
+        var hasWarned = false
         try forEachResource(for: view) { resource, keys in
+            // A misspelt type would lose its rows unnoticed. A view may lie beside its data.
+            let type = resource["resourceType"]?.string ?? ""
+            if type != view.resourceType, !hasWarned, !FHIRDefinitions.shared.isResourceType(type),
+                !ViewDefinition.isViewDefinition(type)
+            {
+                hasWarned = true
+                let text = "\(stream.place): skipping resources whose type is not one of FHIR R4"
+                Output.error("warning: \(TerminalText.escaped(text))\n")
+            }
             do {
                 for row in try view.rows(of: resource, keys: keys, options: options) {
                     try writer.append(row)
