@@ -7,7 +7,7 @@ extension PermissionTests {
         ("GET /api/v1/research-policy", "h"),
         ("POST /api/v1/research-policy", "a"),
         ("GET /api/v1/patients/{id}/research", "pcoG"),
-        ("POST /api/v1/patients/{id}/research", "G"),
+        ("POST /api/v1/patients/{id}/research", "pcoG"),
         ("POST /api/v1/research-forms", "pco"),
         ("GET /studies", "aouE"),
         ("GET /studies/{id}", "h"),

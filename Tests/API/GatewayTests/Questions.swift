@@ -69,14 +69,19 @@ struct Question: Sendable {
     }
 
     private static var research: [Question] {
-        var forms = Question(
-            "POST", "/api/v1/research-forms", body: #"{"answer":"default","patients":"parent"}"#)
-        forms.type = "application/json"
         let paths = [
             "/api/v1/patients/parent/research", "/patients/parent/research",
             "/patients/parent/research-form",
         ]
-        return [forms, Question("POST", paths[2])] + paths.map { Question("GET", $0) }
+        let choices = [
+            ("/api/v1/research-forms", #"{"answer":"default","patients":"parent"}"#),
+            (paths[0], #"{"answer":"in"}"#),
+        ].map { path, body in
+            var choice = Question("POST", path, body: body)
+            choice.type = "application/json"
+            return choice
+        }
+        return choices + [Question("POST", paths[2])] + paths.map { Question("GET", $0) }
     }
 
     private static let operations: [Question] = [
@@ -350,7 +355,7 @@ struct Question: Sendable {
         "eligibilityForm", "eligibilityFormSubmit", "authorisationForm", "authorisationFormSubmit",
         "billVisitForm", "billVisitFormSubmit", "billDispenseForm", "billDispenseFormSubmit",
         // Refused to a nurse: StudyFlowTests asks as another patient.
-        "prepareResearchChoice", "ownResearchPage", "researchChoiceButton",
+        "ownResearchPage", "researchChoiceButton",
         // What somebody began themselves.
         "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
         "cancelUpload", "subscriptions", "subscription", "endSubscription",

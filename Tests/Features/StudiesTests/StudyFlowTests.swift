@@ -48,7 +48,8 @@ struct StudyFlowTests {
         func approvedStudy(_ more: String = "") async throws -> Identifier {
             let id = try await sign(
                 researcher, "studies",
-                #"{"title":"Diabetes","purpose":"By age","budget":1,"members":"hospital"\#(more)}"#)
+                #"{"title":"Diabetes 2","purpose":"Age","budget":1,"members":"hospital"\#(more)}"#
+            )
             let study = try required(StudyContract.id(proposedIn: id))
             try await act("approve", study, by: hospital.administrator)
             return study
@@ -172,6 +173,7 @@ struct StudyFlowTests {
             let (hospital, own) = (stage.hospital, stage.institute.node.studies)
             let officer = try await hospital.enrol(.privacyOfficer)
             #expect(try own.study(for: stage.researcher.caller, named: nil).id == study)
+            #expect(try await officer.get("/api/v1/studies/diabetes%202").shows("\(study)"))
             try await stage.choose("in")
             let psy =
                 #","meta":{"security":[{"code":"PSY","system":"#
