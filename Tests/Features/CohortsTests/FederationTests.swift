@@ -25,11 +25,12 @@ import Testing
                 try await network[1].administrator.find(diabetes + "&_count=100").count == 13
             }
             try await totals(people)
+            try await accessLogs(network[1])
             try await groups(people)
             try await means(people)
             try await console(people)
             try await membersCheckThePayment(people, study)
-            try await withdrawalAndSilence(people)
+            try await withdrawalAndSilence(people, study)
         }
     }
 
@@ -57,6 +58,15 @@ import Testing
         }
         let beyond = try await people.send(.init(criteria: ["Procedure?code=1"]))
         #expect(beyond.status == 403 && beyond.shows("not approved for Procedure"))
+    }
+
+    /// Of the member's patients, p1 consents and p13 does not.
+    private func accessLogs(_ member: TestMember) async throws {
+        let officer = try await member.enrol(.privacyOfficer)
+        for (patient, wasUsed) in [("p1", true), ("p13", false)] {
+            let events = try await officer.find("AuditEvent?patient=\(patient)")
+            #expect(events.contains { $0.at("purposeOfEvent.coding.code") == "HRESCH" } == wasUsed)
+        }
     }
 
     private func groups(_ people: StudyPopulation) async throws {
@@ -140,14 +150,20 @@ import Testing
         #expect(try await ask(honest, swapped) == nil)
     }
 
-    private func withdrawalAndSilence(_ people: StudyPopulation) async throws {
+    private func withdrawalAndSilence(_ people: StudyPopulation, _ id: Identifier) async throws {
         let (query, leaver) = (CohortRequest(criteria: [diabetes]), people.subjects[4])
         let again = try await people.count(query)
         #expect(again.privacy.epsilonSpent == 0)
         try await people.record(.no, [leaver], at: people.home(of: leaver))
         #expect(try await people.count(query).total == people.expected(\.hasDiabetes) - 1)
-        let silent = people.network[2]
+        let (node, silent) = (people.network[0].node, people.network[2])
+        let round = await node.secureSums.open(try node.studies.study(id))
         try await people.network.stop(silent)
+        let question = CohortQuestion(statistics: [Statistic(kind: .count)], milliEpsilon: 1)
+        let dropout = await #expect(throws: SumDropout.self) {
+            try await node.secureSums.sum(try question.sumQuestion, in: round)
+        }
+        #expect(dropout?.members == [silent.id])
         let result = try await people.count(query)
         #expect(result.missing == ["West"] && result.members == ["North", "South"])
         #expect(!result.privacy.secureAggregation)

@@ -84,6 +84,7 @@ final class SumResponder: MemberCallHandler {
 
     /// It follows every write and every choice, which the ledger shows anyway. If it followed only
     /// what a query matches, a changed answer would tell that a patient had joined the cohort.
+    /// The set of participants adds objections, which no counter shows.
     private func dataVersion(_ study: Study) throws -> String {
         let newest = IndexHistoryQuery(
             type: nil, sinceMs: nil, limit: Self.versionsCompared, cursor: nil)
