@@ -46,7 +46,7 @@ extension HTML {
             for group in shown {
                 html.element("li") { html in
                     let names = group.labels.map { $0.by.words(for: $0.name) }
-                    html.element("span", names.joined(separator: ", "))
+                    html.element("span", names.joined(separator: " · "))
                     html.bar(group.count, group.interval, of: most)
                     html.element("span", [("class", "figures")]) { html in
                         html.element("strong", "\(group.count)")

@@ -63,9 +63,7 @@ private enum QueryBuilder {
     ]
 
     static func fields(_ studies: [Study]) -> [Field] {
-        let options = studies.map {
-            ("\($0.id)", "\($0.title) (budget left: \((Double($0.remaining) / 1_000).short))")
-        }
+        let options = studies.map { ("\($0.id)", $0.title) }
         let genders = Breakdown.gender.groups(regions: []).map {
             ($0, $0.prefix(1).uppercased() + $0.dropFirst())
         }
