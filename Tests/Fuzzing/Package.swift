@@ -54,7 +54,24 @@ let package = Package(
         shared(
             "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
             path: "Features/Releases/Contract"),
-        shared("StandardContracts", ["LedgerCore", "Contracts", "ReleasesContract", protobuf]),
+        shared(
+            "SupplyChainContract", ["LedgerCore", "Contracts", protobuf],
+            path: "Features/SupplyChain/Contract"),
+        shared(
+            "PrescriptionsContract", ["LedgerCore", "Contracts", "SupplyChainContract", protobuf],
+            path: "Features/Prescriptions/Contract"),
+        shared(
+            "InsuranceContract", ["LedgerCore", "Contracts", protobuf],
+            path: "Features/Insurance/Contract"),
+        shared(
+            "StudiesContract", ["LedgerCore", "Contracts", protobuf],
+            path: "Features/Studies/Contract"),
+        shared(
+            "StandardContracts",
+            [
+                "LedgerCore", "Contracts", "ReleasesContract", "SupplyChainContract",
+                "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
+            ]),
         shared("FHIR", []),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(

@@ -83,12 +83,16 @@ import Testing
 
             try await network.stop(network[1])
             try await network.restart(network[0])
-            let stock = try #require(
-                try await pharmacist.get("/api/v1/packs/stock").json.items("lots").first)
-            let counts = ["available", "blocked", "dispensed", "destroyed"]
-            #expect(counts.map { stock[$0]?.numberText } == ["0", "2", "1", "1"])
-            #expect(try await pharmacist.get("/packs/stock").shows("Insulin", "lot L7", "Glass"))
+            try await checkStock(of: pharmacist)
         }
+    }
+
+    private func checkStock(of pharmacist: TestPerson) async throws {
+        let stock = try #require(
+            try await pharmacist.get("/api/v1/packs/stock").json.items("lots").first)
+        let counts = ["available", "blocked", "dispensed", "destroyed"]
+        #expect(counts.map { stock[$0]?.numberText } == ["0", "2", "1", "1"])
+        #expect(try await pharmacist.get("/packs/stock").shows("Insulin", "lot L7", "Glass"))
     }
 
     private func dispense(_ codes: [String], by pharmacist: TestPerson) async throws {
@@ -164,22 +168,25 @@ import Testing
             ])
             #expect(
                 try await maker.verdicts([epcs[0], epcs[2]]) == ["already-dispensed", "destroyed"])
-
-            // Neither a changed record nor a person's own transaction counts.
-            var step = WirePackStep()
-            (step.id, step.destroy) = (maker.id.bytes.field, PackLedger.pack("S3"))
-            var command = WirePacksCommand()
-            command.steps = [step]
-            await #expect(throws: SharingParty.Refused.self) {
-                try await maker.stamp("packs", Wire.encode(command))
-            }
-            let doctor = network[0].administrator
-            for id in try await doctor.find("Medication").compactMap({ $0.at("id") }) {
-                #expect(try await doctor.send("DELETE", "/fhir/Medication/\(id)").status < 300)
-            }
-            try await network.restart(network[0])
-            #expect(try await maker.get("/api/v1/packs/stock").shows("Insulin", #""lot":"L1""#))
+            try await tamper(as: maker, in: network)
         }
+    }
+
+    /// Neither a changed record nor a person's own transaction counts.
+    private func tamper(as maker: TestPerson, in network: TestNetwork) async throws {
+        var step = WirePackStep()
+        (step.id, step.destroy) = (maker.id.bytes.field, PackLedger.pack("S3"))
+        var command = WirePacksCommand()
+        command.steps = [step]
+        await #expect(throws: SharingParty.Refused.self) {
+            try await maker.stamp("packs", Wire.encode(command))
+        }
+        let doctor = network[0].administrator
+        for id in try await doctor.find("Medication").compactMap({ $0.at("id") }) {
+            #expect(try await doctor.send("DELETE", "/fhir/Medication/\(id)").status < 300)
+        }
+        try await network.restart(network[0])
+        #expect(try await maker.get("/api/v1/packs/stock").shows("Insulin", #""lot":"L1""#))
     }
 
     /// Ends a capture after its ledger step and before its event is stored.

@@ -71,10 +71,10 @@ struct InsuranceOptions: ParsableArguments {
     /// Sends a request, and prints the answer as JSON or as these lines.
     func send(_ request: ClientRequest, _ lines: @Sendable (JSONView) -> [String]) async throws {
         let body = try await server.withClient { client, _ in try await client.send(request).body }
-        try print(body, lines)
+        try show(body, lines)
     }
 
-    func print(_ body: [UInt8], _ lines: (JSONView) -> [String]) throws {
+    func show(_ body: [UInt8], _ lines: (JSONView) -> [String]) throws {
         guard !output.json else { return Output.json(body) }
         for line in lines(try JSONDocument(parsing: body).root) { Output.line(line) }
     }

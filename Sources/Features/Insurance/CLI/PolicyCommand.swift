@@ -100,7 +100,7 @@ struct PolicyCommand: ParsableCommand {
                     to: Contracts.Name.claims.rawValue, wallet, channel: channel)
                 return try await client.send(request).body
             }
-            try options.print(signed, lines)
+            try options.show(signed, lines)
         }
     }
 

@@ -66,11 +66,11 @@ struct ViewRunCommand: ParsableCommand {
         let options = FHIRPathOptions(nowMs: Int64(WallClock.nowMs()))
         for path in try files.flatMap(Self.paths) {
             try ResourceFile(path: path).run(view, options: options, into: &writer) { bytes in
-                Self.print(bytes)
+                Self.emit(bytes)
                 if Output.isUnread { throw QuietExit(status: .done) }
             }
         }
-        Self.print(writer.finish())
+        Self.emit(writer.finish())
     }
 
     private func definition() throws -> ViewDefinition {
@@ -105,7 +105,7 @@ struct ViewRunCommand: ParsableCommand {
     }
 
     /// Files and pipes get the bytes as they are; a terminal gets no control characters.
-    private static func print(_ bytes: [UInt8]) {
+    private static func emit(_ bytes: [UInt8]) {
         guard Output.isTerminal else { return Output.raw(bytes) }
         let lines = bytes.split(separator: 0x0a, omittingEmptySubsequences: false)
             .map { TerminalText.escaped(String(decoding: $0, as: UTF8.self)) }
