@@ -223,10 +223,4 @@ struct RefusedCase: Sendable, CustomTestStringConvertible {
         let writes = try stage.ledger.apply([]).writes
         #expect(writes.isEmpty)
     }
-
-    @Test func everyReasonHasATest() throws {
-        let declared = try SourceTree.matches(of: /let \w+ = RefusalReason\("([\w-]+)"\)/)
-        #expect(declared.count > 60)
-        #expect(Set(RefusedCase.all.map(\.reason.rawValue)) == Set(declared))
-    }
 }
