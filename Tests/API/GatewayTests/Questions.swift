@@ -368,6 +368,16 @@ struct Question: Sendable {
         "billVisitForm", "billVisitFormSubmit", "billDispenseForm", "billDispenseFormSubmit",
         // Refused to a nurse: StudyFlowTests asks as another patient.
         "ownResearchPage", "researchChoiceButton",
+        // Studies, which every member sees, and counts for researchers alone: see CohortsTests.
+        "listStudies", "readStudy", "prepareStudy", "prepareStudyAction", "readResearchPolicy",
+        "prepareResearchVote", "studiesPage", "studyPage", "studyButton", "studyForm",
+        "studyFormSubmit", "researchPolicyButton", "countCohort", "cohortForm", "cohortFormSubmit",
+        // Packs: about no patient.
+        "packsProducts", "packsLocations", "packsCommission", "packsAggregate", "packsUnpack",
+        "packsShip", "packsReceive", "packsCancel", "packsTemperature", "packsDispense",
+        "packsUndo", "packsDestroy", "packsRecall", "verifyPack", "packJourney", "packStock",
+        "packShipments", "verifyPackPage", "packJourneyPage", "packStockPage", "packForm",
+        "packFormSubmit",
         // What somebody began themselves.
         "createBinary", "updateBinary", "uploadLimits", "uploadStatus", "appendToUpload",
         "cancelUpload", "subscriptions", "subscription", "endSubscription",
