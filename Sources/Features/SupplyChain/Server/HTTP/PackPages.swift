@@ -48,7 +48,7 @@ extension Handlers {
 
     /// GET /packs/journey
     func packJourneyPage(_ call: Call) async throws -> Response {
-        guard let code = try call.packCode() else { return .redirect("/packs") }
+        guard let code = try call.packCode() else { return try await verifyPackPage(call) }
         let journey = try await node.supplyChain.journey(code)
         return await page(call, title: journey.product?.name ?? "Pack journey") { html in
             html.styleSheet("packs.css")
