@@ -143,6 +143,42 @@ struct ClaimsContractTests {
         #expect(payments > 0 && duplicates > 0)
     }
 
+    @Test func aStepNamesAKnownClaimItsRevisionAndItsApproval() throws {
+        var ledger = Ledger()
+        let (id, provider, insurer) = (ledger.claims[0], ledger.members[0], ledger.members[1])
+        let (approval, other) = (Digest.sha256([8]).bytes.field, Digest.sha256([9]).bytes.field)
+        var submission = WireInsuranceSubmission()
+        (submission.record, submission.insurer) = (id.bytes.field, insurer.bytes.field)
+        func decide(revision: Int) -> CaseChange.Step {
+            var decision = WireInsuranceDecision()
+            (decision.file.revision, decision.file.outcome) = (.init(revision), approval)
+            (decision.status, decision.isPayable, decision.turn) = (.approved, true, other)
+            return .decide(decision)
+        }
+        func pay(_ approval: Data) -> CaseChange.Step {
+            var command = WireInsuranceCommand()
+            (command.pay.file.revision, command.pay.file.outcome) = (2, other)
+            command.pay.approval = approval
+            return .pay(command.pay)
+        }
+        let steps: [(CaseChange.Step, Identifier, RefusalReason?)] = [
+            (.cancel(true), provider, .unknownCase),
+            (.submit(submission), provider, nil),
+            (decide(revision: 0), insurer, .caseChanged),
+            (decide(revision: 1), insurer, nil),
+            (pay(other), insurer, .notApproved),
+            (pay(approval), insurer, nil),
+            (.confirm(other), provider, .notApproved),
+            (.confirm(approval), provider, nil),
+        ]
+        for (step, member, reason) in steps {
+            var command = WireInsuranceCommand()
+            (command.id, command.person) = (id.bytes.field, member.bytes.field)
+            command.command = step
+            #expect(try ledger.refusal(command, by: member) == reason, "\(step)")
+        }
+    }
+
     @Test func aNodeErasesAFileOnlyAfterItsClaim() throws {
         var ledger = Ledger()
         let (id, file, insurer) = (ledger.claims[0], ledger.claims[1], ledger.members[1])

@@ -33,6 +33,12 @@ struct PrescriptionContractTests {
         mutating func accepts(_ one: WirePrescriptionCommand.OneOf_Command, by member: Identifier)
             throws -> Bool
         {
+            try refusal(one, by: member) == nil
+        }
+
+        mutating func refusal(_ one: WirePrescriptionCommand.OneOf_Command, by member: Identifier)
+            throws -> RefusalReason?
+        {
             var command = WirePrescriptionCommand()
             command.command = one
             let context = BlockContext(network: .zero, channel: "main", height: 1, timeMs: nowMs)
@@ -41,8 +47,8 @@ struct PrescriptionContractTests {
                     try PrescriptionContract.apply(
                         command, by: member, in: .zero, context, state: &$0)
                 }
-                return true
-            } catch is Refusal { return false }
+                return nil
+            } catch let refusal as Refusal { return refusal.reason }
         }
 
         /// Each step gives what the contract did, and what it should have done.
@@ -136,6 +142,46 @@ struct PrescriptionContractTests {
             fills += model.fills
         }
         #expect(cases.areFew || fills.count > 200 && fills.filter(\.isUndone).count > 20)
+    }
+
+    @Test func aRefusedFillOrUndoNamesItsReason() throws {
+        typealias Command = WirePrescriptionCommand.OneOf_Command
+        var (model, issue, cancel) = (Model(), WireIssuePrescription(), WireCancelPrescription())
+        let member = model.members[0]
+        (issue.key, issue.terms.quantity) = (model.publicKey.field, 3)
+        cancel.prescription = model.id.bytes.field
+        func fill(_ number: UInt64, quantity: UInt64 = 1, hasToken: Bool = true) throws -> Command {
+            var fill = WireFillPrescription()
+            (fill.prescription, fill.fill) = (model.id.bytes.field, identifier(number).bytes.field)
+            fill.quantity = quantity
+            fill.signature = try (hasToken ? model.key : .init()).signature(
+                for: PrescriptionContract.message(fill, by: member, network: .zero))
+            return .fill(fill)
+        }
+        func undo(_ number: UInt64) -> Command {
+            var undo = WireUndoFill()
+            undo.fill = identifier(number).bytes.field
+            return .undo(undo)
+        }
+        let steps: [(Command, RefusalReason?)] = try [
+            (fill(10), .unknownPrescription),
+            (.issue(issue), nil),
+            (fill(10, hasToken: false), .tokenInvalid),
+            (fill(10), nil),
+            (fill(10), .fillExists),
+            (fill(11, quantity: 3), .quantityExceeded),
+            (undo(11), .unknownFill),
+            (fill(11), nil),
+            (undo(11), nil),
+            (undo(11), .fillUndone),
+            (.cancel(cancel), nil),
+            (fill(12), .notDispensable),
+        ]
+        for (command, reason) in steps {
+            #expect(try model.refusal(command, by: member) == reason, "\(command)")
+        }
+        model.nowMs += PrescriptionContract.undoMs + 1
+        #expect(try model.refusal(undo(10), by: member) == .fillTooOld)
     }
 
     @Test func eachFillErasesOneOwnRecordAfterAnErasureOfItsIssuer() throws {

@@ -147,6 +147,19 @@ struct StudyContractTests {
             ]))
     }
 
+    @Test func aStudyThatNobodyProposedIsUnknown() throws {
+        var ledger = Ledger()
+        let study = id(9, 9)
+        let acts: [(StudyAct, Party)] = [
+            (.decide(study, approves: true), Party(place: 2, role: .privacyOfficer)),
+            (.spend(study, query: .zero, epsilon: 1), Party(place: 1, role: nil)),
+            (.close(study), researcher),
+        ]
+        for (act, party) in acts {
+            #expect(try ledger.refusal(act, by: party) == .unknownStudy, "\(act)")
+        }
+    }
+
     @Test func staffNeverReplaceWhatAPatientSigned() async throws {
         let tokens = (1...4).map { id(7, $0) }
         for await seeded in Soak.cases(usual: 10, long: 20_000, pinned: 1) {

@@ -39,6 +39,60 @@ import Testing
         #expect(try ledger.apply(by: 0) { $0.undoDispense = first } == .packUndoExpired)
     }
 
+    @Test func aPackInTheWrongStateIsRefusedWithItsReason() throws {
+        var ledger = try PackLedger()
+        try ledger.commission(["1", "2", "3", "4"], lot: "A", expiry: "2030-01")
+        try ledger.commission(["old"], lot: "B", expiry: "2026-12")
+        let (pack, box) = (PackLedger.pack, PackToken.container(Self.names[0]).bytes.field)
+        var (shipping, excursion) = (WireShipPacks(), WireBreakColdChain())
+        (shipping.recipient, shipping.units) = (PackLedger.members[1].bytes.field, pack("3"))
+        excursion.products = PackToken.product(PackLedger.gtin).bytes.field
+        excursion.units = pack("4")
+        var unregistered = WireCommissionPacks()
+        unregistered.product = PackToken.product("09521234543220").bytes.field
+        unregistered.serials = pack("5")
+        let steps: [(WirePackStep.OneOf_Step, RefusalReason?)] = [
+            (.commission(unregistered), .productUnknown),
+            (.dispense(pack("5")), .packUnknown),
+            (.dispense(pack("old")), .packExpired),
+            (.undoDispense(pack("1")), .packNotDispensed),
+            (.dispense(pack("1")), nil),
+            (.dispense(pack("1")), .packDispensed),
+            (.destroy(pack("2")), nil),
+            (.dispense(pack("2")), .packDestroyed),
+            (.receive(pack("3")), .packNotShipped),
+            (.ship(shipping), nil),
+            (.dispense(pack("3")), .packInTransit),
+            (.breakColdChain(excursion), nil),
+            (.dispense(pack("4")), .packColdChain),
+            (Self.packing(pack("4")), nil),
+            (.dispense(box), .packIsContainer),
+            (Self.packing(box), .packInItself),
+        ]
+        for (step, reason) in steps {
+            #expect(try ledger.apply(by: 0) { $0.step = step } == reason, "\(step)")
+        }
+    }
+
+    @Test func aStepAndAContainerTakeOnlySoManyPacks() throws {
+        var ledger = try PackLedger()
+        var packs = WireCommissionPacks()
+        packs.product = PackToken.product(PackLedger.gtin).bytes.field
+        packs.serials = Data(count: (Packs.unitsMax + 1) * Identifier.size)
+        #expect(try ledger.apply(by: 0) { $0.commission = packs } == .packsTooMany)
+        let serials = (0...Packs.childrenMax).map(String.init)
+        #expect(try ledger.commission(serials, lot: "A", expiry: "2030-01") == nil)
+        let packing = Self.packing(Data(serials.flatMap(PackLedger.pack)))
+        #expect(try ledger.apply(by: 0) { $0.step = packing } == .containerFull)
+    }
+
+    /// Puts units into the first container.
+    private static func packing(_ units: Data) -> WirePackStep.OneOf_Step {
+        var packing = WireAggregatePacks()
+        (packing.parent, packing.isContainer, packing.units) = (names[0].bytes.field, true, units)
+        return .aggregate(packing)
+    }
+
     private static let lots = ["A", "B"].map { PackToken.lot(PackLedger.gtin, $0) }
     private static let names = (0..<3).map { PackToken.containerHash("case \($0)") }
     private static let tokens =
