@@ -107,6 +107,8 @@ import Testing
                     let isOwn =
                         [.patient, .guardian].contains(role) && subject == "mine"
                         && route.pattern.hasPrefix("/patients/{id}")
+                        // Staff record a paper form there.
+                        && !route.pattern.hasSuffix("/research-form")
                     let expected = isOwn || Self.isPermitted(row.who, role, tier: .bound)
                     #expect((decision == .permitted) == expected, "\(row.route) \(role)")
                 }
