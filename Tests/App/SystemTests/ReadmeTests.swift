@@ -79,7 +79,8 @@ struct ReadmeTests {
                 ["PATH": "\(folder.url("bin").path):\(path)"]) { $1 }
             let shell = try ChildProcess(
                 "/bin/sh", ["-c", command], environment: environment, folder: folder.path)
-            return try await shell.result(timeoutSeconds: 60)
+            // Only against a hang: verifying a whole node takes minutes beside other tests.
+            return try await shell.result(timeoutSeconds: 600)
         }
     }
 
