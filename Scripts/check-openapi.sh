@@ -32,10 +32,13 @@ fi
 export SCHEMATHESIS_HOOKS=openapi_hooks PYTHONPATH=$root/Scripts PYTHONDONTWRITEBYTECODE=1
 # Where it leaves what it remembers of a run.
 cd "$environment"
+# Trying every boundary value of every route takes minutes, so a short run leaves it out.
+phases=examples,fuzzing
+[ "$4" -lt 20 ] || phases+=,coverage
 # The live stream does not end by itself; it has tests of its own.
 exec "$environment/bin/schemathesis" run "$1/api/v1/openapi.json" \
     --header "Authorization: Bearer $2" --seed "$3" --max-examples "$4" \
     --checks not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance \
-    --exclude-path-regex '/events$' --phases examples,coverage,fuzzing --continue-on-failure \
+    --exclude-path-regex '/events$' --phases "$phases" --continue-on-failure \
     --request-timeout 20 --max-redirects 0 --suppress-health-check all --warnings off --no-color \
     --no-shrink

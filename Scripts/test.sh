@@ -143,6 +143,9 @@ else
         run_tests --skip SystemTests --skip "$timed" || failed=1
         step "test, nodes and services"
         run_timed_tests --filter "$timed" || failed=1
+        # Alone: the demo's six members would use a third of a core while they wait for a turn.
+        step "test, the whole demo"
+        run_timed_tests --filter WholePathTests || failed=1
         processes=SystemTests
     else
         run_tests --filter "($(divided Tests))/" --skip SystemTests || failed=1
@@ -153,7 +156,7 @@ else
         fuzz 600
     fi
     step "test, with processes"
-    run_timed_tests --filter "$processes" || failed=1
+    run_timed_tests --filter "$processes" --skip WholePathTests || failed=1
     if [ -n "${CAIRN_SOAK:-}" ]; then
         end_fuzzing "fuzz" || failed=1
         step "end"
