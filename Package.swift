@@ -84,6 +84,8 @@ struct Feature {
     enum Part {
         /// `Contract`: a pure target of its own, which offline verifiers link.
         case contract
+        /// `Parser`: a pure target of its own, which the fuzzers link.
+        case parser
         /// `Assets`: scripts and styles, embedded in the program.
         case assets
         /// `Tests/Features/NAMETests`.
@@ -100,14 +102,16 @@ struct Feature {
     }
 
     var contract: String? { parts.contains(.contract) ? name + "Contract" : nil }
+    var parser: String? { parts.contains(.parser) ? name + "Parser" : nil }
 
     var targets: [Target] {
         let path = "Sources/Features/\(name)"
-        let imports = ["SignIn", "LedgerAPI", "PeerAPI", "CLIKit"] + uses
+        let imports =
+            ["SignIn", "LedgerAPI", "PeerAPI", "CLIKit"] + uses + [parser].compactMap { $0 }
         var targets: [Target] = [
             .target(
                 name: name, dependencies: imports.map { .target(name: $0) }, path: path,
-                exclude: contract == nil ? [] : ["Contract"],
+                exclude: (contract == nil ? [] : ["Contract"]) + (parser == nil ? [] : ["Parser"]),
                 resources: parts.contains(.assets) ? [.embedInCode("Assets")] : nil,
                 swiftSettings: strict)
         ]
@@ -117,6 +121,12 @@ struct Feature {
                 .target(
                     name: contract, dependencies: below.map { .target(name: $0) },
                     path: path + "/Contract", swiftSettings: strict))
+        }
+        if let parser {
+            targets.append(
+                .target(
+                    name: parser, dependencies: ["FHIR"], path: path + "/Parser",
+                    swiftSettings: strict))
         }
         if parts.contains(.tests) {
             targets.append(tests("Features", name + "Tests", ["NodeTestSupport"]))
@@ -165,6 +175,16 @@ let features = [
     Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
     Feature("Studies", uses: ["AuditReports"], [.contract, .assets, .tests]),
     Feature("Cohorts", uses: ["MemberCalls", "Studies"], [.assets, .tests]),
+    Feature("Models", uses: ["Cohorts"], [.assets, .tests]),
+    Feature("Extracts", uses: ["MemberCalls", "Studies", "Views"], [.tests]),
+    Feature("Trials", uses: ["Cohorts", "Notifications"], [.tests]),
+    Feature("PeerSupport", uses: ["MemberCalls", "Notifications"], [.tests]),
+    Feature("Genomes", uses: ["ChildProcess", "Cohorts"], [.assets, .tests]),
+    Feature("PublicHealth", uses: ["Cohorts", "Notifications", "Sharing"], [.assets, .tests]),
+    Feature("Intake", uses: ["PatientIdentity"], [.tests]),
+    Feature("Spreadsheets", uses: ["Intake"], [.parser, .tests]),
+    Feature("HL7v2", uses: ["Intake", "Orders"], [.parser, .tests]),
+    Feature("Imaging", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
 ]
 
 let system: [Target] = [
@@ -190,6 +210,7 @@ let core: [Target] = [
     target(.core, "FHIRPath", ["FHIR"]),
     target(.core, "Compression", ["CZstd"]),
     target(.core, "Threads", [nioCore, nioPosix]),
+    target(.core, "ChildProcess", ["Threads"]),
     target(.core, "KeyValue", ["CRocksDB"]),
     target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
     target(.core, "Ordering", []),
@@ -273,8 +294,9 @@ let testing: [Target] = [
         swiftSettings: strict),
     // What the fuzzers call: Tests/Fuzzing is a package that builds these with libFuzzer.
     .target(
-        name: "FuzzEntries", dependencies: ["CairnClient"], path: "Tests/Fuzzing/Entries",
-        swiftSettings: strict),
+        name: "FuzzEntries",
+        dependencies: ["CairnClient"] + features.compactMap(\.parser).map { .target(name: $0) },
+        path: "Tests/Fuzzing/Entries", swiftSettings: strict),
 
     tests("Core", "CairnClientTests", ["TestSupport", "cairn"]),
     tests("Core", "ContractsTests", ["StandardContracts", "TestSupport"]),

@@ -9,28 +9,38 @@ import Corrections
 import Directory
 import EPCIS
 import Erasure
+import Extracts
 import FHIROperations
 package import FeatureKit
+import Genomes
 import Governance
+import HL7v2
+import Imaging
 import Insurance
+import Intake
 import KeyEscrow
 package import LedgerRuntime
 import MemberCalls
+import Models
 import NetworkStatus
 package import NodeSupport
 import Notifications
 import Orders
 import PatientIdentity
+import PeerSupport
 import Portal
 import Prescriptions
+import PublicHealth
 import Reindexing
 import Releases
 import Replicas
 import SampleLogin
 import Sharing
+import Spreadsheets
 import Studies
 import SupplyChain
 import Terminology
+import Trials
 import Views
 
 /// The composition root: the one list of features.
@@ -63,6 +73,16 @@ package enum StandardFeatures {
         InsuranceFeature.self,
         StudiesFeature.self,
         CohortsFeature.self,
+        ModelsFeature.self,
+        ExtractsFeature.self,
+        TrialsFeature.self,
+        PeerSupportFeature.self,
+        GenomesFeature.self,
+        PublicHealthFeature.self,
+        IntakeFeature.self,
+        SpreadsheetsFeature.self,
+        HL7v2Feature.self,
+        ImagingFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         SampleLoginFeature.self,

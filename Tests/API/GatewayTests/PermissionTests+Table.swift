@@ -7,7 +7,7 @@ extension PermissionTests {
     /// are looked at apart.
     static let expected =
         listedRoutes + careRoutes + epcisRoutes + packRoutes + insurancePageRoutes + studyRoutes
-        + cohortRoutes
+        + cohortRoutes + FeatureRoutes.all.flatMap(\.permissions)
 
     private static let listedRoutes: [(route: String, who: String)] = [
         ("GET /livez", "*"),

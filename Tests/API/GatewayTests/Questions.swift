@@ -38,9 +38,10 @@ struct Question: Sendable {
 
     /// All ways to records but searches of one type (`Probes`), in the order in which they are
     /// asked: what would destroy something if it were not hidden comes last.
-    static let all: [Question] =
-        reads + careForms + orders + research + operations + views + identity + wideSearches
-        + silent + writes
+    static let all: [Question] = [
+        reads, careForms, orders, research, FeatureRoutes.all.flatMap(\.questions), operations,
+        views, identity, wideSearches, silent, writes,
+    ].flatMap { $0 }
 
     /// A record of somebody of whom the nurse may know nothing.
     private static let sugar = "Observation/parent-sugar"
@@ -283,7 +284,9 @@ struct Question: Sendable {
     }
 
     /// What no question is about.
-    static let apart: Set<String> = [
+    static let apart = listedApart.union(FeatureRoutes.all.flatMap(\.apart))
+
+    private static let listedApart: Set<String> = [
         // A node, its keys, its people, and how they sign in.
         "livez", "readyz", "metrics", "discovery", "memberDocument", "capabilities", "openAPI",
         "asset", "samplePeople", "logInAsSamplePerson",

@@ -1,0 +1,3 @@
+extension FeatureRoutes {
+    static let hl7v2 = FeatureRoutes()
+}

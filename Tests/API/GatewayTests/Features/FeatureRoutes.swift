@@ -1,0 +1,14 @@
+/// What the tests that walk every route expect of one feature's routes.
+struct FeatureRoutes: Sendable {
+    /// Rows of `PermissionTests.expected`.
+    var permissions: [(route: String, who: String)] = []
+    /// Part of `Question.all`.
+    var questions: [Question] = []
+    /// Part of `Question.apart`.
+    var apart: Set<String> = []
+
+    static let all: [FeatureRoutes] = [
+        .models, .extracts, .trials, .peerSupport, .genomes, .publicHealth, .intake, .hl7v2,
+        .imaging,
+    ]
+}
