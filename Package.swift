@@ -210,7 +210,7 @@ let core: [Target] = [
     target(.core, "FHIRPath", ["FHIR"]),
     target(.core, "Compression", ["CZstd"]),
     target(.core, "Threads", [nioCore, nioPosix]),
-    target(.core, "ChildProcess", ["Threads"]),
+    target(.core, "ChildProcess", [nioPosix]),
     target(.core, "KeyValue", ["CRocksDB"]),
     target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
     target(.core, "Ordering", []),

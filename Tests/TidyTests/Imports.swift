@@ -14,6 +14,7 @@ enum Imports {
     /// All that a target of the core may import from this package.
     static let arrows: [String: Set<String>] = [
         "LedgerCore": [], "FHIR": [], "Ordering": [], "Threads": [], "SampleData": [],
+        "ChildProcess": [],
         "Contracts": ["LedgerCore"],
         "Etcd": ["Ordering"],
         "EtcdOrdering": ["Etcd", "LedgerCore", "Ordering"],
@@ -60,9 +61,12 @@ enum Imports {
         "NIOCore": [
             "Threads", "Vault", "S3Backend", "Etcd", "CairnClient", "API", "Features", "App",
         ],
-        "NIOPosix": ["Threads", "Vault", "S3Backend", "Etcd", "CairnClient", "API", "App"],
+        "NIOPosix": [
+            "Threads", "ChildProcess", "Vault", "S3Backend", "Etcd", "CairnClient", "API", "HL7v2",
+            "App",
+        ],
         "NIOHTTP1": ["S3Backend", "Etcd", "CairnClient", "API"],
-        "NIOSSL": ["Identity", "Etcd", "CairnClient", "PeerAPI"],
+        "NIOSSL": ["Identity", "Etcd", "CairnClient", "PeerAPI", "HL7v2"],
         "ArgumentParser": ["CLIKit", "RecordsCLI", "AdminCLI", "Features", "App"],
         // HTTP code never touches the index.
         "SearchIndex": ["FHIRSearch", "Services", "Features", "App"],
