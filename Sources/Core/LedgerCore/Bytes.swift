@@ -90,12 +90,8 @@ package struct Identifier: Hashable, Sendable, Comparable {
 
     /// Takes exactly 16 bytes; `nil` for any other number.
     package init?(_ bytes: some Sequence<UInt8>) {
-        let together: Identifier?? = bytes.withContiguousStorageIfAvailable { bytes in
-            guard bytes.count == Identifier.size else { return nil }
-            let bytes = UnsafeRawBufferPointer(bytes)
-            return Identifier(
-                high: UInt64(bigEndian: bytes.loadUnaligned(as: UInt64.self)),
-                low: UInt64(bigEndian: bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self)))
+        let together: Identifier?? = bytes.withContiguousStorageIfAvailable {
+            Identifier(raw: UnsafeRawBufferPointer($0))
         }
         if let together {
             guard let together else { return nil }
@@ -116,6 +112,13 @@ package struct Identifier: Hashable, Sendable, Comparable {
         guard count == Identifier.size else { return nil }
         self.high = high
         self.low = low
+    }
+
+    /// The same for loops in other targets, where the generic initialiser is not specialised.
+    package init?(raw bytes: UnsafeRawBufferPointer) {
+        guard bytes.count == Identifier.size else { return nil }
+        high = UInt64(bigEndian: bytes.loadUnaligned(as: UInt64.self))
+        low = UInt64(bigEndian: bytes.loadUnaligned(fromByteOffset: 8, as: UInt64.self))
     }
 
     init(high: UInt64, low: UInt64) {

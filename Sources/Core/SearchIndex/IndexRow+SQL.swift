@@ -53,6 +53,8 @@ extension IndexVersionRow {
 extension Row {
     /// The 16 bytes of a column; `nil` for NULL or another length.
     func identifier(_ column: Int) -> Identifier? {
-        (self[column] as Data?).flatMap { Identifier($0) }
+        try? withUnsafeData(atIndex: column) { data in
+            data?.withUnsafeBytes { Identifier(raw: $0) }
+        }
     }
 }

@@ -53,12 +53,21 @@ package struct AccessedData: Hashable, Sendable {
 
     /// Reads a row of the index back; `nil` where the bytes are not what `bytes` gives.
     init?(record: Identifier, type: String, subject: Identifier?, bytes: [UInt8]) {
+        let data = bytes.withUnsafeBytes {
+            AccessedData(record: record, type: type, subject: subject, raw: $0)
+        }
+        guard let data else { return nil }
+        self = data
+    }
+
+    init?(record: Identifier, type: String, subject: Identifier?, raw bytes: UnsafeRawBufferPointer)
+    {
         guard bytes.count == 16 || bytes.count == 16 + Digest.size else { return nil }
         self.init(
             record: record, type: type, subject: subject,
             dataMs: bytes[4..<12].reduce(0) { $0 << 8 | Int64($1) })
         sensitivity = Choice(bits: bytes[0..<4].reduce(0) { $0 << 8 | UInt32($1) })
         judgedIn = bytes[12..<16].reduce(0) { $0 << 8 | UInt32($1) }
-        share = Digest(bytes[16...])
+        share = bytes.count > 16 ? Digest(bytes[16...]) : nil
     }
 }

@@ -1,5 +1,6 @@
 import Foundation
 import GRDB
+import GRDBSQLite
 package import LedgerCore
 
 extension Index {
@@ -49,6 +50,42 @@ extension Index {
                 rows: matches.map(\.row), next: try end.map(cursors.text),
                 total: total.map(UInt64.init),
                 linked: matches.flatMap(\.linked).filter { known.insert($0.record).inserted })
+        }
+    }
+
+    /// Visits every match of a query as of one commit, in no order and however long it takes. It
+    /// reads only the columns that an access decision needs.
+    ///
+    /// - Parameters:
+    ///   - chains: what the query's chains may pass through.
+    ///   - visit: gets `IndexRow.access` as bytes that are valid during the call.
+    package func scan(
+        _ query: IndexQuery, chains: IndexScope,
+        _ visit: (_ record: Identifier, _ subject: Identifier?, UnsafeRawBufferPointer) throws ->
+            Void
+    ) throws {
+        guard IndexClause.all(query.clauses).values <= IndexLimits.alternativesMax else {
+            throw IndexError.queryTooLarge
+        }
+        try read { db in
+            guard let plan = try QueryPlanner(query, after: nil, chains, self, db)?.countPlan()
+            else { return }
+            let matcher = Matcher(db, chains, for: planning.judgesFor)
+            let statement = try db.makeStatement(sql: plan.sql)
+            let handle = statement.sqliteStatement
+            func blob(_ column: Int32) -> UnsafeRawBufferPointer {
+                UnsafeRawBufferPointer(
+                    start: sqlite3_column_blob(handle, column),
+                    count: Int(sqlite3_column_bytes(handle, column)))
+            }
+            let rows = try Row.fetchCursor(statement, arguments: StatementArguments(plan.arguments))
+            while let row = try rows.next() {
+                guard try matcher.holds(plan.remaining, Candidate(row: row)) else { continue }
+                guard let record = Identifier(raw: blob(1)) else {
+                    throw IndexError.malformed(table: "resources", row: row[IndexRow.idColumn])
+                }
+                try visit(record, Identifier(raw: blob(8)), blob(10))
+            }
         }
     }
 

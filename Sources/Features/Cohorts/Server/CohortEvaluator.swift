@@ -3,7 +3,6 @@ import NodeSupport
 import RecordStore
 import SearchIndex
 import Studies
-import Synchronization
 
 /// Computes exact statistics on this member's index. One patient changes one group or bin at most.
 struct CohortEvaluator {
@@ -53,22 +52,20 @@ struct CohortEvaluator {
     // MARK: Patients
 
     /// Something of each record that matches and that the study may use.
-    private func scan<Item: Sendable>(
+    private func scan<Item>(
         _ type: String, _ clauses: [IndexClause],
-        _ item: @escaping @Sendable (_ subject: Identifier, AccessedData) -> Item
+        _ item: (_ subject: Identifier, AccessedData) -> Item
     ) throws -> [Item] {
-        let items = Mutex<[Item]>([])
-        let scope = IndexScope { [index, participants] row in
-            // The far end of a chain.
-            guard row.type == type else { return row.type == "Medication" && row.subject == nil }
-            let data = try index.found(row).data
-            if let subject = row.subject, participants.admits(data) {
-                items.withLock { $0.append(item(subject, data)) }
-            }
-            return false
+        let chains = IndexScope { row in
+            row.type == "Medication" && row.subject == nil
         }
-        _ = try index.page([IndexQuery(type: type, clauses: clauses, countOnly: true)], in: scope)
-        return items.withLock { $0 }
+        var items: [Item] = []
+        try index.scan(IndexQuery(type: type, clauses: clauses), chains: chains) { data in
+            if let subject = data.subject, participants.admits(data) {
+                items.append(item(subject, data))
+            }
+        }
+        return items
     }
 
     private func patients(with type: String, _ clauses: [IndexClause]) throws -> Set<Identifier> {

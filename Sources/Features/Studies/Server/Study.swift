@@ -11,6 +11,8 @@ package struct Study: Sendable {
     package let status: StudyStatus
     /// The sensitivity classes that it may use beside ordinary data.
     package let classes: Choice<Sensitivity>
+    /// The resource types that it may use; empty for all.
+    package let types: [String]
     package let entry: WireStudyState
 
     init(_ id: Identifier, _ entry: WireStudyState, atMs nowMs: UInt64) throws {
@@ -18,14 +20,13 @@ package struct Study: Sendable {
         researcher = try Identifier(field: entry.researcher, of: "researcher")
         sponsor = try Identifier(field: entry.sponsor, of: "sponsor")
         // What an author restricted without giving a reason is for no study.
+        types = entry.terms.types
         let named = Choice<Sensitivity>(codes: entry.terms.classes) ?? .none
         classes = Choice(bits: named.bits & ~Sensitivity.restricted.bit)
     }
 
     package var title: String { entry.terms.title }
     package var purpose: String { entry.terms.purpose }
-    /// The resource types that it may use; empty for all.
-    package var types: [String] { entry.terms.types }
     /// The members that were asked to take part, sorted.
     package var members: [Identifier] { entry.members }
     /// Those of them whose approval stands. Only they answer its queries.

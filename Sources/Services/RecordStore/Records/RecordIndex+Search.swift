@@ -74,6 +74,26 @@ extension RecordIndex {
                 hint: "split the search, or restrict it to one patient")
         }
     }
+
+    /// Visits the access data of every match, for statistics over many records.
+    ///
+    /// - Parameter chains: what the query's chains may pass through.
+    package func scan(_ query: IndexQuery, chains: IndexScope, _ visit: (AccessedData) -> Void)
+        throws
+    {
+        do {
+            try ask { index in
+                try index.scan(query, chains: chains) { record, subject, access in
+                    let data = AccessedData(
+                        record: record, type: query.type, subject: subject, raw: access)
+                    guard let data else { throw IndexError.altered }
+                    visit(data)
+                }
+            }
+        } catch IndexError.queryTooLarge {
+            throw NodeError(.badRequest, "the search has too many values", hint: "split it")
+        }
+    }
 }
 
 /// Looks for parts of texts as searches do.
