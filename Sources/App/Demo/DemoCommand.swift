@@ -10,9 +10,9 @@ package struct DemoCommand: AsyncParsableCommand {
         commandName: "demo",
         abstract: "Run a sample network with sixty invented patients on this machine.",
         discussion: """
-            The members are a hospital, a clinic, a pharmacy, a drug manufacturer and two \
-            insurers. The start page lists sample people to log in as with one click, and each \
-            finds work waiting. The nodes listen on localhost only.
+            The members are a hospital, a clinic, a pharmacy, a drug manufacturer, two \
+            insurers and a research institute. The start page lists sample people to log in as \
+            with one click, and each finds work waiting. The nodes listen on localhost only.
 
             Each member is a separate `cairn serve` process with its own keys and data, and logs \
             to a file such as DIR/hospital.out. If one member exits, the others keep running. \
@@ -112,11 +112,18 @@ package struct DemoCommand: AsyncParsableCommand {
         if try await !people.isEnrolled(layout.users[0]) {
             try await sample.load(showingProgress: !asJSON)
         }
-        try await concurrently(layout.users, people.enrol)
         let commerce = layout.isBasic ? nil : try DemoCommerce(layout: layout)
+        let research = layout.isBasic ? nil : try DemoResearch(layout: layout)
+        if let research {
+            try await layout.step("contracts-2", DemoGovernance(layout: layout).activateContracts)
+            try await research.defineRole()
+        }
+        try await concurrently(layout.users, people.enrol)
         async let isSetUp: Void? = commerce?.setUp()
+        async let hasStudy: Void? = research?.setUpStudy()
         try await DemoStory(layout: layout).tell()
-        try await isSetUp
+        _ = try await (isSetUp, hasStudy)
+        try await research?.setUpWork()
         let prescription = await commerce?.prescriptionToTry()
         try people.offerLogins(prescriptionToken: prescription?.token)
         let report = DemoReport(

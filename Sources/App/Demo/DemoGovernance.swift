@@ -56,15 +56,24 @@ struct DemoGovernance {
         }
     }
 
+    /// Adds a role with the permissions of a built-in one.
+    func define(role: String, like builtIn: Role) async throws {
+        try await layout.client(.hospital).with { client in
+            let status = try await client.contracts(channel: DemoClient.channel)
+            try await decide(Act.role(role, like: builtIn), version: 4, status, client)
+        }
+    }
+
     private func decide(
-        _ command: [UInt8], _ status: ContractsStatus, _ client: CairnHTTPClient
+        _ command: [UInt8], version: UInt32 = 2, _ status: ContractsStatus,
+        _ client: CairnHTTPClient
     ) async throws {
         let founder = try layout.client(.hospital).wallet
         // Version 1 understands one signature only.
         let needsMajority = status.runs("members", 2)
         var act = CollectedAct(
             StampedIntent.intent(
-                contract: "members", version: needsMajority ? 2 : 1, command: command,
+                contract: "members", version: needsMajority ? version : 1, command: command,
                 channel: DemoClient.channel, wallet: founder,
                 nowMs: await client.stampClock(DemoClient.channel)(), nonce: Fresh.identifier()))
         try act.stamp(with: founder)

@@ -24,11 +24,12 @@ struct DemoMember: Hashable, Sendable {
     static let manufacturer = DemoMember("manufacturer", "Aldermoor Pharma")
     static let insurer = DemoMember("insurer", "Meridian Health")
     static let secondInsurer = DemoMember("insurer", "Northstar Mutual", folder: "second-insurer")
+    static let institute = DemoMember("research", "Rowan Institute")
 
     /// The members that have patients in the sample.
     static let sampled = [hospital, clinic]
     /// The members that `--basic` leaves out.
-    static let commercial = [pharmacy, manufacturer, insurer, secondInsurer]
+    static let further = [pharmacy, manufacturer, insurer, secondInsurer, institute]
 }
 
 /// The members, paths and addresses that a demo uses.
@@ -53,7 +54,7 @@ struct DemoLayout: Sendable {
         let joined = "\(folder)/\(DemoMember.pharmacy.folder)/genesis.cairn"
         self.isBasic = isBasic && !FileManager.default.fileExists(atPath: joined)
         let basic = DemoMember.sampled + (usesEtcd ? [.practice] : [])
-        members = basic + (self.isBasic ? [] : DemoMember.commercial)
+        members = basic + (self.isBasic ? [] : DemoMember.further)
         for (place, member) in basic.enumerated() {
             ports[member] = firstPort + place
             if usesEtcd || place == 0 { peerPorts[member] = firstPort + basic.count + place }
@@ -63,10 +64,10 @@ struct DemoLayout: Sendable {
         func anyPort() throws -> Int {
             while true {
                 let port = try LoopbackPorts.reserve()
-                if !(firstPort..<next + DemoMember.commercial.count ~= port) { return port }
+                if !(firstPort..<next + DemoMember.further.count ~= port) { return port }
             }
         }
-        for (member, port) in zip(DemoMember.commercial, next...) {
+        for (member, port) in zip(DemoMember.further, next...) {
             let isFree = UInt16(exactly: port) != nil && LoopbackPorts.isFree(port)
             ports[member] = isFree ? port : try anyPort()
         }
@@ -76,7 +77,9 @@ struct DemoLayout: Sendable {
     }
 
     /// Those who log in. The patient comes first.
-    var users: [DemoUser] { DemoUser.clinical + (isBasic ? [] : DemoUser.commercial) }
+    var users: [DemoUser] {
+        DemoUser.clinical + (isBasic ? [] : DemoUser.commercial + DemoUser.scientific)
+    }
     var etcd: String { "\(folder)/etcd" }
     var sample: String { "\(folder)/sample" }
     var people: String { "\(folder)/people" }

@@ -16,7 +16,7 @@ struct DemoReport {
 
     /// Pads a member's name so that the text after it lines up.
     static func padded(_ name: String) -> String {
-        let width = (DemoMember.sampled + DemoMember.commercial).map(\.name.count).max() ?? 0
+        let width = (DemoMember.sampled + DemoMember.further).map(\.name.count).max() ?? 0
         return name + String(repeating: " ", count: max(width - name.count, 0) + 2)
     }
 

@@ -39,7 +39,13 @@ struct DemoUser: Sendable {
     static let secondInsurerOfficer = DemoUser(
         "Oskar Lindgren", "insurer-officer", at: .secondInsurer, label: "second-insurer-officer")
 
-    /// The people whom `--basic` leaves out.
+    static let researcher = DemoUser("Amara Okonkwo", "researcher", at: .institute)
+    /// The role is one that the network defines.
+    static let publicHealthOfficer = DemoUser(
+        "Felix Brandauer", "public-health-officer", at: .institute)
+
+    /// With `commercial`, the people whom `--basic` leaves out.
+    static let scientific = [researcher, publicHealthOfficer]
     static let commercial = [
         pharmacist, hospitalPharmacist, supplyOfficer, insurerOfficer, secondInsurerOfficer,
     ]

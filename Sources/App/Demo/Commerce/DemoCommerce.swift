@@ -9,26 +9,18 @@ import SampleData
 /// Sets up the work that waits for the pharmacists, the manufacturer and the insurers.
 ///
 /// Ids, serial numbers and idempotency keys are fixed, so a step can be repeated.
-struct DemoCommerce {
+struct DemoCommerce: DemoSetup {
     let layout: DemoLayout
-    /// When the setup began, so that a step that is repeated on another day sends the same dates.
-    private let start: Date
+    let start: Date
 
     /// The main patient at the hospital.
     static let maren = "Patient/\(SampleStory.patientID(.main, at: .hospital))"
 
     init(layout: DemoLayout) throws {
-        self.layout = layout
-        let path = "\(layout.data(.hospital))/demo-start"
-        let kept = FileManager.default.contents(atPath: path)
-            .flatMap { UInt64(String(decoding: $0, as: UTF8.self)) }
-        let seconds = kept ?? WallClock.nowMs() / 1_000
-        if kept == nil { try FileWriting.write(Array("\(seconds)".utf8), to: path) }
-        start = Date(timeIntervalSince1970: Double(seconds))
+        (self.layout, start) = (layout, try layout.start())
     }
 
     func setUp() async throws {
-        try await layout.step("contracts", DemoGovernance(layout: layout).activateContracts)
         try await concurrently(DemoUser.commercial) { user in
             try await catchUp(user.member, with: .hospital)
             try await layout.step("staff-\(user.label)") { try await appoint(user) }
@@ -58,31 +50,6 @@ struct DemoCommerce {
                 command.bytes, to: "people", administrator.wallet, channel: DemoClient.channel)
         }
     }
-
-    /// Waits until a member's node has every block that another has now.
-    func catchUp(_ member: DemoMember, with other: DemoMember) async throws {
-        func height(_ member: DemoMember) async throws -> UInt64 {
-            try await layout.client(member).with {
-                try await $0.contracts(channel: DemoClient.channel).height
-            }
-        }
-        let target = try await height(other)
-        try await waitUntil("\(member.name) lags behind \(other.name)", log: layout.log(member)) {
-            try await height(member) >= target
-        }
-    }
-
-    /// A FHIR dateTime, relative to the start.
-    func time(hours: Int) -> String { (start + Double(hours * 3_600)).ISO8601Format() }
-
-    /// A FHIR date, relative to the start.
-    func day(_ days: Int) -> String { String(time(hours: days * 24).prefix(10)) }
-
-    static func concept(_ system: String, _ code: String, _ text: String? = nil) -> JSONObject {
-        JSONObject(["coding": [JSONObject(["system": system, "code": code])], "text": text])
-    }
-
-    static func reference(_ target: String) -> JSONObject { JSONObject(["reference": target]) }
 }
 
 extension DemoUser {

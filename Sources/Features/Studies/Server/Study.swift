@@ -19,8 +19,8 @@ package struct Study: Sendable {
         (self.id, self.entry, status) = (id, entry, entry.status(atMs: nowMs))
         researcher = try Identifier(field: entry.researcher, of: "researcher")
         sponsor = try Identifier(field: entry.sponsor, of: "sponsor")
-        // What an author restricted without giving a reason is for no study.
         types = entry.terms.types
+        // What an author restricted without giving a reason is for no study.
         let named = Choice<Sensitivity>(codes: entry.terms.classes) ?? .none
         classes = Choice(bits: named.bits & ~Sensitivity.restricted.bit)
     }
