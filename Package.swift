@@ -299,6 +299,7 @@ let testing: [Target] = [
         path: "Tests/Fuzzing/Entries", swiftSettings: strict),
 
     tests("Core", "CairnClientTests", ["TestSupport", "cairn"]),
+    tests("Core", "ChildProcessTests", ["ChildProcess"]),
     tests("Core", "ContractsTests", ["StandardContracts", "TestSupport"]),
     tests("Core", "FHIRTests", ["FHIRSearch", "TestSupport"]),
     tests("Core", "FHIRXMLTests", ["FHIRXML", "TestSupport"]),

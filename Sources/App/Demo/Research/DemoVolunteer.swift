@@ -1,3 +1,4 @@
+import ConsoleKit
 import FHIR
 import FHIRAPI
 import LedgerCore
