@@ -38,7 +38,7 @@ package enum ChildProcess {
     package static let outputPath = "/proc/self/fd/1"
 
     private static let errorBytesMax = 16 << 10
-    private static let searchPath = "/usr/local/bin:/usr/bin:/bin"
+    private static let environment = ["PATH=/usr/local/bin:/usr/bin:/bin", "LC_ALL=C.UTF-8"]
     /// Bounds the memory of all children together. Further calls wait.
     private static let pool = {
         let pool = NIOThreadPool(numberOfThreads: 4)
@@ -96,7 +96,7 @@ package enum ChildProcess {
         posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
 
         let arguments = command.map { strdup($0) }
-        let environment = ["PATH=\(searchPath)", "LC_ALL=C.UTF-8"].map { strdup($0) }
+        let environment = Self.environment.map { strdup($0) }
         defer { for text in arguments + environment { free(text) } }
         var id: pid_t = 0
         let code = posix_spawn(
