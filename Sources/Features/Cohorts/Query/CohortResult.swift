@@ -17,6 +17,9 @@ struct CohortResult: Codable, Sendable {
         let count: Int64
         let interval: Interval<Int64>
         var mean: Mean?
+
+        /// Its mean is then mostly noise.
+        var mayBeEmpty: Bool { interval.low == 0 }
     }
 
     struct Bin: Codable, Sendable {

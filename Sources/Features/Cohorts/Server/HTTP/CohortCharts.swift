@@ -52,7 +52,7 @@ extension HTML {
                         html.element("strong", "\(group.count)")
                         html.element("span", [("class", "quiet")], " (\(group.interval.words))")
                     }
-                    guard let mean = group.mean else { return }
+                    guard let mean = group.mean, !group.mayBeEmpty else { return }
                     html.element("span", [("class", "quiet mean")], "Mean: \(mean.words)")
                 }
             }
