@@ -4,11 +4,19 @@ import FHIR
 import FHIRAPI
 import Identity
 import LedgerCore
+import NodeSupport
 import StudiesContract
 
 /// `cairn study`
 struct StudyCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(
+    static var configuration: CommandConfiguration {
+        var all = own
+        all.subcommands += Installation.current.all((any StudyCommandProvider.Type).self)
+            .flatMap { $0.studyCommands }
+        return all
+    }
+
+    private static let own = CommandConfiguration(
         commandName: "study", abstract: "Propose and approve studies, and choose to take part.",
         discussion: """
             A researcher proposes a study, and each member decides for its own patients. A study \

@@ -6,6 +6,7 @@ import FHIR
 import FHIRAPI
 import Identity
 import LedgerCore
+package import NodeSupport
 import StudiesContract
 
 extension StudiesFeature: CommandProvider {
@@ -14,9 +15,14 @@ extension StudiesFeature: CommandProvider {
     ]
 }
 
+/// A feature that adds subcommands to `cairn study`.
+package protocol StudyCommandProvider: Feature {
+    static var studyCommands: [any ParsableCommand.Type] { get }
+}
+
 extension CommandConfiguration {
     /// A subcommand whose examples are `cairn study NAME ARGUMENTS`.
-    static func study(
+    package static func study(
         _ name: String, _ abstract: String, discussion: String = "", aliases: [String] = [],
         examples: String...
     ) -> Self {
