@@ -5,7 +5,7 @@ import Foundation
 import SampleData
 import Views
 
-/// `cairn view run` on one core: from an NDJSON file of the sample patients' Observations to CSV.
+/// `cairn view run` on all cores: from an NDJSON file of the sample patients' Observations to CSV.
 enum ViewsBench {
     /// The size of the file, which is read again and again.
     private static let resources = 20_000

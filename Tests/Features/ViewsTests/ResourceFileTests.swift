@@ -58,6 +58,46 @@ import Testing
         #expect(try run(lines.joined(separator: "\n") + bundle) == rows + rows)
     }
 
+    /// Several batches, with values between their lines that only one core reads.
+    @Test(arguments: TableFormat.allCases)
+    func batchesKeepTheOrderOfRows(format: TableFormat) throws {
+        let padding = String(repeating: " ", count: 2_000)
+        let values = (0..<2_400).map { number in
+            let line = Self.observation("id-\(number)")
+            return number == 1_500 ? line.replacing(",", with: ",\n") : line + padding
+        }
+        let folder = try TestFolder()
+        defer { withExtendedLifetime(folder) {} }
+        try Data(values.joined(separator: "\r\n").utf8)
+            .write(to: URL(fileURLWithPath: folder.path + "/f"))
+        let ids = try json(view("Observation", "id"))
+        var (writer, bytes) = (TableWriter(columns: ["v"], format: format), [UInt8]())
+        try ResourceFile(path: folder.path + "/f")
+            .run(ViewDefinition(ids), options: FHIRPathOptions(), into: &writer) { bytes += $0 }
+        let whole = String(decoding: bytes + writer.finish(), as: UTF8.self)
+        #expect(try whole == table(ids, values.map(json), format))
+    }
+
+    @Test(arguments: [
+        (#"{"resourceType":"Observation","id":["a","b"]}"#, "line 2001, Observation: select"),
+        (#"{"resourceType":"Observation",}"#, "line 2001, column 3"),
+    ])
+    func aBatchReportsItsFirstFault(line: String, message: String) throws {
+        let good = String(repeating: Self.first + "\n\n", count: 1_000)
+        let folder = try TestFolder()
+        defer { withExtendedLifetime(folder) {} }
+        try Data((good + line + "\n" + good + "]\n").utf8)
+            .write(to: URL(fileURLWithPath: folder.path + "/f"))
+        let ids = try ViewDefinition(json(view("Observation", "id")))
+        var writer = TableWriter(columns: ids.columns, format: .csv)
+        let failure = #expect(throws: CommandFailure.self) {
+            try ResourceFile(path: folder.path + "/f")
+                .run(ids, options: FHIRPathOptions(), into: &writer) { _ in }
+        }
+        #expect(failure?.message.contains(message) == true, "\(failure as Any)")
+        #expect(writer.rowCount == 1_000)
+    }
+
     private static let faults: [(content: String, message: String)] = [
         ("\(first)\n\(second.dropLast(3))", "line 2"),
         ("\(first)\n\(second.prefix(20))\n\(first)", "line 2, column 21"),

@@ -52,7 +52,22 @@ final class JSONStream {
     /// The file and the line of the last value.
     var place: String { "\(name), line \(valueLine)" }
 
-    var mark: Mark { Mark(offset: bufferOffset + position, line: line) }
+    /// The bytes consumed so far.
+    var offset: Int { bufferOffset + position }
+
+    var mark: Mark { Mark(offset: offset, line: line) }
+
+    /// What comes next, without consuming it; less than `count` only at the end of the file.
+    func lookAhead(count: Int) throws -> ArraySlice<UInt8> {
+        while buffer.count - position < count, try fill() {}
+        return buffer[position...].prefix(count)
+    }
+
+    /// Consumes bytes that `lookAhead` gave, with so many line feeds among them.
+    func advance(bytes: Int, lines: Int) {
+        position += bytes
+        line += lines
+    }
 
     /// Fails for a pipe.
     func rewind(to mark: Mark) -> Bool {

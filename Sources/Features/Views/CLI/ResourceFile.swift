@@ -24,12 +24,21 @@ package struct ResourceFile {
     ) throws {
         let flushBytes = 64 << 10
         var hasWarned = false
-        try forEachResource(for: view) { resource, keys in
-            // A misspelt type would lose its rows unnoticed. A view may lie beside its data.
-            let type = resource["resourceType"]?.string ?? ""
-            if type != view.resourceType, !hasWarned, !FHIRDefinitions.shared.isResourceType(type),
-                !ViewDefinition.isViewDefinition(type)
-            {
+        let batches = LineBatches(view, options: options, lineBytesMax: documentBytesMax)
+        // What a batch left over is read on one core, so that no byte is in two batches.
+        var serialEnd = 0
+        func runBatches() throws {
+            while stream.offset >= serialEnd {
+                let batch = try batches.run(stream, part: writer.part, hasWarned: hasWarned)
+                for part in batch.parts {
+                    writer.append(part: part)
+                    if writer.pendingBytes >= flushBytes { try flush(writer.take()) }
+                }
+                serialEnd = stream.offset + batch.serialBytes
+            }
+        }
+        try forEachResource(for: view, beforeEachValue: runBatches) { resource, keys in
+            if !hasWarned, view.hasUnknownType(resource) {
                 hasWarned = true
                 let text = "\(stream.place): skipping resources whose type is not one of FHIR R4"
                 Output.error("warning: \(TerminalText.escaped(text))\n")
@@ -52,6 +61,14 @@ package struct ResourceFile {
     package func forEachResource(
         for view: ViewDefinition, _ visit: (JSONView, ViewKeys) throws -> Void
     ) throws {
+        try forEachResource(for: view, beforeEachValue: {}, visit)
+    }
+
+    /// - Parameter beforeEachValue: may consume whole values at the file's top level.
+    private func forEachResource(
+        for view: ViewDefinition, beforeEachValue: () throws -> Void,
+        _ visit: (JSONView, ViewKeys) throws -> Void
+    ) throws {
         func document() throws {
             guard let json = try stream.value() else {
                 guard view.resourceType != "Bundle" else { throw tooLarge }
@@ -62,7 +79,9 @@ package struct ResourceFile {
             }
             try view.forEachResource(in: json, visit)
         }
-        while try stream.peek() != nil {
+        while true {
+            try beforeEachValue()
+            guard try stream.peek() != nil else { return }
             if try stream.skip("[") {
                 try stream.forEachItem(until: "]", document)
             } else {

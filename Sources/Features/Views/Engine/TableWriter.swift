@@ -21,7 +21,7 @@ package enum TableFormat: String, Sendable, CaseIterable {
 }
 
 /// Writes rows as text. To stream a table, `take` the bytes now and then.
-package struct TableWriter {
+package struct TableWriter: Sendable {
     private let format: TableFormat
     /// What precedes each value of a JSON row, such as `,"name":`.
     private let prefixes: [[UInt8]]
@@ -52,6 +52,30 @@ package struct TableWriter {
     package mutating func finish() -> [UInt8] {
         if format == .json { bytes += (rowCount == 0 ? "]\n" : "\n]\n").utf8 }
         return take()
+    }
+
+    /// An empty writer for further rows of this table, which `append(part:)` takes.
+    package var part: TableWriter {
+        var part = self
+        (part.bytes, part.rowCount) = ([], 0)
+        return part
+    }
+
+    /// Adds all rows of a `part`.
+    package mutating func append(part: TableWriter) {
+        if format == .json, rowCount > 0, part.rowCount > 0 { bytes.append(UInt8(ascii: ",")) }
+        bytes += part.bytes
+        rowCount += part.rowCount
+    }
+
+    /// Writes all the rows that `body` appends, or none if it throws.
+    mutating func atomically(_ body: (inout TableWriter) throws -> Void) rethrows {
+        let before = (bytes: bytes.count, rows: rowCount)
+        do { try body(&self) } catch {
+            bytes.removeLast(bytes.count - before.bytes)
+            rowCount = before.rows
+            throw error
+        }
     }
 
     /// - Throws: `ViewError` once more than 32 MiB are pending.

@@ -44,6 +44,8 @@ package struct ViewDefinition: Sendable {
     package let columns: [String]
     let filters: [Path]
     let root: Select
+    /// What it was compiled from.
+    package let source: JSONView
 
     /// Validates and compiles a definition. Metadata such as `name` and `status` is not needed.
     package init(_ json: JSONView) throws(ViewError) {
@@ -60,7 +62,7 @@ package struct ViewDefinition: Sendable {
             throw ViewError("resource", FHIRDefinitions.shared.unknownTypeMessage(type))
         }
         let reader = try DefinitionReader(json, resourceType: type)
-        resourceType = type
+        (resourceType, source) = (type, json)
         filters = try reader.filters(json)
         root = Select(selects: try reader.selects("select", in: json, at: ""))
         columns = root.allColumns.map(\.name)

@@ -16,6 +16,13 @@ extension ViewDefinition {
             if let resource = entry["resource"] { try visit(resource, keys.at(entry: entry)) }
         }
     }
+
+    /// A misspelt type would lose its rows unnoticed. A view may lie beside its data.
+    func hasUnknownType(_ resource: JSONView) -> Bool {
+        let type = resource["resourceType"]?.string ?? ""
+        return type != resourceType && !FHIRDefinitions.shared.isResourceType(type)
+            && !Self.isViewDefinition(type)
+    }
 }
 
 extension JSONView {
