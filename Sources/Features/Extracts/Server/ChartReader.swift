@@ -1,0 +1,67 @@
+import Contracts
+import FHIR
+import FHIRAPI
+import LedgerCore
+import RecordStore
+import Studies
+
+/// Opens the records that a study may use, and de-identifies them.
+struct ChartReader {
+    /// One patient's records.
+    struct Chart {
+        let deidentifier: Deidentifier
+        /// Sorted by pseudonym, since any other order could tell something.
+        let rows: [(pseudonym: String, row: VersionRow)]
+    }
+
+    let records: Records
+    let participants: Participants
+    let key: PseudonymKey
+    let nowMs: Int64
+
+    /// `nil` for a patient who does not take part any more.
+    func chart(of subject: Identifier, types: [String]) async throws -> Chart? {
+        let rows = try records.index.found(ofSubject: subject).filter {
+            !$0.row.deleted && participants.admits($0.data)
+                && Deidentifier.types.contains($0.row.type)
+        }.map(\.row)
+        guard let row = rows.first(where: { $0.type == "Patient" }),
+            let patient = try await open(row), patient["modifierExtension"] == nil
+        else { return nil }
+        let wanted = rows.filter { types.contains($0.type) }
+        return Chart(
+            deidentifier: Deidentifier(
+                patient: patient, records: Set(rows.map(\.reference)), key: key, nowMs: nowMs),
+            rows: wanted.map { (key.pseudonym(type: $0.type, id: $0.fhirID), $0) }
+                .sorted { $0.pseudonym < $1.pseudonym })
+    }
+
+    func resource(_ row: VersionRow, _ deidentifier: Deidentifier) async throws -> JSONObject? {
+        guard let json = try await open(row) else { return nil }
+        return deidentifier.resource(json, medication: try await medication(of: json))
+    }
+
+    /// `nil` if it was erased meanwhile, or is sealed for others than this node.
+    private func open(_ row: VersionRow) async throws -> JSONView? {
+        guard let stored = try await records.open([row]).first, stored.sidecar.form == .fhirJSON
+        else { return nil }
+        return try JSONDocument(parsing: stored.served()).root
+    }
+
+    private func medication(of json: JSONView) async throws -> JSONView? {
+        guard let reference = json["medicationReference"]?["reference"]?.string else { return nil }
+        switch ReferenceTarget(reference) {
+        case .contained(let id):
+            return json.items("contained").first {
+                $0["id"]?.string == id && $0["resourceType"]?.string == "Medication"
+            }
+        case .relative("Medication", let id, _):
+            guard let found = try records.index.found(type: "Medication", fhirID: id),
+                !found.row.deleted, found.data.share == nil,
+                found.data.sensitivity.isPermitted(by: participants.study.classes)
+            else { return nil }
+            return try await open(found.row)
+        default: return nil
+        }
+    }
+}

@@ -1,0 +1,138 @@
+import Contracts
+import FHIR
+import FHIRAPI
+import FeatureKit
+import FoundationEssentials
+import Identity
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+import RecordStore
+import Studies
+import StudiesContract
+import Synchronization
+import Threads
+
+/// This member's part of extracts. Only what a `Deidentifier` wrote leaves it.
+final class ExtractSource: MemberCallHandler {
+    /// An extract whose use is in the audit log.
+    private struct Session {
+        let id: [String]
+        let subjects: [Identifier]
+    }
+
+    /// Each takes 16 bytes for a patient.
+    private static let sessionsMax = 16
+    /// A page ends after either, well within what a call between members may take.
+    private static let (pageBytes, pageTime) = (512 << 10, Duration.seconds(1))
+    private static let blockWaitMs = 3_000
+
+    let permits: ExtractPermits
+    private let records: Records
+    private let member: Identifier
+    private let clock: @Sendable () -> UInt64
+    private unowned let services: FeatureServices
+    /// The oldest first.
+    private let sessions = Mutex<[Session]>([])
+
+    init(_ context: NodeContext) {
+        (records, member, clock) = (context.records, context.identity.member, context.clock)
+        (permits, services) = (ExtractPermits(context), context.services)
+    }
+
+    private var studies: StudyService { services[StudyService.self] }
+
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        switch call.name {
+        case PermitQuestion.call:
+            _ = try await admit(try call.question(), from: call.member)
+            return true
+        case PageQuestion.call: return try await page(try call.question(), for: call.member)
+        default: return nil
+        }
+    }
+
+    /// Records an officer's decision. Only a study that this member approved can be allowed.
+    func allow(_ isAllowed: Bool, _ study: Study, by officer: Caller) throws {
+        guard study.approvers.contains(member) || !isAllowed else {
+            throw NodeError(
+                .conflict, "this member has not approved the study",
+                hint: "approve it first, with `cairn study approve \(study.id)`")
+        }
+        try permits.set(isAllowed, for: study.id, by: officer.person, atMs: clock())
+    }
+
+    /// The study and its key, if a member may have its rows now.
+    func admit(_ question: PermitQuestion, from asker: Identifier) async throws
+        -> (study: Study, key: PseudonymKey)
+    {
+        let heads = records.committer.engine.heads
+        if heads.height < question.height,
+            await !heads.wait(above: question.height - 1, atMostMs: Self.blockWaitMs)
+        {
+            throw NodeError(.unavailable, "the member's node is catching up")
+        }
+        guard let id = Identifier(hex: question.study), let study = try? studies.study(id),
+            study.sponsor == asker, study.status == .active, study.approvers.contains(member),
+            let person = try records.state.person(study.researcher),
+            try records.state.roles(of: person).contains(.researcher)
+        else { throw NodeError(.forbidden, "the study is not in force at this member") }
+        guard let permit = permits.permit(of: id), permit.isAllowed else {
+            throw NodeError(.forbidden, "the member has not allowed extracts for this study")
+        }
+        return (study, PseudonymKey(permit.secret))
+    }
+
+    /// Every page checks the permit and the patients' choices again.
+    func page(_ question: PageQuestion, for asker: Identifier) async throws -> ExtractPage {
+        let (study, key) = try await admit(question.permit, from: asker)
+        for type in question.types { try ExtractRequest.require(type: type, in: study) }
+        let participants = try await BlockingPool.run { try self.studies.participants(of: study) }
+        let subjects = try await subjects(of: question, participants, key)
+        let reader = ChartReader(
+            records: records, participants: participants, key: key, nowMs: Int64(clock()))
+        let end = ContinuousClock.now + Self.pageTime
+        var (cursor, lines, patients) = (question.cursor, [UInt8](), 0)
+        var isFull: Bool { lines.count >= Self.pageBytes || ContinuousClock.now >= end }
+        while subjects.indices.contains(cursor.patient) {
+            let chart = try await reader.chart(of: subjects[cursor.patient], types: question.types)
+            if let chart {
+                if cursor.after.isEmpty { patients += 1 }
+                for (pseudonym, row) in chart.rows where pseudonym > cursor.after {
+                    if let resource = try await reader.resource(row, chart.deidentifier) {
+                        lines += resource.bytes + [0x0a]
+                    }
+                    cursor.after = pseudonym
+                    if isFull {
+                        return ExtractPage(resources: Data(lines), patients: patients, next: cursor)
+                    }
+                }
+            }
+            cursor = PageQuestion.Cursor(patient: cursor.patient + 1)
+            if isFull { break }
+        }
+        let next = subjects.indices.contains(cursor.patient) ? cursor : nil
+        return ExtractPage(resources: Data(lines), patients: patients, next: next)
+    }
+
+    /// The extract's patients. Its first page records the use of their data.
+    private func subjects(
+        of question: PageQuestion, _ participants: Participants, _ key: PseudonymKey
+    ) async throws -> [Identifier] {
+        let id = ["\(participants.study.id)", question.extract] + question.types
+        if let known = sessions.withLock({ $0.first { $0.id == id } }) { return known.subjects }
+        guard question.cursor == PageQuestion.Cursor() else {
+            throw NodeError(.conflict, "the member's node no longer knows this extract")
+        }
+        let subjects = try await BlockingPool.run {
+            participants.subjects.map { (key.rank($0), $0) }.sorted(by: <).map(\.1)
+        }
+        try await studies.recordUse(
+            of: participants, query: .sha256(Array(question.extract.utf8)), isExport: true)
+        sessions.withLock {
+            $0 = $0.suffix(Self.sessionsMax - 1) + [Session(id: id, subjects: subjects)]
+        }
+        return subjects
+    }
+}
