@@ -37,7 +37,8 @@ extension Handlers {
             let place = lookers.firstIndex(where: looker.isSame) ?? lookers.count
             if place == lookers.count { lookers.append(looker) }
             let queries = StudyQueries(receipt)
-            let kind = queries == nil ? receipt.kind : StudyQueries.rule
+            let use = receipt.kind == "export" ? "extract" : StudyQueries.rule
+            let kind = queries == nil ? receipt.kind : use
             lookers[place].counts[kind, default: 0] += Int(clamping: queries?.count ?? 1)
             if receipt.rule == AccessStep.emergency.rawValue {
                 lookers[place].usedBreakGlass = true
@@ -94,6 +95,7 @@ private struct Looker {
         ("export", "exported records"), ("refusal", "was refused"),
         ("erasure", "had records permanently erased"),
         (StudyQueries.rule, "used them for research in an approved study"),
+        ("extract", "received them de-identified for an approved study"),
     ]
 
     static func lead(_ found: AccessLog.Page) -> String {

@@ -147,8 +147,9 @@ private struct ResearchView {
         }
         html.element(
             "p", [("class", "quiet study-text")],
-            "Researchers never see who a patient is. The choice does not affect anybody's care, "
-                + "and a choice about one study comes first.")
+            "Researchers never see who a patient is. They get statistics or, if this provider "
+                + "allows it, records without names, addresses, notes or real dates. The choice "
+                + "does not affect anybody's care, and a choice about one study comes first.")
         html.element("div", [("class", "buttons")]) { html in
             guard !patient.signsFor.isEmpty else {
                 return html.linkButton("Record a paper form", patient.path + "-form")

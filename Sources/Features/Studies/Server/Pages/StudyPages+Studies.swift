@@ -133,6 +133,9 @@ extension StudyPages {
             if study.researcher == caller.person, study.status == .active {
                 html.linkButton("Count patients", "/cohorts", isPrimary: true)
             }
+            if study.status == .active {
+                html.linkButton("Extracts", "/studies/\(study.id)/extracts")
+            }
             for (action, label) in labels
             where service.obstacle(to: action, study, for: caller) == nil {
                 html.postButton(
