@@ -26,6 +26,10 @@ enum DefaultViews {
             "medication_request", "MedicationRequest", code: "medication.ofType(CodeableConcept)",
             ["status": "status", "intent": "intent", "authored": "authoredOn"]),
         clinical(
+            "medication_statement", "MedicationStatement",
+            code: "medication.ofType(CodeableConcept)", isInEncounter: false,
+            ["status": "status", "effective": start("effective")]),
+        clinical(
             "immunization", "Immunization", code: "vaccineCode", patient: "patient",
             ["status": "status", "occurred": "occurrence.ofType(dateTime)"]),
         clinical(
