@@ -80,7 +80,8 @@ func json(_ text: String) throws -> JSONView { try JSONDocument(parsing: text).r
             ("valueQuantity", #"{"value":94,"unit":"years"}"#),
         ] {
             #expect(try #require(try clean(observation(name, value), born: born))[name] == nil)
-            #expect(try clean(observation(name, value.replacing("1931", with: "1981")))?[name] != nil)
+            #expect(
+                try clean(observation(name, value.replacing("1931", with: "1981")))?[name] != nil)
         }
     }
 

@@ -2,6 +2,7 @@ import CLIKit
 import FHIR
 import FeatureKit
 import Foundation
+import Identity
 import LedgerCore
 import MemberCalls
 import NodeSupport
@@ -9,7 +10,6 @@ import RecordStore
 import Studies
 import StudiesContract
 import SwiftProtobuf
-import TestSupport
 import Testing
 
 @testable import Extracts
@@ -33,7 +33,8 @@ import Testing
     private func officersDecide(_ study: ExtractStudy) async throws {
         let refused = try await study.send()
         #expect(refused.status == 403 && refused.shows("Hospital", "has not allowed extracts"))
-        #expect(try await study.researcher.post(study.page, form: ["allowed": "true"]).status == 403)
+        #expect(
+            try await study.researcher.post(study.page, form: ["allowed": "true"]).status == 403)
         try await study.allow(true, at: study.network[0])
         let partial = try await study.extract()
         #expect(try partial.manifest.missing.map(\.name) == ["Hospital"])
@@ -71,7 +72,8 @@ import Testing
             #expect((1...365).contains(18_322 - onset), "1 March 2020 moves back")
             #expect(try day("observation", "effective") - onset == 10)
         }
-        #expect(try await study.extract().files["patient.ndjson"] == extract.files["patient.ndjson"])
+        #expect(
+            try await study.extract().files["patient.ndjson"] == extract.files["patient.ndjson"])
         let download = try await study.researcher.get("/studies/\(study.id)/extract.zip")
         try load([extract.archive, download.bytes])
     }
@@ -81,8 +83,8 @@ import Testing
         let folder = try TestFolder()
         defer { withExtendedLifetime(folder) {} }
         let process = Process()
-        process.executableURL = VerifierPython.repository.appending(
-            path: "Scripts/check-extract.sh")
+        process.executableURL = URL(filePath: #filePath).deletingLastPathComponent()
+            .appending(path: "../../../Scripts/check-extract.sh")
         process.arguments = try archives.enumerated().map { place, bytes in
             try FileWriting.write(bytes, to: "\(folder.path)/\(place).zip")
             return "\(folder.path)/\(place).zip"

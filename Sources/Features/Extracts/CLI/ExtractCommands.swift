@@ -5,7 +5,7 @@ import FHIR
 import FHIRAPI
 import FoundationEssentials
 import NIOCore
-package import Studies
+import Studies
 import Synchronization
 import Views
 

@@ -44,7 +44,8 @@ struct Deidentifier {
         var result = JSONObject(["resourceType": type, "id": key.pseudonym(type: type, id: id)])
         result.add(contentsOf: type == "Patient" ? patient(json, layout) : members(json, layout))
         let name = "medicationCodeableConcept"
-        if let code = medication?["code"], json[name] == nil, let slot = layout.element(named: name) {
+        if let code = medication?["code"], json[name] == nil, let slot = layout.element(named: name)
+        {
             result.add(name, members(code, slot.type))
         }
         return result

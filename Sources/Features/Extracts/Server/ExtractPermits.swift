@@ -1,6 +1,7 @@
 import FeatureKit
 import FoundationEssentials
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import Synchronization
 

@@ -14,14 +14,12 @@ final class TableRun: Sendable {
 
     let tables: [ExtractRequest.Table]
     private let format: TableFormat
-    private let options: FHIRPathOptions
+    private let nowMs: Int64
     private let deadline = ContinuousClock.now + .seconds(secondsMax)
     private let written = Atomic(0)
 
     init(_ tables: [ExtractRequest.Table], _ format: TableFormat, nowMs: Int64) {
-        var options = FHIRPathOptions(nowMs: nowMs)
-        options.allowsRegularExpressions = false
-        (self.tables, self.format, self.options) = (tables, format, options)
+        (self.tables, self.format, self.nowMs) = (tables, format, nowMs)
     }
 
     func checkLimits() throws {
@@ -43,6 +41,8 @@ final class TableRun: Sendable {
             }
             return document.root
         }
+        var options = FHIRPathOptions(nowMs: nowMs)
+        options.allowsRegularExpressions = false
         return try tables.map { table in
             var writer = TableWriter(columns: table.view.columns, format: format, hasHeader: false)
             for resource in resources {

@@ -26,18 +26,22 @@ final class LineBatches: Sendable {
     private struct Piece: Sendable {
         var part: TableWriter
         /// What was consumed of it.
-        var (bytes, lines) = (0, 0)
+        var bytes = 0
+        var lines = 0
     }
 
     private struct Unusual: Error {}
 
     private let source: JSONView
-    private let options: FHIRPathOptions
+    private let options: @Sendable () -> FHIRPathOptions
     private let lineBytesMax: Int
     /// A copy of the view for each thread. They would contend for one copy's reference counts.
     private let idleViews: Mutex<[ViewDefinition]>
 
-    init(_ view: ViewDefinition, options: FHIRPathOptions, lineBytesMax: Int) {
+    init(
+        _ view: ViewDefinition, options: @escaping @Sendable () -> FHIRPathOptions,
+        lineBytesMax: Int
+    ) {
         (source, self.options, self.lineBytesMax) = (view.source, options, lineBytesMax)
         idleViews = Mutex([view])
     }
@@ -89,7 +93,7 @@ final class LineBatches: Sendable {
         guard document["resourceType"]?.kind == .string else { throw Unusual() }
         try view.forEachResource(in: document) { resource, keys in
             guard hasWarned || !view.hasUnknownType(resource) else { throw Unusual() }
-            for row in try view.rows(of: resource, keys: keys, options: options) {
+            for row in try view.rows(of: resource, keys: keys, options: options()) {
                 try part.append(row)
                 guard part.pendingBytes <= Self.partBytesMax else { throw Unusual() }
             }

@@ -19,7 +19,8 @@ package struct ResourceFile {
 
     /// Writes the view's rows. `flush` gets the table in pieces, all but what stays in `writer`.
     package func run(
-        _ view: ViewDefinition, options: FHIRPathOptions, into writer: inout TableWriter,
+        _ view: ViewDefinition, options: @autoclosure @escaping @Sendable () -> FHIRPathOptions,
+        into writer: inout TableWriter,
         flush: ([UInt8]) throws -> Void
     ) throws {
         let flushBytes = 64 << 10
@@ -44,7 +45,7 @@ package struct ResourceFile {
                 Output.error("warning: \(TerminalText.escaped(text))\n")
             }
             do {
-                for row in try view.rows(of: resource, keys: keys, options: options) {
+                for row in try view.rows(of: resource, keys: keys, options: options()) {
                     try writer.append(row)
                     if writer.pendingBytes >= flushBytes { try flush(writer.take()) }
                 }

@@ -63,9 +63,10 @@ struct ViewRunCommand: ParsableCommand {
         let view = try definition()
         let format = format ?? (output.json ? .json : .csv)
         var writer = TableWriter(columns: view.columns, format: format, hasHeader: !noHeader)
-        let options = FHIRPathOptions(nowMs: Int64(WallClock.nowMs()))
+        let nowMs = Int64(WallClock.nowMs())
         for path in try files.flatMap(Self.paths) {
-            try ResourceFile(path: path).run(view, options: options, into: &writer) { bytes in
+            let file = try ResourceFile(path: path)
+            try file.run(view, options: FHIRPathOptions(nowMs: nowMs), into: &writer) { bytes in
                 Self.emit(bytes)
                 if Output.isUnread { throw QuietExit(status: .done) }
             }
