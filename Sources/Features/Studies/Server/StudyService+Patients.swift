@@ -124,10 +124,16 @@ extension StudyService {
 
     /// Whether a patient has signed an enrolment in a trial, and has not withdrawn.
     package func isEnrolled(_ subject: Identifier, in study: Study) throws -> Bool {
-        guard study.isTrial else { return false }
+        try enrolment(of: subject, in: study)?.enrols(in: study.entry) ?? false
+    }
+
+    /// A patient's latest enrolment in a trial, or their withdrawal.
+    package func enrolment(of subject: Identifier, in study: Study) throws
+        -> WireResearchChoiceState?
+    {
+        guard study.isTrial else { return nil }
         let key = StateKey.enrolment(try ResearchToken.enrolment(subject, study), of: member)
-        return try state.overlay.value(key, as: WireResearchChoiceState.self)?
-            .enrols(in: study.entry) ?? false
+        return try state.overlay.value(key, as: WireResearchChoiceState.self)
     }
 
     private func answer(of subject: Identifier, _ study: Identifier?) throws -> PatientAnswer? {
@@ -208,7 +214,7 @@ extension StudyService: IntentValidator {
     }
 
     /// A study may use any class of data, so a guardian who is kept from one does not decide.
-    func decides(_ person: Identifier, for subject: Identifier) async throws -> Bool {
+    package func decides(_ person: Identifier, for subject: Identifier) async throws -> Bool {
         guard let speaker = try await records.speaker(person, for: subject) else { return false }
         return speaker.capacity != .witnessed && speaker.except.isEmpty
     }
