@@ -1,6 +1,32 @@
 package import FeatureKit
+import NodeSupport
 
-/// Patients with the same condition find each other.
+/// Patients with the same condition find and write to each other, under pseudonyms.
 package enum PeerSupportFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {}
+    package static func open(_ context: NodeContext) throws {
+        let store = try PeerStore(context)
+        context.services.add(store)
+        context.services.add(PeerExchange(context, store))
+    }
+}
+
+extension PeerSupportFeature: BackupParticipant {
+    package static let backupFolders = [PeerStore.profilesFolder, PeerStore.messagesFolder].map {
+        BackupFolder($0, filesMayVanish: true)
+    }
+}
+
+extension PeerSupportFeature: NoticeKindProvider {
+    package static let noticeKinds: [Notice.Kind] = [.peerMessage]
+}
+
+extension Notice.Kind {
+    /// For a patient: their pseudonym, a slash, and the sender's.
+    static let peerMessage = Notice.Kind(
+        "peer-message", isAwaited: true, headline: "Another patient has written to you"
+    ) { about in
+        let names = about.split(separator: "/")
+        return "another patient has written to you: cairn peer-support read \(names.last ?? "") "
+            + "--as \(names.first ?? "")"
+    }
 }

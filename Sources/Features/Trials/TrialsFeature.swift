@@ -1,6 +1,36 @@
 package import FeatureKit
+import NodeSupport
 
-/// Invitations to trials.
+/// Members screen their own patients for a trial, and their clinicians invite them.
 package enum TrialsFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {}
+    package static func open(_ context: NodeContext) throws {
+        let (registry, invitations) = (TrialRegistry(context), try Invitations(context))
+        context.services.add(registry)
+        context.services.add(invitations)
+        context.services.add(Screening(context, invitations))
+    }
+}
+
+extension TrialsFeature: BackupParticipant {
+    package static let backupFolders = [
+        BackupFolder(TrialRegistry.folderName),
+        BackupFolder(Invitations.folderName, filesMayVanish: true),
+    ]
+}
+
+extension TrialsFeature: NoticeKindProvider {
+    package static let noticeKinds: [Notice.Kind] = [.trialInvitation]
+}
+
+extension Notice.Kind {
+    /// For a patient or a guardian: the study's id.
+    static let trialInvitation = Notice.Kind(
+        "trial-invitation", isAwaited: true, headline: "You are invited to a clinical trial"
+    ) { "you are invited to a clinical trial: cairn trial show \($0)" }
+}
+
+extension CairnNode {
+    var trials: TrialRegistry { services[TrialRegistry.self] }
+    var trialInvitations: Invitations { services[Invitations.self] }
+    var screening: Screening { services[Screening.self] }
 }

@@ -1,0 +1,160 @@
+package import ConsoleAssets
+package import ConsoleKit
+import FHIR
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+package import Identity
+import LedgerCore
+
+extension PeerSupportFeature: PageContributor {
+    package static let assets = [
+        "peers.css": Asset.File(PackageResources.peers_css, "text/css; charset=utf-8")
+    ]
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        caller.holds(.patient) ? [PageLink("Peer support", "/peer-support")] : []
+    }
+}
+
+/// Each page also takes its own forms. After an error, what was typed stays on the page.
+extension PeerRequest {
+    private var posted: FormValues? {
+        get async throws { call.head.method == .post ? try await FormValues(call) : nil }
+    }
+
+    private func page(_ title: String, _ content: (inout HTML) -> Void) async -> Response {
+        await handlers.page(call, title: title, kind: "form") { html in
+            html.styleSheet("peers.css")
+            content(&html)
+        }
+    }
+
+    func overviewPage() async throws -> Response {
+        if let values = try await posted {
+            let profile = try await join(values["condition"] ?? "", about: values["about"] ?? "")
+            return .saved(next: profile.path)
+        }
+        let overview = try await overview()
+        let items = overview.profiles.map { own in
+            WorkItem(
+                own.condition, path: "/peer-support/\(own.pseudonym)",
+                detail: "You are \(own.pseudonym)",
+                badge: own.conversations.contains(where: \.unread) ? "New message" : nil)
+        }
+        let fields = [
+            Field(
+                "condition", "Condition", .select(overview.conditions.map { ($0.id, $0.name) }),
+                isRequired: true),
+            Field(
+                "about", "Introduction",
+                hint: "Up to \(Profile.aboutCharactersMax) characters, which the others see. "
+                    + "Leave out what could identify you."),
+        ]
+        return await page("Peer support") { html in
+            html.element(
+                "p", [("class", "lead")],
+                "Write to other patients who have the same condition. They see a pseudonym, "
+                    + "never your name or your provider. You can leave at any time.")
+            if !items.isEmpty { html.worklist(items, empty: "") }
+            html.section("Join for a condition", id: "join") { html in
+                guard !overview.conditions.isEmpty else {
+                    return html.worklist([], empty: "Your record has no other coded condition.")
+                }
+                Form("Join", action: "/peer-support", fields: fields, button: "Join").write(&html)
+            }
+        }
+    }
+
+    func peersPage() async throws -> Response {
+        let profile = try profile
+        if let values = try await posted {
+            guard values["leave"] != nil else { return .saved(next: profile.path) }
+            try exchange.store.remove(profile.pseudonym)
+            return .saved(next: "/peer-support")
+        }
+        let (list, path) = (try await exchange.peers(of: profile), profile.path + "/peers/")
+        let conversations = profile.report.conversations.map { contact in
+            WorkItem(
+                contact.pseudonym, path: path + contact.pseudonym,
+                detail: list.peers.first { $0.pseudonym == contact.pseudonym }?.about ?? "",
+                badge: contact.blocked ? "Blocked" : contact.unread ? "New message" : nil)
+        }
+        let others = list.peers.filter { profile.contacts[$0.pseudonym] == nil }.map {
+            WorkItem($0.pseudonym, path: path + $0.pseudonym, detail: $0.about)
+        }
+        return await page(profile.conditionName) { html in
+            html.element("p", [("class", "lead")], "Others know you as \(profile.pseudonym).")
+            if !conversations.isEmpty {
+                html.section("Your conversations", id: "conversations") {
+                    $0.worklist(conversations, empty: "")
+                }
+            }
+            html.section("People you can write to", id: "peers") { html in
+                if let warning = list.warning { html.element("p", [("class", "alert")], warning) }
+                html.worklist(others, empty: "Others with this condition appear here as they join.")
+            }
+            html.element("details", [("class", "part")]) { html in
+                html.element("summary", "Leave")
+                html.element("p", "This deletes your pseudonym and your messages, for good.")
+                html.element("div", [("class", "buttons")]) {
+                    $0.postButton("Leave and delete", action: profile.path, values: ["leave": "1"])
+                }
+            }
+        }
+    }
+
+    func conversationPage() async throws -> Response {
+        let profile = try profile
+        let path = "\(profile.path)/peers/\(peer)"
+        if let values = try await posted {
+            if let block = values["block"] {
+                try await exchange.block(block == "yes", peer, for: profile)
+            } else {
+                try await exchange.send(values["text"] ?? "", as: profile, to: peer)
+            }
+            return .saved(next: path)
+        }
+        let conversation = try await exchange.conversation(of: profile, with: peer)
+        let field = Field(
+            "text", "Your message", .lines, isRequired: true,
+            hint: "Nobody checks these messages. Ask your doctor before you change a treatment.")
+        return await page(peer) { html in
+            html.element("ol", [("class", "messages")]) { html in
+                for message in conversation.messages { write(message, &html) }
+            }
+            if let words = conversation.state.explanation {
+                html.element("p", [("class", "alert")], words)
+            } else {
+                Form("Write", action: path, fields: [field], button: "Send").write(&html)
+            }
+            let isBlocked = conversation.state == .blocked
+            html.element("div", [("class", "buttons part")]) { html in
+                html.linkButton("Back to the list", profile.path)
+                html.postButton(
+                    isBlocked ? "Unblock" : "Block", action: path,
+                    values: ["block": isBlocked ? "no" : "yes"])
+            }
+        }
+    }
+
+    private func write(_ message: Conversation.Message, _ html: inout HTML) {
+        let isOwn = message.from != peer
+        html.element("li", isOwn ? [("class", "own")] : []) { html in
+            html.element("p", [("class", "quiet")]) { html in
+                html.text("\(isOwn ? "You" : peer) · ")
+                html.time(ms: Instant.parse(message.time) ?? 0)
+            }
+            html.element("p", [("class", "typed"), ("dir", "auto")], message.text)
+        }
+    }
+}
+
+extension PeerList {
+    var warning: String? {
+        missing == 0
+            ? nil
+            : "\(missing) \(missing == 1 ? "provider" : "providers") did not answer, so some "
+                + "people may be missing."
+    }
+}

@@ -1,0 +1,206 @@
+import AccessPolicy
+import Contracts
+import FHIR
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+import RecordStore
+import Synchronization
+
+/// Finds peers at all members, and carries messages. No answer or error names a member.
+///
+/// A sender's member keeps the text and only announces it. The recipient's member fetches it for
+/// each reading, and keeps no copy.
+final class PeerExchange: Sendable {
+    private enum Question: Codable {
+        case peers(codes: [String])
+        case announce(from: String, to: String, codes: [String], token: String)
+        case messages(from: String, to: String)
+    }
+
+    private struct Answer: Codable {
+        var peers: [Peer] = []
+        var messages: [PeerMessage] = []
+        /// Whether the patient there has left, or has blocked the one who asks.
+        var isClosed = false
+    }
+
+    /// Messages that a patient can send at once; after that, one a minute.
+    static let burstMax = 20
+    /// The newest of one member: more than anybody reads through.
+    private static let peersMax = 200
+    private static let callName = "peer-support"
+
+    let store: PeerStore
+    private let access: AccessControl
+    private let senders = Mutex(RateLimiter(atOnce: burstMax, pause: .seconds(60)))
+
+    init(_ context: NodeContext, _ store: PeerStore) {
+        (access, self.store) = (context.access, store)
+    }
+
+    private static let unreachable = NodeError(
+        .unavailable, "this person's provider did not answer", hint: "try again later")
+
+    // MARK: For a patient
+
+    /// Sorted by pseudonym, which says nothing of the member.
+    func peers(of profile: Profile) async throws -> PeerList {
+        let (found, missing) = try await search(profile)
+        return PeerList(
+            peers: found.values.map(\.peer)
+                .filter { profile.contacts[$0.pseudonym]?.isBlocked != true }
+                .sorted { $0.pseudonym < $1.pseudonym }, missing: missing)
+    }
+
+    func send(_ text: String, as profile: Profile, to peer: String) async throws {
+        try text.requirePlain("a message", charactersMax: PeerMessage.charactersMax)
+        guard !text.allSatisfy(\.isWhitespace) else {
+            throw NodeError(.unprocessable, "the message is empty")
+        }
+        guard profile.contacts[peer]?.isBlocked != true else {
+            throw NodeError(.conflict, "you have blocked this person", hint: "unblock them first")
+        }
+        guard let patient = Identifier(hex: profile.patient),
+            let subject = try access.records.index.subject(of: patient)
+        else { throw NodeError(.gone, "your record is no longer here") }
+        guard senders.withLock({ $0.take(1, of: subject, at: .now) }) == 1 else {
+            throw NodeError(.busy, "you have sent many messages", hint: "wait a minute")
+        }
+        let member = try await member(of: peer, for: profile)
+        // A subject is random and never leaves its member, so the token names nobody.
+        let token = Digest.sha256(subject.bytes + "cairn/v1/peer-sender\0\(peer)".utf8)
+        let question = Question.announce(
+            from: profile.pseudonym, to: peer, codes: profile.codes, token: "\(token)")
+        guard let answer = await ask(member, question) else { throw Self.unreachable }
+        guard !answer.isClosed else {
+            throw NodeError(.conflict, "this person no longer takes messages")
+        }
+        let nowMs = access.clock()
+        try store.update(profile.pseudonym) {
+            try $0.note(peer, at: member, nowMs: nowMs) { $0.lastMs = nowMs }
+        }
+        try store.append(PeerMessage(text: text, atMs: nowMs), by: profile.pseudonym, to: peer)
+    }
+
+    /// Both sides' messages. They then count as read.
+    func conversation(of profile: Profile, with peer: String) async throws -> Conversation {
+        let (own, contact) = (profile.pseudonym, profile.contacts[peer])
+        var (state, received) = (Conversation.State.blocked, [PeerMessage]())
+        if contact?.isBlocked != true {
+            let answer = await ask(
+                try await member(of: peer, for: profile), .messages(from: peer, to: own))
+            state = answer.map { $0.isClosed ? .closed : .open } ?? .missing
+            received = answer?.messages ?? []
+        }
+        if state != .missing, let unreadMs = contact?.unreadMs {
+            try store.update(own) {
+                if $0.contacts[peer]?.unreadMs == unreadMs { $0.contacts[peer]?.unreadMs = nil }
+            }
+        }
+        let all = try store.sent(by: own, to: peer).map { (own, $0) } + received.map { (peer, $0) }
+        return Conversation(
+            peer: peer, state: state,
+            messages: all.sorted { $0.1.atMs < $1.1.atMs }.map {
+                .init(from: $0, time: Instant.format(Int64(clamping: $1.atMs)), text: $1.text)
+            })
+    }
+
+    func block(_ isBlocked: Bool, _ peer: String, for profile: Profile) async throws {
+        let member = try await member(of: peer, for: profile)
+        try store.update(profile.pseudonym) {
+            try $0.note(peer, at: member, nowMs: access.clock()) {
+                $0.isBlocked = isBlocked
+                if isBlocked { $0.unreadMs = nil }
+            }
+        }
+    }
+
+    private func member(of peer: String, for profile: Profile) async throws -> String {
+        if let contact = profile.contacts[peer] { return contact.member }
+        let (found, missing) = try await search(profile)
+        if let member = found[peer]?.member { return member }
+        guard missing == 0 else {
+            throw NodeError(
+                .unavailable, "this person was not found, and not every provider answered",
+                hint: "try again later")
+        }
+        throw NodeError(
+            .notFound, "nobody with your condition has this pseudonym",
+            hint: "`cairn peer-support find` lists them")
+    }
+
+    private func search(_ profile: Profile) async throws
+        -> (found: [String: (peer: Peer, member: String)], missing: Int)
+    {
+        let members = try access.state.members().filter(access.state.overlay.takesPart)
+        return await withTaskGroup(of: (String, Answer?).self) { group in
+            for member in members.map({ "\($0)" }) {
+                group.addTask { (member, await self.ask(member, .peers(codes: profile.codes))) }
+            }
+            var (found, missing) = ([String: (peer: Peer, member: String)](), 0)
+            for await (member, answer) in group {
+                if answer == nil { missing += 1 }
+                for peer in answer?.peers ?? [] where Pseudonym.isValid(peer.pseudonym) {
+                    found[peer.pseudonym] = (peer, member)
+                }
+            }
+            found[profile.pseudonym] = nil
+            return (found, missing)
+        }
+    }
+
+    /// `nil` for any failure, whose words would name the member.
+    private func ask(_ member: String, _ question: Question) async -> Answer? {
+        guard let id = Identifier(hex: member) else { return nil }
+        guard id != access.member else { return try? answer(question, of: member) }
+        return try? await access.services[MemberCalls.self].ask(id, Self.callName, question)
+            as Answer
+    }
+
+    // MARK: For a member
+
+    private func answer(_ question: Question, of member: String) throws -> Answer {
+        switch question {
+        case .peers(let codes):
+            let codes = Array(codes.prefix(Profile.codesMax))
+            let found = try store.profiles { $0.shares(codes) }.prefix(Self.peersMax)
+                .compactMap { try store.present($0.pseudonym) }
+            return Answer(peers: found.map { Peer(pseudonym: $0.pseudonym, about: $0.about) })
+        case .announce(let sender, let recipient, let codes, let token):
+            guard let profile = try open(recipient, to: sender, at: member), profile.shares(codes),
+                Pseudonym.isValid(sender), Digest(hex: token) != nil,
+                profile.contacts[sender] != nil || profile.contacts.count < Profile.contactsMax,
+                !profile.contacts.values.contains(where: { $0.isBlocked && $0.token == token })
+            else { return Answer(isClosed: true) }
+            let nowMs = access.clock()
+            try store.update(recipient) {
+                try $0.note(sender, at: member, nowMs: nowMs) {
+                    ($0.token, $0.lastMs, $0.unreadMs) = (token, nowMs, nowMs)
+                }
+            }
+            return Answer()
+        case .messages(let sender, let recipient):
+            guard try open(sender, to: recipient, at: member) != nil else {
+                return Answer(isClosed: true)
+            }
+            return Answer(messages: try store.sent(by: sender, to: recipient))
+        }
+    }
+
+    /// A profile here, unless it has blocked a peer, or knows them at another member.
+    private func open(_ pseudonym: String, to peer: String, at member: String) throws -> Profile? {
+        let profile = try store.present(pseudonym)
+        guard let contact = profile?.contacts[peer] else { return profile }
+        return contact.isBlocked || contact.member != member ? nil : profile
+    }
+}
+
+extension PeerExchange: MemberCallHandler {
+    func answer(_ call: MemberCall) throws -> (any Encodable)? {
+        guard call.name == Self.callName else { return nil }
+        return try answer(call.question(), of: "\(call.member)")
+    }
+}

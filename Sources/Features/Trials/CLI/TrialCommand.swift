@@ -1,0 +1,210 @@
+package import ArgumentParser
+package import CLIKit
+import FHIRAPI
+import LedgerCore
+
+extension TrialsFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .privacy: [TrialCommand.self]
+    ]
+}
+
+/// `cairn trial`
+struct TrialCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "trial", abstract: "Publish a trial, invite patients, and enrol.",
+        discussion: """
+            A trial is a study that was proposed with --protocol. It is named by its id, the \
+            start of its id, or its title. See docs/guides/trials.md.
+
+
+            """
+                + CommandStatus.discussion(
+                    examples: "  cairn trial list\n  cairn trial candidates 9c2e"),
+        subcommands: [
+            Publish.self, List.self, Show.self, Download.self, Candidates.self, Invite.self,
+            Enrol.self, Decline.self, Withdraw.self,
+        ])
+
+    private static func about(_ name: String, _ abstract: String, _ example: String)
+        -> CommandConfiguration
+    {
+        CommandConfiguration(
+            commandName: name, abstract: abstract,
+            discussion: CommandStatus.discussion(examples: "  cairn trial \(name) \(example)"))
+    }
+
+    private static func line(_ patient: PatientReport) -> String {
+        [
+            "Patient/\(patient.patient)", patient.status.rawValue, patient.time, patient.name,
+            patient.hasAccount ? nil : "(no account)",
+        ].compactMap { $0 }.joined(separator: "  ")
+    }
+
+    private static func lines(_ trial: TrialReport) -> [String] {
+        let head = [
+            "trial \(trial.id): \(trial.label.lowercased())", "title: \(trial.title)",
+            "purpose: \(trial.purpose)", "sponsor: \(trial.sponsor)",
+            "protocol: \(trial.protocolDigest), on the ledger since \(trial.protocolTime)",
+        ]
+        let criteria = trial.criteria.map { "include: \($0)" } + trial.exclude.map { "exclude: \($0)" }
+        return head + criteria + trial.invitations.map(line)
+    }
+
+    /// A trial, and the patient for whom somebody answers.
+    struct Answering: ParsableArguments {
+        @Argument(help: "The trial.") var trial: String
+        @Option(help: "The Patient's id, if you have invitations for several.") var patient: String?
+        @OptionGroup var options: TrialOptions
+
+        func sign(_ answer: String) async throws {
+            try await options.run(lines) {
+                try await $0.sign(answer, trial, for: patient, channel: options.channel.channel)
+            }
+        }
+    }
+
+    struct Publish: AsyncParsableCommand {
+        static let configuration = about(
+            "publish", "Publish your trial's criteria and protocol, for good.",
+            "9c2e 'Condition?code=44054006' --protocol protocol.txt")
+
+        @Argument(help: "The study.") var trial: String
+        @Argument(help: ArgumentHelp("FHIR searches that a patient meets.", valueName: "criterion"))
+        var criteria: [String]
+        @Option(help: ArgumentHelp("Leave out patients who meet this.", valueName: "criterion"))
+        var exclude: [String] = []
+        @Option(
+            name: .customLong("protocol"),
+            help: ArgumentHelp("The file of the proposal, up to 2 MiB.", valueName: "file"))
+        var file: String
+        @OptionGroup var options: TrialOptions
+
+        func run() async throws {
+            let bytes = try FileWriting.read(file, bytesMax: TrialProtocol.bytesMax)
+            try await options.run(lines) {
+                try await $0.post(
+                    "trials",
+                    JSONObject([
+                        "study": trial, "criteria": criteria, "exclude": exclude,
+                        "protocol": Base64.encode(bytes),
+                    ]))
+            }
+        }
+    }
+
+    struct List: AsyncParsableCommand {
+        static let configuration = about("list", "List trials, and your invitations.", "--json")
+
+        @OptionGroup var options: TrialOptions
+
+        func run() async throws {
+            func lines(_ list: TrialList) -> [String] {
+                let all =
+                    list.trials.map {
+                        let status = $0.invitations.first?.status.label ?? $0.label
+                        return "\($0.id)  \(status.lowercased())  \($0.title)"
+                    } + list.missing.map { "missing, for its sponsor did not answer: \($0)" }
+                return all.isEmpty ? ["no trial is published"] : all
+            }
+            try await options.run(lines) { try await $0.get("trials") }
+        }
+    }
+
+    struct Show: AsyncParsableCommand {
+        static let configuration = about("show", "Show a trial, and your invitation.", "9c2e")
+
+        @Argument(help: "The trial.") var trial: String
+        @OptionGroup var options: TrialOptions
+
+        func run() async throws {
+            try await options.run(lines) { try await $0.get(TrialClient.path(trial)) }
+        }
+    }
+
+    struct Download: AsyncParsableCommand {
+        static let configuration = about(
+            "protocol", "Save a trial's protocol, checked against its digest.", "9c2e protocol.txt")
+
+        @Argument(help: "The trial.") var trial: String
+        @Argument(help: "The file to write.") var file: String
+        @OptionGroup var options: TrialOptions
+
+        func run() async throws {
+            try await options.run({ ["saved \(file); it matches the ledger"] + lines($0) }) {
+                try FileWriting.write(try await $0.file(of: trial), to: file)
+                return try await $0.get(TrialClient.path(trial))
+            }
+        }
+    }
+
+    struct Candidates: AsyncParsableCommand {
+        static let configuration = about(
+            "candidates", "List your member's candidates, as a doctor or nurse.", "9c2e")
+
+        @Argument(help: "The trial.") var trial: String
+        @Option(help: "The page, of 100 patients.") var page = 1
+        @OptionGroup var options: TrialOptions
+
+        func run() async throws {
+            func lines(_ list: CandidateList) -> [String] {
+                let more = list.nextPage.map { "; more with --page \($0)" } ?? ""
+                return list.patients.map(line)
+                    + ["\(list.candidates) of \(list.total) can still be invited" + more]
+            }
+            try await options.run(lines) {
+                try await $0.get(TrialClient.path(trial) + "/candidates?page=\(page)")
+            }
+        }
+    }
+
+    struct Invite: AsyncParsableCommand {
+        static let configuration = about(
+            "invite", "Invite candidates, as a doctor or nurse.", "9c2e 41 57")
+
+        @Argument(help: "The trial.") var trial: String
+        @Argument(help: ArgumentHelp("Ids of Patients.", valueName: "patient"))
+        var patients: [String]
+        @OptionGroup var options: TrialOptions
+
+        func run() async throws {
+            func lines(_ answer: [String: [String]]) -> [String] {
+                answer["invited", default: []].map { "invited \($0)" }
+            }
+            try await options.run(lines) {
+                try await $0.post(
+                    TrialClient.path(trial) + "/invitations", JSONObject(["patients": patients]))
+            }
+        }
+    }
+
+    struct Enrol: AsyncParsableCommand {
+        static let configuration = about("enrol", "Accept an invitation by signing.", "9c2e")
+
+        @OptionGroup var answering: Answering
+
+        func run() async throws { try await answering.sign("enrol") }
+    }
+
+    struct Withdraw: AsyncParsableCommand {
+        static let configuration = about("withdraw", "End your enrolment by signing.", "9c2e")
+
+        @OptionGroup var answering: Answering
+
+        func run() async throws { try await answering.sign("withdraw") }
+    }
+
+    struct Decline: AsyncParsableCommand {
+        static let configuration = about("decline", "Decline an invitation.", "9c2e")
+
+        @OptionGroup var answering: Answering
+
+        func run() async throws {
+            try await answering.options.run(lines) {
+                try await $0.post(
+                    TrialClient.path(answering.trial) + "/decline",
+                    JSONObject(["patient": answering.patient]))
+            }
+        }
+    }
+}

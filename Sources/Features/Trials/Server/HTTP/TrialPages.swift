@@ -1,0 +1,156 @@
+package import ConsoleAssets
+package import ConsoleKit
+import FHIR
+import FeatureKit
+package import HTTPKit
+import Hummingbird
+package import Identity
+import LedgerCore
+import NodeSupport
+import Studies
+import StudiesContract
+
+extension TrialsFeature: PageContributor {
+    package static let assets = [
+        "trials.css": Asset.File(PackageResources.trials_css, "text/css; charset=utf-8")
+    ]
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        let users = Screening.clinicians.union([.patient, .guardian])
+        return caller.holds(.researcher)
+            || !users.isDisjoint(with: caller.roles) && handlers.node.trials.isInUse
+            ? [PageLink("Trials", "/trials")] : []
+    }
+
+    /// It screens nobody: that waits until a clinician asks.
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        guard case .home = slot, let caller = call.caller else { return nil }
+        var items: [WorkItem] = []
+        for trial in try handlers.node.trials.all() where trial.isOpen {
+            let study = trial.study
+            let own = try await handlers.node.trialInvitations.own(in: study, handlers.reader(call))
+            if own.contains(where: { $0.status == .invited }) {
+                items.append(WorkItem(study.title, path: study.trialPath, badge: "You are invited"))
+            }
+            guard Screening.mayScreen(caller, for: trial) else { continue }
+            items.append(
+                WorkItem(study.title, path: study.trialPath + "/candidates", badge: "Recruiting"))
+        }
+        guard !items.isEmpty else { return nil }
+        return { $0.section("Clinical trials", id: "trials") { $0.worklist(items, empty: "") } }
+    }
+}
+
+/// The list of trials, and the pages of researchers and clinicians.
+extension TrialRequest {
+    func trialsPage() async throws -> Response {
+        let list = try await list()
+        let items = list.trials.map { trial in
+            WorkItem(
+                trial.title, path: "/trials/\(trial.id)", detail: trial.sponsor,
+                badge: trial.invitations.first?.status.label ?? trial.label)
+        }
+        return await handlers.page(call, title: "Trials") { html in
+            html.worklist(items, empty: "Trials appear here once their researcher publishes them.")
+            for title in list.missing {
+                html.element(
+                    "p", [("class", "alert"), ("role", "alert")],
+                    "“\(title)” is missing: it could not be fetched from the researcher's member.")
+            }
+            guard caller.holds(.researcher) else { return }
+            html.element("p", [("class", "buttons")]) {
+                $0.linkButton("Publish a trial", "/publish-trial", isPrimary: true)
+            }
+        }
+    }
+
+    func publicationForm() async throws -> Response {
+        let studies = try node.studies.studies(of: caller.person).filter {
+            $0.isTrial && !$0.hasEnded && node.trials.kept($0) == nil
+        }
+        guard !studies.isEmpty else {
+            return await handlers.page(call, title: "Publish a trial") { html in
+                html.element("p", [("class", "lead")], "First propose a study with its protocol.")
+                html.element("p") { $0.linkButton("Propose a study", "/new-study") }
+            }
+        }
+        let fields = [
+            Field(
+                "study", "Study", .select(studies.map { ("\($0.id)", $0.title) }), isRequired: true),
+            Field(
+                "criteria", "Inclusion criteria", .lines, isRequired: true,
+                hint: "One FHIR search a line, such as Condition?code=44054006. A patient must "
+                    + "meet all. Criteria cannot be changed later."),
+            Field("exclude", "Exclusion criteria", .lines, hint: "Any one line excludes."),
+            Field(
+                "protocol", "Protocol", .file, isRequired: true,
+                hint: "The file with which you proposed the study, up to 2 MiB."),
+        ]
+        let form = Form(
+            "Publish a trial", action: "/publish-trial", fields: fields, button: "Publish",
+            cancel: "/trials")
+        return try await handlers.answer(call, form: form) { values in
+            func lines(_ name: String) -> [String] {
+                (values[name] ?? "").split(whereSeparator: \.isNewline)
+                    .compactMap { $0.firstMatch(of: /\S(?:.*\S)?/).map { String($0.output) } }
+            }
+            let trial = try await node.trials.publish(
+                TrialCriteria(criteria: lines("criteria"), exclude: lines("exclude")),
+                file: values.file("protocol")?.bytes ?? [], for: values["study"] ?? "", by: caller)
+            return .saved(next: trial.study.trialPath)
+        }
+    }
+
+    func candidatesPage() async throws -> Response {
+        let trial = try await trial()
+        let (list, path) = (try await candidates(for: trial), trial.study.trialPath)
+        let count = list.candidates == 1 ? "1 patient meets" : "\(list.candidates) patients meet"
+        return await handlers.page(call, title: "Candidates: \(trial.study.title)") { html in
+            html.styleSheet("trials.css")
+            html.element(
+                "p", [("class", "lead")], "\(count) the criteria and can still be invited.")
+            html.element("p", [("class", "quiet typed")]) { html in
+                html.text("Only patients who allow research are screened. The researcher does ")
+                html.text("not see this list. Check each record against the ")
+                html.element("a", [("href", path)], "criteria and protocol")
+                html.text(" before you invite.")
+            }
+            html.element("ul", [("class", "work")]) { html in
+                for patient in list.patients { html.element("li") { row(patient, path, &$0) } }
+            }
+            guard let next = list.nextPage else { return }
+            html.element("p") { $0.linkButton("Next page", "\(path)/candidates?page=\(next)") }
+        }
+    }
+
+    private func row(_ patient: PatientReport, _ path: String, _ html: inout HTML) {
+        html.element("div", [("class", "candidate")]) { html in
+            html.element("a", [("href", "/patients/\(patient.patient)")], patient.name)
+            if !patient.hasAccount {
+                html.element("span", [("class", "quiet")], "No account: tell them yourself")
+            }
+            guard patient.status == .candidate else {
+                return html.element("span", [("class", "badge")], patient.status.label)
+            }
+            html.postButton(
+                "Invite", action: path + "/candidates", values: ["patient": patient.patient],
+                isPrimary: true)
+        }
+    }
+
+    func inviteButton() async throws -> Response {
+        let (trial, values) = (try await trial(), try await FormValues(call))
+        try await node.screening.invite(values.list("patient"), to: trial, reader)
+        return .saved(next: trial.study.trialPath + "/candidates")
+    }
+}
+
+extension TrialStatus {
+    var label: String { rawValue.prefix(1).uppercased() + rawValue.dropFirst() }
+}
+
+extension TrialReport {
+    var label: String { open ? "Recruiting" : "Not recruiting here" }
+}

@@ -1,0 +1,121 @@
+import AccessPolicy
+import ConsoleKit
+import Contracts
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Studies
+import StudiesContract
+
+/// What the API and the pages both do for a request.
+struct TrialRequest: Sendable {
+    let handlers: Handlers
+    let call: Call
+    let caller: Caller
+
+    /// More pages than any member has patients for.
+    static let pagesMax = 1_000_000
+
+    init(_ handlers: Handlers, _ call: Call) throws {
+        (self.handlers, self.call, caller) = (handlers, call, try call.requireCaller())
+    }
+
+    var node: CairnNode { handlers.node }
+    var reader: RecordReader { get throws { try handlers.reader(call) } }
+
+    /// The trial in the path. A title there is percent-encoded.
+    func trial() async throws -> Trial {
+        let name = (try? QueryString.pairs("name=" + call.argument(0)))?.first?.value
+        return try await node.trials.trial(named: name ?? "")
+    }
+
+    func list() async throws -> TrialList {
+        let missing = try await node.trials.fetchAll().map(\.title).sorted()
+        var reports: [TrialReport] = []
+        for trial in try node.trials.all() { reports.append(try await report(trial)) }
+        return TrialList(trials: reports, missing: missing)
+    }
+
+    func report(_ trial: Trial) async throws -> TrialReport {
+        let study = trial.study
+        return TrialReport(
+            id: "\(study.id)", title: study.title, purpose: study.purpose,
+            sponsor: try node.access.state.member(study.sponsor)?.description_p.name ?? "",
+            status: study.status.rawValue, open: trial.isOpen, criteria: trial.criteria.criteria,
+            exclude: trial.criteria.exclude, protocolDigest: study.protocolDigest,
+            protocolTime: Instant.format(Int64(study.entry.proposedMs)),
+            invitations: try await reports(node.trialInvitations.own(in: study, reader)))
+    }
+
+    /// The page that the query names.
+    func candidates(for trial: Trial) async throws -> CandidateList {
+        let parameters = FHIRParameters(try call.parameters())
+        try parameters.requireOnly(["page"])
+        guard let page = Int(parameters.value("page") ?? "1"), (1...Self.pagesMax).contains(page)
+        else { throw NodeError(.badRequest, "page must be a number from 1 to \(Self.pagesMax)") }
+        let all = try await node.screening.patients(for: trial, reader)
+        let rest = all.dropFirst((page - 1) * Screening.patientsMax)
+        return CandidateList(
+            patients: try await reports(Array(rest.prefix(Screening.patientsMax))),
+            candidates: all.count { $0.status == .candidate }, total: all.count,
+            nextPage: rest.count > Screening.patientsMax ? page + 1 : nil)
+    }
+
+    /// - Parameter patient: may be left out by a caller who has one invitation.
+    func decline(_ trial: Trial, for patient: String?) async throws {
+        let own = try await node.trialInvitations.own(in: trial.study, reader)
+        let meant = try own.one(patient, id: \.patient.fhirID)
+        guard [.invited, .declined].contains(meant.status) else {
+            throw NodeError(
+                .conflict, "this invitation was already accepted",
+                hint: "an enrolment ends with `cairn trial withdraw`")
+        }
+        try node.trialInvitations.decline(meant.patient.record, trial.study)
+    }
+
+    private func reports(_ standings: [Invitations.Standing]) async throws -> [PatientReport] {
+        var reports: [PatientReport] = []
+        for standing in standings {
+            let row = standing.patient
+            let stored = try await reader.read(type: "Patient", id: row.fhirID)
+            let patient = try JSONDocument(parsing: stored.served()).root
+            var invitedBy: String?
+            if let clinician = standing.invitation.flatMap({ Identifier(hex: $0.clinician) }) {
+                invitedBy = await handlers.name(of: clinician, isOwn: false) ?? "a clinician"
+            }
+            reports.append(
+                PatientReport(
+                    patient: row.fhirID, name: patient["name"]?.humanName ?? row.reference,
+                    status: standing.status, time: standing.atMs.map { Instant.format(Int64($0)) },
+                    invitedBy: invitedBy,
+                    hasAccount: patient.items("identifier").contains {
+                        $0["system"]?.string == Records.personSystem
+                    }))
+        }
+        return reports
+    }
+}
+
+extension Array {
+    /// Of somebody's invitations, that of a patient, or else the only one.
+    func one(_ patient: String?, id: (Element) -> String) throws -> Element {
+        let meant = filter { one in
+            patient.map { $0.trimmingPrefix("Patient/") == id(one) } ?? true
+        }
+        guard let first = meant.first else {
+            throw NodeError(.notFound, "you have no such invitation to this trial")
+        }
+        guard meant.count == 1 else {
+            throw NodeError(
+                .badRequest, "you have invitations for several patients",
+                hint: "name one of " + meant.map(id).joined(separator: ", "))
+        }
+        return first
+    }
+}

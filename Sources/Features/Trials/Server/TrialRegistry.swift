@@ -1,0 +1,173 @@
+import AccessPolicy
+import FeatureKit
+import FoundationEssentials
+import Identity
+import LedgerCore
+import MemberCalls
+import NodeSupport
+import Studies
+
+/// The criteria and protocols of trials. The researcher's member keeps them, and each member that
+/// takes part fetches a copy once. They never change, and hold no patient's data.
+final class TrialRegistry: Sendable {
+    static let folderName = "trials"
+
+    /// The file under a study's id. It is written after the protocol's parts.
+    private struct Head: Codable {
+        let criteria: TrialCriteria
+        let parts: Int
+    }
+
+    private struct Publication: Codable {
+        let criteria: TrialCriteria
+        let file: Data
+    }
+
+    private static let callName = "trial"
+    /// A sealed file holds 256 KiB.
+    private static let partBytes = 250 * 1_024
+    /// Between two looks for trials that this member lacks.
+    private static let pause = Duration.seconds(30)
+
+    private let access: AccessControl
+    private let folder: SealedFolder
+    private let turns = KeyedMutex()
+
+    init(_ context: NodeContext) {
+        access = context.access
+        folder = SealedFolder(
+            "\(context.configuration.directory.path)/\(Self.folderName)", context.identity)
+    }
+
+    private var studies: StudyService { access.services[StudyService.self] }
+
+    private func head(_ id: Identifier) -> Head? {
+        folder.read(id).flatMap { try? JSONDecoder().decode(Head.self, from: Data($0)) }
+    }
+
+    /// `nil` unless this member has its copy.
+    func kept(_ study: Study) -> Trial? {
+        head(study.id).map {
+            Trial(study: study, criteria: $0.criteria, isOpen: study.isEnrolling(at: access.member))
+        }
+    }
+
+    /// Whether this member has any trial.
+    var isInUse: Bool { (try? folder.names().isEmpty) == false }
+
+    /// The trials of which this member has a copy, the newest first.
+    func all() throws -> [Trial] { try studies.all().filter(\.isTrial).compactMap(kept) }
+
+    /// A trial by its study's id, the start of that, or its title. Fetches it if need be.
+    func trial(named name: String) async throws -> Trial {
+        let study = try study(named: name)
+        if study.sponsor != access.member, head(study.id) == nil { try await fetch(study) }
+        guard let trial = kept(study) else { throw Self.unpublished }
+        return trial
+    }
+
+    private func study(named name: String) throws -> Study {
+        let study = try studies.study(named: name)
+        guard study.isTrial else {
+            throw NodeError(
+                .notFound, "this study is no trial: the ledger has no protocol for it",
+                hint: "propose a trial with `cairn study propose --protocol FILE`")
+        }
+        return study
+    }
+
+    private static let unpublished = NodeError(
+        .notFound, "this trial's criteria and protocol are not published yet",
+        hint: "its researcher does that with `cairn trial publish`")
+
+    /// The protocol, checked against the ledger each time.
+    func file(of study: Study) throws -> TrialProtocol {
+        guard let head = head(study.id) else { throw Self.unpublished }
+        let bytes = (0..<head.parts).flatMap { folder.read(study.id.derived("\($0)".utf8)) ?? [] }
+        guard let file = try? TrialProtocol(bytes, of: study) else {
+            throw NodeError(
+                .damaged, "this node's copy of the protocol does not match the ledger",
+                hint: "remove \(Self.folderName)/\(study.id) from the data directory, and it is "
+                    + "fetched or can be published again")
+        }
+        return file
+    }
+
+    /// Publishing the same again changes nothing.
+    func publish(_ criteria: TrialCriteria, file: [UInt8], for name: String, by caller: Caller)
+        async throws -> Trial
+    {
+        let study = try study(named: name)
+        guard study.researcher == caller.person else {
+            throw NodeError(.forbidden, "only the study's researcher publishes its criteria")
+        }
+        guard !study.hasEnded else { throw NodeError(.conflict, "this study has ended") }
+        try await keep(criteria, file, study)
+        guard let trial = kept(study), trial.criteria == criteria else {
+            throw NodeError(
+                .conflict, "this trial is already published with other criteria",
+                hint: "criteria cannot be changed; propose another study")
+        }
+        return trial
+    }
+
+    private func keep(_ criteria: TrialCriteria, _ bytes: [UInt8], _ study: Study) async throws {
+        _ = try (TrialProtocol(bytes, of: study), criteria.eligibility(in: study))
+        let turn = await turns.take(["\(study.id)"])
+        defer { turn.end() }
+        guard head(study.id) == nil else { return }
+        let starts = Array(stride(from: 0, to: bytes.count, by: Self.partBytes))
+        for (number, start) in starts.enumerated() {
+            try folder.write(
+                Array(bytes[start...].prefix(Self.partBytes)),
+                as: study.id.derived("\(number)".utf8))
+        }
+        let head = Head(criteria: criteria, parts: starts.count)
+        try folder.write([UInt8](try JSONEncoder().encode(head)), as: study.id)
+    }
+
+    private func fetch(_ study: Study) async throws {
+        let found: Publication = try await access.services[MemberCalls.self].ask(
+            study.sponsor, Self.callName, "\(study.id)")
+        try await keep(found.criteria, [UInt8](found.file), study)
+    }
+
+    /// Fetches the open trials that this member lacks.
+    ///
+    /// - Returns: those whose researcher's member did not answer.
+    @discardableResult
+    func fetchAll() async throws -> [Study] {
+        let lacking = try studies.all().filter {
+            $0.isEnrolling(at: access.member) && $0.sponsor != access.member && head($0.id) == nil
+        }
+        return await withTaskGroup(of: Study?.self) { group in
+            for study in lacking {
+                group.addTask {
+                    do { try await self.fetch(study) } catch {
+                        if (error as? NodeError)?.code != .notFound { return study }
+                    }
+                    return nil
+                }
+            }
+            return await group.compactMap { $0 }.reduce(into: []) { $0.append($1) }
+        }
+    }
+}
+
+extension TrialRegistry: MemberCallHandler {
+    func answer(_ call: MemberCall) throws -> (any Encodable)? {
+        guard call.name == Self.callName else { return nil }
+        let study = try study(named: try call.question())
+        guard study.members.contains(call.member) else {
+            throw NodeError(.forbidden, "your member was not asked to take part in this trial")
+        }
+        guard let head = head(study.id) else { throw Self.unpublished }
+        return Publication(criteria: head.criteria, file: Data(try file(of: study).bytes))
+    }
+}
+
+extension TrialRegistry: PrimaryWorker {
+    func run(_ environment: WorkerEnvironment) async {
+        while (try? await Task.sleep(for: Self.pause)) != nil { _ = try? await fetchAll() }
+    }
+}
