@@ -19,7 +19,7 @@ struct DemoUser: Sendable {
         (name, title, role) = (user.name, user.title, user.role)
     }
 
-    private init(_ name: String, _ role: String, at member: DemoMember, label: String? = nil) {
+    init(_ name: String, _ role: String, at member: DemoMember, label: String? = nil) {
         (self.name, self.role, self.member, self.label) = (name, role, member, label ?? role)
         title = role.replacing("-", with: " ")
         person = String("\(Digest.sha256(Array(self.label.utf8)))".prefix(32))
