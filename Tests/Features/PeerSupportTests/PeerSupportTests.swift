@@ -1,1 +1,171 @@
+import FHIR
+import FHIRAPI
+import FeatureKit
+import LedgerCore
+import NodeSupport
+@testable import NodeTestSupport
 import Testing
+
+/// Patients at two members. The steps share one network.
+@Suite struct PeerSupportTests {
+    @Test func patientsFindAndWriteToEachOtherUnderPseudonyms() async throws {
+        try await TestNetwork.with(["Northside", "Southside"]) { network in
+            var stage = try await PeerStage(network)
+            try await stage.finding()
+            try await stage.writing()
+            try await stage.blocking()
+            try await stage.limits()
+            try await stage.silence()
+            try await stage.erasing()
+        }
+    }
+}
+
+/// A patient who has joined. No answer to them may name anybody else, or another member.
+private struct Joiner {
+    let person: TestPerson
+    let name: String
+    var pseudonym = ""
+
+    init(_ name: String, at member: TestMember, code: String) async throws {
+        self.name = name
+        person = try await member.enrolPatient(name, #","name":[{"text":"\#(name)"}]"#)
+        let refuted =
+            #","verificationStatus":{"coding":[{"code":"refuted","system":"#
+            + #""http://terminology.hl7.org/CodeSystem/condition-ver-status"}]}"#
+        for (code, more) in [(code, ""), ("1", refuted)] {
+            try await member.put(
+                "Condition", "\(name)-\(code)",
+                #","subject":{"reference":"Patient/\#(name)"},"code":{"text":"Illness \#(code)","#
+                    + #""coding":[{"system":"http://snomed.info/sct","code":"\#(code)"}]}"# + more)
+        }
+        try await join(code)
+    }
+
+    mutating func join(_ condition: String) async throws {
+        let reply = try await person.post(
+            "/api/v1/peer-support",
+            json: #"{"condition":"\#(condition)","about":"\#(TestPerson.markup)>"}"#)
+        pseudonym = try #require(try reply.json.at("pseudonym"), "\(reply.text)")
+    }
+
+    var page: String { "/peer-support/\(pseudonym)" }
+
+    @discardableResult
+    func ask(_ method: String, _ path: String, _ json: String? = nil) async throws -> TestReply {
+        let reply = try await person.send(
+            method, "/api/v1\(page)\(path)", body: json.map { Array($0.utf8) })
+        for secret in ["Northside", "Southside", "patient-"] { #expect(!reply.shows(secret)) }
+        #expect(reply.status != 200 || !reply.text.contains(/[0-9a-f]{32}/))
+        return reply
+    }
+
+    func peers() async throws -> [String] {
+        try await ask("GET", "/peers").json.items("peers").compactMap { $0.at("pseudonym") }
+    }
+
+    func send(_ text: String, to other: Joiner) async throws -> Int {
+        try await ask("POST", "/peers/\(other.pseudonym)", #"{"text":"\#(text)"}"#).status
+    }
+
+    /// The state, then the texts.
+    func read(_ other: Joiner) async throws -> [String?] {
+        let json = try await ask("GET", "/peers/\(other.pseudonym)").json
+        return [json.at("state")] + json.items("messages").map { $0.at("text") }
+    }
+
+    func isNotified() async throws -> Bool {
+        try await person.page("/api/v1/inbox").contains("peer-message")
+    }
+}
+
+private struct PeerStage {
+    let network: TestNetwork
+    var ann, bob, cy, di: Joiner
+
+    init(_ network: TestNetwork) async throws {
+        self.network = network
+        ann = try await Joiner("patient-ann", at: network[0], code: "44054006")
+        bob = try await Joiner("patient-bob", at: network[1], code: "44054006")
+        cy = try await Joiner("patient-cy", at: network[0], code: "44054006")
+        di = try await Joiner("patient-di", at: network[1], code: "195967001")
+    }
+
+    func finding() async throws {
+        #expect(try await ann.peers() == [bob.pseudonym, cy.pseudonym].sorted())
+        #expect(try await di.peers().isEmpty)
+        #expect(try await di.send("Hello", to: ann) == 404)
+        #expect(try await ann.person.get(ann.page).shows(bob.pseudonym, "Illness 44054006"))
+        #expect(try await ann.person.get("/peer-support").shows("no other coded condition"))
+        for (condition, status) in [("patient-cy-44054006", 404), ("1", 404), ("44054006", 409)] {
+            let reply = try await ann.person.post("/peer-support", form: ["condition": condition])
+            #expect(reply.status == status)
+        }
+        for method in ["GET", "DELETE"] {
+            let path = "/api/v1" + ann.page + (method == "GET" ? "/peers" : "")
+            #expect(try await cy.person.send(method, path).status == 404)
+        }
+    }
+
+    func writing() async throws {
+        let text = "Hello \(TestPerson.markup)> é"
+        #expect(try await ann.send(text, to: bob) == 200)
+        #expect(try await bob.isNotified())
+        let page = "\(bob.page)/peers/\(ann.pseudonym)"
+        #expect(try await bob.person.page("/inbox").contains(page))
+        #expect(try await bob.person.get(page).shows("Hello &lt;img"))
+        #expect(try await !bob.isNotified())
+        try await bob.person.save(page, ["text": "Welcome"])
+        #expect(try await ann.read(bob) == ["open", text, "Welcome"])
+        #expect(try await cy.read(bob) == ["open"])
+    }
+
+    mutating func blocking() async throws {
+        #expect(try await cy.send("Buy this", to: bob) == 200)
+        try await bob.ask("PUT", "/peers/\(cy.pseudonym)/block")
+        #expect(try await !bob.isNotified())
+        #expect(try await bob.read(cy) == ["blocked"])
+        #expect(try await bob.peers() == [ann.pseudonym])
+        #expect(try await cy.send("Again", to: bob) == 409)
+        let former = cy
+        try await cy.person.save(cy.page, ["leave": "1"])
+        #expect(try await ann.peers() == [bob.pseudonym])
+        try await cy.join("illness 44054006")
+        #expect(cy.pseudonym != former.pseudonym)
+        #expect(try await cy.send("It is me again", to: bob) == 409)
+        try await bob.ask("DELETE", "/peers/\(former.pseudonym)/block")
+        #expect(try await bob.read(former) == ["closed"])
+        #expect(try await cy.send("Sorry", to: bob) == 200)
+    }
+
+    func limits() async throws {
+        for (text, status) in [(" ", 422), (#"\u001b"#, 422), (.init(repeating: "a", count: 2_001), 413)] {
+            #expect(try await cy.send(text, to: ann) == status)
+        }
+        var sent = 0
+        while sent < 30, try await cy.send("\(sent)", to: ann) == 200 { sent += 1 }
+        #expect((16..<30).contains(sent))
+        #expect(try await ann.read(cy) == ["open"] + (0..<sent).map { "\($0)" })
+    }
+
+    func silence() async throws {
+        try await network.stop(network[1])
+        #expect(try await ann.ask("GET", "/peers").json.at("missing") == "1")
+        #expect(try await ann.read(bob).prefix(1) == ["missing"])
+        #expect(try await ann.send("Lost", to: bob) == 503)
+        try await network.start(network[1])
+        try await network.eventually("both sides' messages are back") {
+            try await ann.read(bob).count == 3
+        }
+    }
+
+    func erasing() async throws {
+        try await network[0].erase(patient: ann.name)
+        #expect(try await bob.read(ann) == ["closed", "Welcome"])
+        #expect(try await bob.peers() == [cy.pseudonym])
+        // What is left is Cy's.
+        for (folder, count) in [("peer-profiles", 1), ("peer-messages", 2)] {
+            #expect(try FileSystem.names(in: "\(network[0].directory.path)/\(folder)").count == count)
+        }
+    }
+}

@@ -137,7 +137,7 @@ extension PeerStore: ErasureParticipant {
 extension PeerStore: RecordNoticeSource {
     func notices(for reader: RecordReader, upTo nowMs: UInt64) -> [Notice] {
         let caller = reader.request.caller
-        guard caller.holds(.patient), caller.scope == nil else { return [] }
+        guard caller.scope == nil else { return [] }
         return profiles(of: caller).flatMap { profile in
             profile.contacts.compactMap { peer, contact in
                 contact.unreadMs.map {

@@ -68,9 +68,14 @@ struct TrialClient {
         async throws -> [UInt8]
     {
         let report = try await report(trial)
-        let own = try report.invitations.one(patient, id: \.patient)
+        let own = patient.map { [$0] } ?? report.invitations.map(\.patient)
+        guard let id = own.first?.trimmingPrefix("Patient/"), own.count == 1 else {
+            throw CommandFailure.usage(
+                "you have \(own.isEmpty ? "no invitation" : "several invitations") to this trial",
+                hint: "name the patient with --patient")
+        }
         let statement = try await post(
-            "patients/\(own.patient)/research", JSONObject(["answer": answer, "study": report.id]))
+            "patients/\(RequestTarget.segment(String(id)))/research", JSONObject(["answer": answer, "study": report.id]))
         let command = try JSONDecoder().decode([String: String].self, from: Data(statement))
         try await client.submit(
             Hex.decode(command["command"] ?? "") ?? [], to: Contracts.Name.studies.rawValue, wallet,

@@ -12,7 +12,7 @@ extension PeerSupportFeature: EndpointProvider {
 
     /// The longest message, with every character escaped.
     private static let bodyBytesMax = 32 * 1_024
-    private static let patients = Permissions.Rule.roles([.patient])
+    private static let patients = Permissions.Rule.roles([.patient, .guardian])
     private static let problems = [404, 409, 410, 413, 422, 429, 503, 507]
     private static let conversation = "/{own}/peers/{peer}"
 

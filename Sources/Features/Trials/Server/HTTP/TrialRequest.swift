@@ -70,7 +70,13 @@ struct TrialRequest: Sendable {
     /// - Parameter patient: may be left out by a caller who has one invitation.
     func decline(_ trial: Trial, for patient: String?) async throws {
         let own = try await node.trialInvitations.own(in: trial.study, reader)
-        let meant = try own.one(patient, id: \.patient.fhirID)
+            .filter { patient == nil || $0.patient.fhirID[...] == patient?.trimmingPrefix("Patient/") }
+        guard let meant = own.first else {
+            throw NodeError(.notFound, "you have no such invitation to this trial")
+        }
+        guard own.count == 1 else {
+            throw NodeError(.badRequest, "you have several invitations", hint: "name the patient")
+        }
         guard [.invited, .declined].contains(meant.status) else {
             throw NodeError(
                 .conflict, "this invitation was already accepted",
@@ -99,23 +105,5 @@ struct TrialRequest: Sendable {
                     }))
         }
         return reports
-    }
-}
-
-extension Array {
-    /// Of somebody's invitations, that of a patient, or else the only one.
-    func one(_ patient: String?, id: (Element) -> String) throws -> Element {
-        let meant = filter { one in
-            patient.map { $0.trimmingPrefix("Patient/") == id(one) } ?? true
-        }
-        guard let first = meant.first else {
-            throw NodeError(.notFound, "you have no such invitation to this trial")
-        }
-        guard meant.count == 1 else {
-            throw NodeError(
-                .badRequest, "you have invitations for several patients",
-                hint: "name one of " + meant.map(id).joined(separator: ", "))
-        }
-        return first
     }
 }
