@@ -139,7 +139,9 @@ private struct PeerStage {
     }
 
     func limits() async throws {
-        for (text, status) in [(" ", 422), (#"\u001b"#, 422), (.init(repeating: "a", count: 2_001), 413)] {
+        for (text, status) in [
+            (" ", 422), (#"\u001b"#, 422), (.init(repeating: "a", count: 2_001), 413),
+        ] {
             #expect(try await cy.send(text, to: ann) == status)
         }
         var sent = 0
@@ -165,7 +167,8 @@ private struct PeerStage {
         #expect(try await bob.peers() == [cy.pseudonym])
         // What is left is Cy's.
         for (folder, count) in [("peer-profiles", 1), ("peer-messages", 2)] {
-            #expect(try FileSystem.names(in: "\(network[0].directory.path)/\(folder)").count == count)
+            #expect(
+                try FileSystem.names(in: "\(network[0].directory.path)/\(folder)").count == count)
         }
     }
 }

@@ -72,7 +72,9 @@ private struct TrialStage {
                 proposedIn: try await researcher.stamp("studies", StudyAct.propose(terms).bytes)))
         var (research, record) = (ConsentDraft(), ConsentDraft())
         research.provision.purposes = ["hresch"]
-        (record.provision.person, record.records) = (nurse.id.bytes.field, ["Condition/bob-44054006"])
+        (record.provision.person, record.records) = (
+            nurse.id.bytes.field, ["Condition/bob-44054006"]
+        )
         try await object(research, objector, "objector")
         try await object(record, bob, "bob")
         try await network.agree()
@@ -116,7 +118,8 @@ private struct TrialStage {
             "exclude": "Condition?code=46635009", "protocol": Base64.encodeURL(Self.file),
         ]
         #expect(try await researcher.save("/publish-trial", form) == page)
-        #expect(try await publish(diabetes + #","exclude":"Condition?code=46635009""#).status == 200)
+        #expect(
+            try await publish(diabetes + #","exclude":"Condition?code=46635009""#).status == 200)
         #expect(try await publish(diabetes).shows("already published"))
         #expect(try await doctor.get(api + "/candidates").shows("not open at your member"))
         for member in network.members {
@@ -137,7 +140,8 @@ private struct TrialStage {
         let officer = try await hospital.enrol(.privacyOfficer)
         for (id, isScreened) in [("healthy", true), ("refuser", false), ("objector", false)] {
             let events = try await officer.find("AuditEvent?patient=\(id)")
-            #expect(events.contains { $0.at("purposeOfEvent.coding.code") == "HRESCH" } == isScreened)
+            #expect(
+                events.contains { $0.at("purposeOfEvent.coding.code") == "HRESCH" } == isScreened)
         }
     }
 

@@ -135,7 +135,9 @@ struct PeerSupportCommand: ParsableCommand {
 
         @OptionGroup var own: OwnPseudonym
 
-        func run() async throws { try await own.send(.delete, "") { (_: PeerOverview) in ["left"] } }
+        func run() async throws {
+            try await own.send(.delete, "") { (_: PeerOverview) in ["left"] }
+        }
     }
 
     private static func path(_ peer: String) -> String { "/peers/" + RequestTarget.segment(peer) }

@@ -25,14 +25,15 @@ final class PeerStore: Sendable {
     private let all: Mutex<[String: Profile]>
 
     init(_ context: NodeContext) throws {
-        let path = context.configuration.directory.path
+        let path = context.access.directory.path
         let profiles = SealedFolder("\(path)/\(Self.profilesFolder)", context.identity)
         var all: [String: Profile] = [:]
         for bytes in try profiles.names().compactMap(profiles.read) {
             let profile = try JSONDecoder().decode(Profile.self, from: Data(bytes))
             all[profile.pseudonym] = profile
         }
-        (records, self.profiles, self.all) = (context.records, profiles, Mutex(all))
+        (records, self.profiles) = (context.records, profiles)
+        self.all = Mutex(all)
         messages = SealedFolder("\(path)/\(Self.messagesFolder)", context.identity)
     }
 
@@ -91,7 +92,8 @@ final class PeerStore: Sendable {
     }
 
     private func write(_ profile: Profile, _ all: inout [String: Profile]) throws {
-        try profiles.write([UInt8](try JSONEncoder().encode(profile)), as: Self.file(profile.pseudonym))
+        try profiles.write(
+            [UInt8](try JSONEncoder().encode(profile)), as: Self.file(profile.pseudonym))
         all[profile.pseudonym] = profile
     }
 

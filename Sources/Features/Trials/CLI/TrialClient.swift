@@ -75,7 +75,8 @@ struct TrialClient {
                 hint: "name the patient with --patient")
         }
         let statement = try await post(
-            "patients/\(RequestTarget.segment(String(id)))/research", JSONObject(["answer": answer, "study": report.id]))
+            "patients/\(RequestTarget.segment(String(id)))/research",
+            JSONObject(["answer": answer, "study": report.id]))
         let command = try JSONDecoder().decode([String: String].self, from: Data(statement))
         try await client.submit(
             Hex.decode(command["command"] ?? "") ?? [], to: Contracts.Name.studies.rawValue, wallet,

@@ -47,7 +47,8 @@ struct TrialCommand: ParsableCommand {
             "purpose: \(trial.purpose)", "sponsor: \(trial.sponsor)",
             "protocol: \(trial.protocolDigest), on the ledger since \(trial.protocolTime)",
         ]
-        let criteria = trial.criteria.map { "include: \($0)" } + trial.exclude.map { "exclude: \($0)" }
+        let criteria =
+            trial.criteria.map { "include: \($0)" } + trial.exclude.map { "exclude: \($0)" }
         return head + criteria + trial.invitations.map(line)
     }
 

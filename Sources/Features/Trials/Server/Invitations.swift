@@ -43,14 +43,15 @@ final class Invitations: Sendable {
     init(_ context: NodeContext) throws {
         access = context.access
         let folder = SealedFolder(
-            "\(context.configuration.directory.path)/\(Self.folderName)", context.identity)
+            "\(context.access.directory.path)/\(Self.folderName)", context.identity)
         var all: [Identifier: Invitation] = [:]
         for name in try folder.names() {
             all[name] = folder.read(name).flatMap {
                 try? JSONDecoder().decode(Invitation.self, from: Data($0))
             }
         }
-        (self.folder, self.all) = (folder, Mutex(all))
+        self.folder = folder
+        self.all = Mutex(all)
     }
 
     private var studies: StudyService { access.services[StudyService.self] }

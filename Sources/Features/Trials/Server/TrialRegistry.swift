@@ -36,7 +36,7 @@ final class TrialRegistry: Sendable {
     init(_ context: NodeContext) {
         access = context.access
         folder = SealedFolder(
-            "\(context.configuration.directory.path)/\(Self.folderName)", context.identity)
+            "\(context.access.directory.path)/\(Self.folderName)", context.identity)
     }
 
     private var studies: StudyService { access.services[StudyService.self] }

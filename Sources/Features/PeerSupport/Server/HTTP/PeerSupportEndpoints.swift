@@ -32,7 +32,8 @@ extension PeerSupportFeature: EndpointProvider {
         route(.get, "/{own}/peers", "listPeers", "Others with the condition, at all members.") {
             request, _ in try await request.exchange.peers(of: request.profile)
         },
-        route(.get, conversation, "readPeerMessages", "A conversation, which then counts as read.") {
+        route(.get, conversation, "readPeerMessages", "A conversation, which then counts as read.")
+        {
             request, _ in
             try await request.exchange.conversation(of: request.profile, with: request.peer)
         },
@@ -102,7 +103,9 @@ extension PeerSupportFeature: EndpointProvider {
             throw NodeError(.badRequest, "\(error)")
         }
         guard root.kind == .object,
-            root.members.allSatisfy({ known.contains($0.key.string ?? "") && $0.value.string != nil })
+            root.members.allSatisfy({
+                known.contains($0.key.string ?? "") && $0.value.string != nil
+            })
         else {
             throw NodeError(
                 .badRequest,

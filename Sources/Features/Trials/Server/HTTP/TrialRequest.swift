@@ -70,7 +70,9 @@ struct TrialRequest: Sendable {
     /// - Parameter patient: may be left out by a caller who has one invitation.
     func decline(_ trial: Trial, for patient: String?) async throws {
         let own = try await node.trialInvitations.own(in: trial.study, reader)
-            .filter { patient == nil || $0.patient.fhirID[...] == patient?.trimmingPrefix("Patient/") }
+            .filter {
+                patient == nil || $0.patient.fhirID[...] == patient?.trimmingPrefix("Patient/")
+            }
         guard let meant = own.first else {
             throw NodeError(.notFound, "you have no such invitation to this trial")
         }

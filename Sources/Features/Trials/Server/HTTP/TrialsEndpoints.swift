@@ -72,7 +72,8 @@ extension TrialsFeature: EndpointProvider {
             summary: "A trial's protocol, as the file whose digest is on the ledger.",
             answers: [(200, [(Response.octets, APISchema.binary)])], problems: problems)
     ) { handlers, call in
-        let file = try handlers.node.trials.file(of: await TrialRequest(handlers, call).trial().study)
+        let file = try handlers.node.trials.file(
+            of: await TrialRequest(handlers, call).trial().study)
         let ending = file.isPDF ? ".pdf" : file.text == nil ? "" : ".txt"
         return .bytes(
             file.bytes, mediaType: Response.octets,
