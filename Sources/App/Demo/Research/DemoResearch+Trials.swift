@@ -6,21 +6,21 @@ import LedgerCore
 import SampleData
 
 extension DemoResearch {
-    private static let trial = "A walk after dinner"
+    private static let trial = "Walking after pneumonia"
     private static let diabetes = "44054006"
     private static let protocolText = """
         Question
-        Does a walk of 20 minutes after dinner lower HbA1c in adults with type 2 diabetes?
+        Does a daily walk of 20 minutes improve stamina in adults who have had pneumonia?
 
         What you would do
-        For 12 weeks, you either walk after dinner or carry on as usual. Chance decides which. \
-        Your medicines stay the same. Your own provider measures your HbA1c before and after.
+        For 12 weeks, you either walk every day or carry on as usual. Chance decides which. \
+        Your medicines stay the same. Your own provider tests your stamina before and after.
 
         Risks
-        Walking can lower your blood sugar. If you use insulin, carry glucose tablets.
+        Walking can make you short of breath. Stop and call your doctor if your chest hurts.
 
         Outcome
-        The change in HbA1c after 12 weeks.
+        The change in the distance that you can walk in six minutes.
 
         This trial is invented for the demo.
 
@@ -64,7 +64,7 @@ extension DemoResearch {
                 "studies",
                 [
                     "title": Self.trial, "budget": 10, "protocol": "\(Digest.sha256(file))",
-                    "purpose": "Does a daily walk improve blood sugar in type 2 diabetes?",
+                    "purpose": "Does a daily walk improve stamina after pneumonia?",
                     "members": [DemoMember.hospital.name, DemoMember.clinic.name],
                 ])
             try await sign(proposal, as: client)
@@ -74,8 +74,8 @@ extension DemoResearch {
             [
                 "study": Self.trial, "protocol": Base64.encode(file),
                 "criteria": [
-                    "Condition?code=\(Self.diabetes)", "Patient?birthdate=le\(day(-18 * 366))",
-                ], "exclude": ["Condition?code=46635009"],
+                    "Condition?code=233604007", "Patient?birthdate=le\(day(-18 * 366))",
+                ], "exclude": ["Condition?code=84114007"],
             ])
     }
 

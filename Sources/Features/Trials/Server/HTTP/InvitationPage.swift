@@ -39,7 +39,8 @@ extension TrialRequest {
             html.text(own.status == .invited ? "Invited by \(by) on " : "\(own.status.label) on ")
             html.time(ms: own.time.flatMap(Instant.parse) ?? 0)
             html.text(". Taking part is your choice, and you can withdraw at any time. ")
-            html.text("Your care stays the same either way. Read the protocol below first.")
+            html.text("Your care stays the same either way.")
+            if own.status == .invited { html.text(" Read the protocol below first.") }
         }
         // The Research page's own route prepares the signature.
         let (sign, id) = ("/patients/\(own.patient)/research", "\(trial.study.id)")

@@ -76,9 +76,9 @@ extension TrialRequest {
                 html.element("p") { $0.linkButton("Propose a study", "/new-study") }
             }
         }
+        let options = studies.map { ("\($0.id)", $0.title) }
         let fields = [
-            Field(
-                "study", "Study", .select(studies.map { ("\($0.id)", $0.title) }), isRequired: true),
+            Field("study", "Study", .select(options), isRequired: true),
             Field(
                 "criteria", "Inclusion criteria", .lines, isRequired: true,
                 hint: "One FHIR search a line, such as Condition?code=44054006. A patient must "
