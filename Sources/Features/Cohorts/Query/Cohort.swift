@@ -1,18 +1,18 @@
 import NodeSupport
 
 /// The patients who meet all criteria and none of the exclusions, in canonical form.
-struct Cohort: Hashable, Codable, Sendable {
+package struct Cohort: Hashable, Codable, Sendable {
     /// Each is a pass over the index, and a member has seconds to answer.
     static let criteriaMax = 32
 
     /// Empty for all consenting patients.
-    private(set) var include: [Criterion] = []
+    package private(set) var include: [Criterion] = []
     /// A patient is excluded by meeting all criteria of one list.
-    private(set) var exclude: [[Criterion]] = []
+    package private(set) var exclude: [[Criterion]] = []
 
     init() {}
 
-    init(criteria: [String], exclude: [String]) throws {
+    package init(criteria: [String], exclude: [String]) throws {
         try Self.check(count: criteria.count + exclude.count)
         func conjunction(_ texts: [String]) throws -> [Criterion] {
             let criteria = try texts.flatMap(Criterion.all)
@@ -27,7 +27,7 @@ struct Cohort: Hashable, Codable, Sendable {
     /// The resource types that it looks at.
     ///
     /// - Throws: `NodeError` if it cannot be evaluated.
-    func types() throws -> Set<String> {
+    package func types() throws -> Set<String> {
         let all = include + exclude.joined()
         try Self.check(count: max(all.count, exclude.count))
         return Set(try all.flatMap { try $0.compiled().types })

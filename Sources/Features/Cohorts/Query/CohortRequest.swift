@@ -79,7 +79,7 @@ extension CohortRequest {
 }
 
 /// JSON that is equal for equal values.
-func canonicalJSON(_ value: some Encodable) throws -> [UInt8] {
+package func canonicalJSON(_ value: some Encodable) throws -> [UInt8] {
     let encoder = JSONEncoder()
     encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
     return [UInt8](try encoder.encode(value))

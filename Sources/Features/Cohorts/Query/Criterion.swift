@@ -1,15 +1,16 @@
 import FHIR
 import FHIRSearch
 import NodeSupport
-import SearchIndex
+package import SearchIndex
 
 /// A FHIR search in canonical form. A patient meets it by having a resource that matches.
 ///
 /// It follows no reference to patient data: one patient's records could otherwise decide about many
 /// others, and the noise would not hide them.
-struct Criterion: Hashable, Comparable, Codable, Sendable {
-    struct Parameter: Hashable, Codable, Sendable {
-        let name, value: String
+package struct Criterion: Hashable, Comparable, Codable, Sendable {
+    /// A search parameter, unescaped.
+    package struct Parameter: Hashable, Codable, Sendable {
+        package let name, value: String
     }
 
     /// `SearchCriterion.termsMax` codes with their systems.
@@ -17,16 +18,16 @@ struct Criterion: Hashable, Comparable, Codable, Sendable {
     /// Several steps of a chain.
     private static let nameBytesMax = 200
 
-    let type: String
+    package let type: String
     /// Sorted, as are the alternatives of each.
-    let parameters: [Parameter]
+    package let parameters: [Parameter]
 
     init(type: String, parameters: [Parameter]) {
         self.type = type
         self.parameters = Set(parameters).sorted { ($0.name, $0.value) < ($1.name, $1.value) }
     }
 
-    static func < (left: Criterion, right: Criterion) -> Bool {
+    package static func < (left: Criterion, right: Criterion) -> Bool {
         left.words.lexicographicallyPrecedes(right.words)
     }
 
@@ -96,7 +97,7 @@ struct Criterion: Hashable, Comparable, Codable, Sendable {
     }
 
     /// What the index is asked, and the resource types that this looks at.
-    func compiled() throws -> (clauses: [IndexClause], types: Set<String>) {
+    package func compiled() throws -> (clauses: [IndexClause], types: Set<String>) {
         let query = try Self.parse(type, parameters.map { ($0.name, $0.value) })
         guard query.codeSets.isEmpty else {
             throw NodeError(

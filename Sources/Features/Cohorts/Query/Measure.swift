@@ -2,7 +2,7 @@ import NodeSupport
 
 /// A numeric observation. Each patient gives their latest value, clamped to a range that is chosen
 /// without looking at the data.
-struct Measure: Hashable, Codable, Sendable {
+package struct Measure: Hashable, Codable, Sendable {
     /// Values are summed as whole steps from the middle of the range, at most so many.
     static let stepsMax: Int64 = 1_000_000
     static let binsDefault = 10
@@ -12,13 +12,17 @@ struct Measure: Hashable, Codable, Sendable {
     private static let boundMax = 1e12
 
     /// Of the Observation or one of its components: `code` or `system|code`.
-    let code: String
-    let min, max: Double
+    package let code: String
+    package let min, max: Double
     /// A UCUM code to which values are converted; `nil` takes them as written.
-    let unit: String?
+    package let unit: String?
+
+    package init(code: String, min: Double, max: Double, unit: String?) {
+        (self.code, self.min, self.max, self.unit) = (code, min, max, unit)
+    }
 
     /// Common LOINC codes, which need no range.
-    static let known: [(title: String, measure: Measure)] = [
+    package static let known: [(title: String, measure: Measure)] = [
         ("Haemoglobin A1c", Measure(code: "4548-4", min: 4, max: 14, unit: "%")),
         ("Body mass index", Measure(code: "39156-5", min: 10, max: 60, unit: "kg/m2")),
         ("Body weight", Measure(code: "29463-7", min: 0, max: 200, unit: "kg")),
@@ -31,11 +35,12 @@ struct Measure: Hashable, Codable, Sendable {
     ]
 
     /// The Observations that may have a value.
-    var criterion: Criterion {
+    package var criterion: Criterion {
         Criterion(type: "Observation", parameters: [.init(name: "combo-code", value: code)])
     }
 
-    func validate() throws {
+    /// Refuses a malformed code, range or unit.
+    package func validate() throws {
         guard min < max, abs(min) <= Self.boundMax, abs(max) <= Self.boundMax else {
             throw NodeError(
                 .badRequest, "the range must go from a lower to a higher number, within ±10^12")

@@ -1,11 +1,11 @@
 import FHIR
-import LedgerCore
-import RecordStore
+package import LedgerCore
+package import RecordStore
 import SearchIndex
 
 /// What breakdowns need of a Patient. It is one search entry, so that a single pass over the index
 /// gives it for all patients, and no record is decrypted.
-struct Demographics {
+package struct Demographics {
     private static let parameter = "cohort:demographics"
     private static let usCore = "http://hl7.org/fhir/us/core/StructureDefinition/us-core-"
 
@@ -47,7 +47,7 @@ struct Demographics {
     }
 
     /// Of some Patient records, by their subjects.
-    static func of(_ subjects: [Identifier: Identifier], in index: RecordIndex) throws
+    package static func of(_ subjects: [Identifier: Identifier], in index: RecordIndex) throws
         -> [Identifier: Demographics]
     {
         let rows = try index.ask {
@@ -66,6 +66,12 @@ struct Demographics {
 
     var region: String { String(fields[5]) }
 
+    /// Completed years on a day, or at death.
+    package func age(day: String) -> Int? {
+        let end = fields[2].isEmpty ? day : String(fields[2])
+        return FHIRTime.years(from: String(fields[1]), to: end).flatMap { $0 >= 0 ? $0 : nil }
+    }
+
     /// The name of the patient's group.
     ///
     /// - Parameter day: on which the living have their age; the dead keep theirs.
@@ -76,10 +82,7 @@ struct Demographics {
         case .ethnicity: return String(fields[4])
         case .region: return region
         case .ageBand:
-            let end = fields[2].isEmpty ? day : String(fields[2])
-            guard let age = FHIRTime.years(from: String(fields[1]), to: end), age >= 0 else {
-                return nil
-            }
+            guard let age = age(day: day) else { return nil }
             return age >= 90 ? "90+" : "\(age / 10 * 10)-\(age / 10 * 10 + 9)"
         default: return nil
         }

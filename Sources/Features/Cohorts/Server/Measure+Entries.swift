@@ -1,10 +1,10 @@
 import FHIRPath
-import SearchIndex
+package import SearchIndex
 
 extension Measure {
     /// Its value among an Observation's search entries; `nil` if there is none in a unit that
     /// converts. The composite parameters pair each code with its quantity.
-    func value(in entries: [SearchEntry]) -> Double? {
+    package func value(in entries: [SearchEntry]) -> Double? {
         let parts = code.split(separator: "|", maxSplits: 1).map(String.init)
         let match: TokenMatch =
             parts.count == 2
