@@ -26,6 +26,8 @@ package struct SumRound: Sendable {
 /// sum and its payment are lost.
 package struct SumDropout: Error {
     package let members: [Identifier]
+
+    package init(members: [Identifier]) { self.members = members }
 }
 
 /// Secure aggregation of integer vectors, at the researcher's node.
