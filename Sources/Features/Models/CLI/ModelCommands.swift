@@ -1,0 +1,149 @@
+package import ArgumentParser
+import CLIKit
+import CairnClient
+import Cohorts
+import FoundationEssentials
+import HTTPKit
+package import Studies
+
+extension ModelsFeature: StudyCommandProvider {
+    package static let studyCommands: [any ParsableCommand.Type] = [
+        FitCommand.self, ModelsCommand.self, PredictCommand.self,
+    ]
+}
+
+/// `cairn study fit`
+struct FitCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration.study(
+        "fit", "Fit a linear or logistic regression across a study's members.",
+        discussion: """
+            A variable is a FHIR search (yes or no), age, gender, or an observation's code with \
+            its range, as in 2160-0@0..5. NAME= before it gives it a name. Each round spends \
+            some of the study's privacy budget; the same fit on unchanged data is free. See \
+            docs/guides/models.md.
+            """,
+        examples: "--outcome 'Diabetes=Condition?code=44054006' --covariate age,gender",
+        "--outcome 4548-4 --covariate age --treatment 860975 --comparator 106892")
+
+    @Argument(help: ArgumentHelp("FHIR searches that the patients meet.", valueName: "criterion"))
+    var criteria: [String] = []
+    @Option(help: ArgumentHelp("Leave out patients who meet this.", valueName: "criterion"))
+    var exclude: [String] = []
+    @Option(help: ArgumentHelp("What the model explains.", valueName: "variable"))
+    var outcome: String
+    @Option(
+        name: [.customLong("covariate"), .long, .customLong("predictor")],
+        help: ArgumentHelp("What it explains it by. Repeat for more.", valueName: "variable"))
+    var covariates: [String] = []
+    @Option(help: ArgumentHelp("Compare the patients on this drug: a code or a search.", valueName: "drug"))
+    var treatment: String?
+    @Option(help: ArgumentHelp("With those on this drug. Default: all others.", valueName: "drug"))
+    var comparator: String?
+    @Option(name: [.long, .customLong("model")], help: "linear or logistic. Default: by the outcome.")
+    var family: String?
+    @Option(help: "The privacy loss of each round, 0.001 to 1. Default: 0.5.")
+    var epsilon: Double?
+    @Option(help: "The most rounds of a logistic regression, 1 to 12. Default: 6.")
+    var rounds: Int?
+    @Option(help: "The study, if you have more than one.")
+    var study: String?
+    @OptionGroup var options: ModelOptions
+
+    func validate() throws {
+        guard epsilon?.isFinite ?? true else {
+            throw ValidationError("--epsilon must be from 0.001 to 1")
+        }
+    }
+
+    func run() async throws {
+        let request = FitRequest(
+            study: study, family: family, outcome: outcome, covariates: covariates,
+            criteria: criteria, exclude: exclude, treatment: treatment, comparator: comparator,
+            epsilon: epsilon, rounds: rounds)
+        try await options.run(ModelsFeature.modelsPath, posting: request) { (model: FittedModel) in
+            let (spent, left) = (model.privacy.epsilonSpent ?? 0, model.privacy.epsilonLeft ?? 0)
+            return model.lines + ["privacy budget: \(spent.significant) spent, \(left.significant) left"]
+        }
+    }
+}
+
+/// `cairn study models`
+struct ModelsCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration.study(
+        "models", "List the fitted models, or show one with its provenance.",
+        examples: "", "3f9d6c1e0b7a4d5c8e2f1a0b9c8d7e6f --json")
+
+    @Argument(help: "The id of a model.") var model: String?
+    @OptionGroup var options: ModelOptions
+
+    func run() async throws {
+        if let model {
+            let path = ModelsFeature.modelsPath + "/" + RequestTarget.segment(model)
+            return try await options.run(path) { (model: FittedModel) in model.lines }
+        }
+        try await options.run(ModelsFeature.modelsPath) { (listing: ModelStore.Listing) in
+            let lines = listing.models.map { "\($0.id)  \($0.created.prefix(10))  \($0.status.rawValue)  \($0.title)" }
+            return (lines.isEmpty ? ["no models"] : lines) + listing.missing.map { "no answer from \($0)" }
+        }
+    }
+}
+
+/// `cairn study predict`
+struct PredictCommand: AsyncParsableCommand {
+    private struct Answer: Decodable {
+        let statement, notice, opinion: String
+    }
+
+    static let configuration = CommandConfiguration.study(
+        "predict", "Record a model's prediction for a patient, as a clinician.",
+        discussion: "It is stored as a second opinion by software, not as your finding.",
+        examples: "3f9d6c1e0b7a4d5c8e2f1a0b9c8d7e6f Patient/maren")
+
+    @Argument(help: "The id of a model.") var model: String
+    @Argument(help: "The patient's id.") var patient: String
+    @OptionGroup var options: ModelOptions
+
+    func run() async throws {
+        let request = PredictionRequest(model: model, patient: patient)
+        try await options.run(ModelsFeature.predictionsPath, posting: request) { (answer: Answer) in
+            [answer.statement, answer.notice, "recorded as \(answer.opinion)"]
+        }
+    }
+}
+
+/// The options of every command about models.
+struct ModelOptions: ParsableArguments {
+    @OptionGroup var server: ServerOptions
+    @OptionGroup var output: OutputOptions
+
+    /// Asks the node, and prints its JSON as it is or as these lines.
+    func run<Answer: Decodable>(
+        _ path: String, posting body: (any Encodable)? = nil, _ lines: (Answer) -> [String]
+    ) async throws {
+        let request =
+            try body.map {
+                ClientRequest(
+                    .post, path, headers: [("Content-Type", "application/json")],
+                    body: .bytes(try canonicalJSON($0), digest: nil))
+            } ?? ClientRequest(.get, path)
+        let bytes = try await server.withClient { client, _ in try await client.send(request).body }
+        guard !output.json else { return Output.json(bytes) }
+        guard let answer = try? JSONDecoder().decode(Answer.self, from: Data(bytes)) else {
+            throw ClientError.unexpected(what: "the answer is not in the expected format")
+        }
+        for line in lines(answer) { Output.line(line) }
+    }
+}
+
+extension FittedModel {
+    fileprivate var lines: [String] {
+        let table = table
+        let widths = (table.first ?? []).indices.map { column in table.map { $0[column].count }.max() ?? 0 }
+        let rows = table.map { row in
+            zip(row.dropLast(), widths).map { $0 + String(repeating: " ", count: $1 + 2 - $0.count) }
+                .joined() + (row.last ?? "")
+        }
+        return [title, summary] + warnings + [""] + (rows.isEmpty ? [] : rows + [""])
+            + facts.map { "\($0.name.lowercased()): \($0.value)" }
+    }
+}

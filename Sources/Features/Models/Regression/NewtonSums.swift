@@ -1,0 +1,71 @@
+import Cohorts
+import Foundation
+
+/// The vector that members sum in one round of Newton's method.
+///
+/// With a patient's scaled covariates z after a leading 1, it holds Σ w z zᵀ (upper triangle) and
+/// Σ r z. In linear regression w is 1 and r the scaled outcome, and Σ r² follows. In logistic
+/// regression w is 4 p (1 − p) and r is y − p. A patient thus changes each entry by 1 at most.
+struct NewtonSums {
+    /// Fixed point: 1 is this integer.
+    static let one: Int64 = 1 << 32
+    /// Sixteen million patients and the noise stay below it; a stray mask does not.
+    static let magnitudeMax: UInt64 = 1 << 57
+
+    let family: Specification.Family
+    /// The number of coefficients.
+    let size: Int
+    /// For each summed entry of the matrix, the cells that it fills.
+    let cells: [[(row: Int, column: Int)]]
+
+    init(_ family: Specification.Family, _ covariates: some Collection<Variable>) {
+        let size = covariates.count + 1
+        // An indicator is ±1, so its square is the first entry and needs no share of the budget.
+        let unit = [true] + covariates.map(\.isIndicator)
+        var cells = [(0..<size).filter { unit[$0] }.map { (row: $0, column: $0) }]
+        for row in 0..<size {
+            if !unit[row] { cells.append([(row, row)]) }
+            for column in row + 1..<size { cells.append([(row, column), (column, row)]) }
+        }
+        (self.family, self.size, self.cells) = (family, size, cells)
+    }
+
+    var length: Int { cells.count + size + (family == .linear ? 1 : 0) }
+
+    func noise(milliEpsilon: UInt64) -> DiscreteLaplace {
+        DiscreteLaplace(sensitivity: Int64(length) * Self.one, milliEpsilon: Int(milliEpsilon))
+    }
+
+    /// The standard deviation of an entry's noise.
+    func deviation(milliEpsilon: UInt64, members: Int) -> Double {
+        Double(length) * 1_000 / Double(milliEpsilon) * Double(2 * members).squareRoot()
+    }
+
+    /// The exact sums at some coefficients.
+    ///
+    /// - Parameter rows: for each patient, the scaled outcome and covariates.
+    func sums(of rows: [[Double]], at coefficients: [Double]) -> [Int64] {
+        var sums = [Int64](repeating: 0, count: length)
+        func add(_ value: Double, at place: Int) {
+            sums[place] += Int64((min(max(value, -1), 1) * Double(Self.one)).rounded())
+        }
+        let pairs = cells.map { $0[0] }
+        for row in rows {
+            let z = [1] + row[1..<size]
+            var (weight, residual) = (1.0, row[0])
+            if family == .logistic {
+                let risk = logistic(z.dot(coefficients))
+                (weight, residual) = (4 * risk * (1 - risk), (row[0] + 1) / 2 - risk)
+            } else {
+                add(residual * residual, at: length - 1)
+            }
+            for (place, pair) in pairs.enumerated() {
+                add(weight * z[pair.row] * z[pair.column], at: place)
+            }
+            for place in 0..<size { add(residual * z[place], at: pairs.count + place) }
+        }
+        return sums
+    }
+}
+
+func logistic(_ logOdds: Double) -> Double { 1 / (1 + exp(-logOdds)) }

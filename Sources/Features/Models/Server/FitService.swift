@@ -1,0 +1,145 @@
+import Cohorts
+import Contracts
+import FHIR
+import FeatureKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Studies
+import Synchronization
+import Threads
+
+/// Fits a researcher's models, and computes this member's part of anybody's.
+final class FitService: Sendable {
+    /// Only tests change it, to compare with a pooled fit. No request or setting does.
+    let addsNoise = Mutex(true)
+    let records: Records
+    private let store: ModelStore
+    private let clock: @Sendable () -> UInt64
+    private unowned let services: FeatureServices
+    /// So that a fit sent twice at once is paid for once.
+    private let turns = KeyedMutex()
+
+    init(_ context: NodeContext, _ store: ModelStore) {
+        (records, self.store, clock) = (context.records, store, context.clock)
+        services = context.services
+    }
+
+    private var studies: StudyService { services[StudyService.self] }
+    private var sums: SecureSums { services[SecureSums.self] }
+
+    func fit(_ request: FitRequest, by caller: Caller) async throws -> FittedModel {
+        let study = try studies.study(for: caller, named: request.study)
+        let plan = try FitPlan(request, day: FHIRTime.date(Int64(clock())))
+        try plan.specification.check(in: study)
+        let turn = await turns.take(["\(study.id)"])
+        defer { turn.end() }
+        // Rounds that were paid for are not lost when the client stops waiting.
+        var model = try await withCancellationShield { try await self.fit(plan, in: study) }
+        model.privacy.epsilonLeft = Double(try studies.study(study.id).remaining) / 1_000
+        return model
+    }
+
+    /// Starts again without a member that drops out, so that all rounds are about the same members.
+    private func fit(_ plan: FitPlan, in study: Study) async throws -> FittedModel {
+        var (absent, spent) = (Set<Identifier>(), UInt64(0))
+        while true {
+            let round = await sums.open(study, without: absent)
+            guard !round.members.isEmpty else {
+                throw NodeError(
+                    .unavailable,
+                    "no answer from " + (try store.names(of: round.missing)).joined(separator: ", "),
+                    hint: "try again later")
+            }
+            let id = try name(of: plan, study, round)
+            if var model = store.stored(id) {
+                model.privacy.epsilonSpent = Double(spent) / 1_000
+                return model
+            }
+            try requireBudget(plan, try studies.study(study.id))
+            do {
+                let solvers = try await solve(plan, study, round, &spent)
+                var model = try keep(solvers, as: id, plan, study, round, cost: spent)
+                model.privacy.epsilonSpent = model.privacy.epsilon
+                return model
+            } catch let dropout as SumDropout {
+                absent.formUnion(dropout.members)
+            }
+        }
+    }
+
+    private func requireBudget(_ plan: FitPlan, _ study: Study) throws {
+        guard plan.costMax > study.remaining else { return }
+        throw NodeError(
+            .forbidden,
+            "the study's privacy budget is too low: this fit may need epsilon "
+                + "\(PrivacyBudget.text(plan.costMax)), and \(PrivacyBudget.text(study.remaining)) "
+                + "is left",
+            hint: "use a smaller epsilon or fewer rounds, or propose a new study")
+    }
+
+    private func solve(_ plan: FitPlan, _ study: Study, _ first: SumRound, _ spent: inout UInt64)
+        async throws -> [NewtonSolver]
+    {
+        var (solvers, unused) = ([NewtonSolver](), Optional(first))
+        for count in plan.regressions where solvers.last?.status != .inconclusive {
+            let specification = plan.specification
+            let layout = NewtonSums(specification.family, specification.covariates.prefix(count))
+            let deviation = layout.deviation(
+                milliEpsilon: plan.milliEpsilon, members: first.members.count)
+            var solver = NewtonSolver(layout, deviation: addsNoise.withLock { $0 } ? deviation : 0)
+            while solver.status == .notConverged, solver.rounds < plan.rounds {
+                let round = if let round = unused.take() { round } else { try await reopen(first, study) }
+                let question = FitQuestion(
+                    specification: specification, coefficients: solver.coefficients)
+                spent += plan.milliEpsilon
+                let sum = try await sums.sum(
+                    try question.sumQuestion(milliEpsilon: plan.milliEpsilon), in: round)
+                guard sum.values.allSatisfy({ $0.magnitude < NewtonSums.magnitudeMax }) else {
+                    throw NodeError(
+                        .unavailable, "the members' answers do not add up",
+                        hint: "try again; if it persists, a member's node is faulty")
+                }
+                solver.step(sum.values)
+            }
+            solvers.append(solver)
+        }
+        return solvers
+    }
+
+    /// Another round of the same members.
+    private func reopen(_ first: SumRound, _ study: Study) async throws -> SumRound {
+        let round = await sums.open(study, without: Set(first.missing))
+        let lost = first.members.filter(round.missing.contains)
+        guard lost.isEmpty else { throw SumDropout(members: lost) }
+        return round
+    }
+
+    private func keep(
+        _ solvers: [NewtonSolver], as id: Identifier, _ plan: FitPlan, _ study: Study,
+        _ round: SumRound, cost: UInt64
+    ) throws -> FittedModel {
+        var model = FittedModel(
+            id: "\(id)", title: plan.specification.title, study: "\(study.id)",
+            studyTitle: study.title, created: Instant.format(Int64(clock())),
+            ledgerHeight: records.committer.engine.heads.height, specification: plan.specification,
+            members: try store.names(of: round.members), missing: try store.names(of: round.missing),
+            privacy: .init(
+                epsilonPerRound: Double(plan.milliEpsilon) / 1_000,
+                rounds: Int(cost / plan.milliEpsilon), epsilon: Double(cost) / 1_000,
+                secureAggregation: round.members.count >= SumRound.hidingMembersMin))
+        model.take(solvers)
+        try store.keep(model, as: id)
+        return model
+    }
+
+    /// The same for the same fit on unchanged data.
+    private func name(of plan: FitPlan, _ study: Study, _ round: SumRound) throws -> Identifier {
+        let terms = "\(study.id) \(plan.milliEpsilon) \(plan.rounds) \(round.dataVersion) "
+        let input =
+            Array(terms.utf8) + (try plan.specification.canonicalBytes) + round.members.flatMap(\.bytes)
+        return Identifier(Digest.sha256(input).bytes.prefix(Identifier.size)) ?? study.id
+    }
+}

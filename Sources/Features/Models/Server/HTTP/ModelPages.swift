@@ -1,0 +1,165 @@
+package import ConsoleAssets
+package import ConsoleKit
+import FeatureKit
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+package import Identity
+import LedgerCore
+import NodeSupport
+import Studies
+import StudiesContract
+
+extension ModelsFeature: PageContributor {
+    package static let assets = [
+        "models.css": Asset.File(PackageResources.models_css, "text/css; charset=utf-8")
+    ]
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        caller.holds(.researcher) ? [PageLink("Models", "/models")] : []
+    }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    { try await handlers.secondOpinions(in: slot, call) }
+
+    static let pages: [Endpoint] =
+        [
+            Endpoint(
+                .get, "/models", name: "modelsPage", permission: .roles(viewers), traits: [.page],
+                documentation: .page("The models that the caller may use.")
+            ) { try await $0.modelsPage($1) },
+            Endpoint(
+                .get, "/models/{id}", name: "modelPage", permission: .roles(viewers),
+                traits: [.page], documentation: .page("A model with its provenance.")
+            ) { try await $0.modelPage($1) },
+        ]
+        + Endpoint.form(
+            "/new-model", name: "modelForm", permission: .roles([.researcher]), traits: [],
+            summary: "Fit a model, or compare treatments."
+        ) { try await $0.modelForm($1) }
+        + Endpoint.form(
+            "/second-opinions/{id}", name: "predictionForm", permission: .roles(Permissions.treating),
+            summary: "Record a model's prediction for a patient as a second opinion."
+        ) { try await $0.predictionForm($1) }
+}
+
+extension Handlers {
+    fileprivate func modelsPage(_ call: Call) async throws -> Response {
+        let caller = try call.requireCaller()
+        let listing = try await node.models.list(for: caller)
+        let items = listing.models.map { model in
+            let kind = model.specification.isComparison ? "Observational" : nil
+            return WorkItem(
+                model.title, path: "/models/\(model.id)",
+                detail: "\(model.summary) · \(model.studyTitle) · \(model.created.prefix(10))",
+                badge: model.status == .converged ? kind : "No reliable estimate")
+        }
+        return await page(call, title: "Models") { html in
+            html.missing(listing)
+            if caller.holds(.researcher) {
+                html.element("p", [("class", "buttons")]) {
+                    $0.linkButton("Fit a model", "/new-model", isPrimary: true)
+                }
+            }
+            html.worklist(items, empty: "Models that researchers fit in a study appear here.")
+        }
+    }
+
+    fileprivate func modelPage(_ call: Call) async throws -> Response {
+        let model = try await node.models.model(call.argument(0), for: call.requireCaller())
+        return await page(call, title: model.title) { html in
+            html.styleSheet("models.css")
+            html.element("p", [("class", "lead")], model.summary + ".")
+            for warning in model.warnings { html.element("p", [("class", "alert")], warning) }
+            if let head = model.table.first {
+                html.section("Estimates", id: "estimates") { html in
+                    html.table(head, model.table.dropFirst())
+                    html.element(
+                        "p", [("class", "quiet")],
+                        "For one unit of each variable, or for yes against no. Intervals and "
+                            + "standard errors include the random noise that protects patients.")
+                }
+            }
+            html.section("Provenance", id: "provenance") { html in
+                html.element("dl", [("class", "facts")]) { html in
+                    for (name, value) in model.facts {
+                        html.element("dt", name)
+                        html.element("dd", value)
+                    }
+                }
+            }
+        }
+    }
+
+    fileprivate func modelForm(_ call: Call) async throws -> Response {
+        let (caller, title) = (try call.requireCaller(), "Fit a model")
+        let studies = try node.studies.studies(of: caller.person).filter { $0.status == .active }
+        guard let first = studies.first else {
+            return await page(call, title: title) {
+                $0.element("p", [("class", "quiet")], "You have no active study to fit a model in.")
+            }
+        }
+        let options = studies.map { ("\($0.id)", "\($0.title) (budget left: \(PrivacyBudget.text($0.remaining)))") }
+        let fields = [
+            Field("study", "Study", .select(options), isRequired: true, initial: "\(first.id)"),
+            Field(
+                "outcome", "Outcome", isRequired: true,
+                hint: "A search for logistic regression, such as Diabetes=Condition?code=44054006, "
+                    + "or an observation's code for linear regression, such as 4548-4."),
+            Field(
+                "covariates", "Covariates", .lines,
+                hint: "One on each line: age, gender, a search, or a code with its range, such as "
+                    + "39156-5@15..45."),
+            Field("criteria", "Only patients with", .lines, hint: "One FHIR search on each line."),
+            Field("exclude", "Exclusions", .lines),
+            Field("treatment", "Treatment", hint: "To compare drugs: a code, such as Metformin=860975."),
+            Field("comparator", "Comparator", hint: "If empty, all patients without the treatment."),
+            Field(
+                "epsilon", "Epsilon for each round", .number(0.001...1),
+                hint: "A linear fit takes one round, a logistic fit up to \(FitRequest.roundsDefault).",
+                initial: "\(FitRequest.epsilonDefault)"),
+        ]
+        let form = Form(title, action: "/new-model", fields: fields, button: "Fit", cancel: "/models")
+        return try await answer(call, form: form) { values in
+            guard fields.compactMap({ values[$0.name]?.utf8.count }).reduce(0, +) <= Self.modelRequestBytesMax
+            else { throw FormError(nil, "Use at most \(Self.modelRequestBytesMax) bytes in all.") }
+            func lines(_ name: String) -> [String]? {
+                values[name]?.split(whereSeparator: \.isNewline).map(String.init)
+            }
+            let request = FitRequest(
+                study: values["study"], outcome: values["outcome"], covariates: lines("covariates"),
+                criteria: lines("criteria"), exclude: lines("exclude"), treatment: values["treatment"],
+                comparator: values["comparator"], epsilon: values.number("epsilon")?.value)
+            return .saved(next: "/models/\(try await node.fits.fit(request, by: caller).id)")
+        }
+    }
+}
+
+extension HTML {
+    mutating func missing(_ listing: ModelStore.Listing) {
+        guard !listing.missing.isEmpty else { return }
+        element(
+            "p", [("class", "alert")],
+            "No answer from \(listing.missing.joined(separator: ", ")). Newer models may be missing.")
+    }
+
+    /// On a phone, each row becomes a list whose labels are the head's.
+    fileprivate mutating func table(_ head: [String], _ rows: ArraySlice<[String]>) {
+        element("table") { html in
+            html.element("thead") { html in
+                html.element("tr") { for name in head { $0.element("th", name) } }
+            }
+            html.element("tbody") { html in
+                for row in rows {
+                    html.element("tr") { html in
+                        html.element("th", [("scope", "row")], row[0])
+                        for (name, cell) in zip(head, row).dropFirst() {
+                            html.element("td", [("data-label", name)], cell)
+                        }
+                    }
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+import AccessPolicy
+import ConsoleKit
+import FHIR
+import FHIRAPI
+import FHIRSearch
+import FeatureKit
+import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// Second opinions on a patient's page.
+extension Handlers {
+    /// Of each type. Older ones are on the timeline.
+    private static let opinionsMax = 10
+
+    func secondOpinions(in slot: ContentSlot, _ call: Call) async throws -> PageSection? {
+        guard let caller = call.caller else { return nil }
+        switch slot {
+        case .patient(let patient): return try await section(of: patient, caller, call)
+        case .record(let stored, _):
+            let resource = try JSONDocument(parsing: stored.served()).root
+            let tags = resource["meta"]?.items("tag") ?? []
+            guard tags.contains(where: { $0["system"]?.string == SecondOpinion.system }) else {
+                return nil
+            }
+            return { $0.element("p", [("class", "alert")], SecondOpinion.notice) }
+        default: return nil
+        }
+    }
+
+    private func section(of patient: StoredVersion, _ caller: Caller, _ call: Call) async throws
+        -> PageSection?
+    {
+        var opinions: [StoredVersion] = []
+        for type in ["RiskAssessment", "Observation"] {
+            let parameters = [
+                ("patient", patient.row.fhirID), ("_tag", "\(SecondOpinion.system)|\(SecondOpinion.tag)"),
+                ("_sort", "-_lastUpdated"), ("_count", "\(Self.opinionsMax)"), ("_total", "none"),
+            ]
+            opinions += try await reader(call).search(SearchQuery(type: type, parameters: parameters)).versions
+        }
+        let items = try opinions.sorted { $0.row.lastUpdatedMs > $1.row.lastUpdatedMs }.compactMap(Self.item)
+        let mayAsk =
+            try !Permissions.treating.isDisjoint(with: caller.roles) && patient.sidecar.origin == nil
+            && !node.models.studies(of: caller).isEmpty
+        guard mayAsk || !items.isEmpty else { return nil }
+        return { html in
+            html.section("Second opinions by software", id: "second-opinions") { html in
+                if !items.isEmpty {
+                    html.element("p", [("class", "quiet")], "These are not a clinician's findings.")
+                    html.worklist(items, empty: "")
+                }
+                guard mayAsk else { return }
+                html.element("p", [("class", "buttons")]) {
+                    $0.linkButton("Ask a model", "/second-opinions/\(patient.row.fhirID)")
+                }
+            }
+        }
+    }
+
+    private static func item(_ stored: StoredVersion) throws -> WorkItem? {
+        let resource = try JSONDocument(parsing: stored.served()).root
+        let reading = Reading(resource: resource)
+        guard reading.mistake == nil else { return nil }
+        let author = (resource["device"] ?? resource["performer"])?["display"]?.string
+        let detail = [
+            resource["note"]?.first?["text"]?.string, author.map { "By \($0)" },
+            FHIRTime.day(stored.row.lastUpdatedMs),
+        ]
+        return WorkItem(
+            reading.title, path: "#\(stored.row.reference)",
+            detail: detail.compactMap(\.self).joined(separator: " · "), badge: "Software")
+    }
+
+    /// GET and POST /second-opinions/{id}
+    func predictionForm(_ call: Call) async throws -> Response {
+        let patient = try await ownPatient(try call.resourceID(0), call)
+        let name = try JSONDocument(parsing: patient.served()).root["name"]?.humanName ?? "No name"
+        let listing = try await node.models.list(for: call.requireCaller())
+        let options = listing.models.filter(\.predicts).map {
+            ($0.id, "\($0.title) (\($0.studyTitle), \($0.created.prefix(10)))")
+        }
+        let back = "/patients/\(patient.row.fhirID)"
+        let form = Form(
+            "Ask a model", action: "/second-opinions/\(patient.row.fhirID)",
+            fields: [Field("model", "Model", .radio(options), isRequired: true)],
+            button: "Record prediction", cancel: back
+        ) { html in
+            html.element("p", [("class", "lead")], name)
+            html.missing(listing)
+            html.element("p", [("class", "quiet")]) { html in
+                html.text(
+                    options.isEmpty
+                        ? "No study has fitted a model that gives predictions yet. "
+                        : "The prediction is added to the record as a second opinion by software. "
+                            + "Research models are not validated for clinical decisions. ")
+                html.element("a", [("href", "/models")], "See all models")
+            }
+        }
+        return try await answer(call, form: form) { values in
+            let opinion = try await prediction(of: values["model"] ?? "", for: patient, call)
+            try await save(
+                opinion.entries(by: try await author(call), nowMs: Int64(clock())), call, values)
+            return .saved(next: back)
+        }
+    }
+}

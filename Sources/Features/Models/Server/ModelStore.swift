@@ -1,0 +1,136 @@
+import Cohorts
+import Contracts
+import FeatureKit
+import FoundationEssentials
+import HTTPKit
+import Identity
+import LedgerCore
+import LedgerRuntime
+import MemberCalls
+import NodeSupport
+import RecordStore
+import Studies
+
+/// The models that this node fitted, and copies of those of studies that its member approved.
+///
+/// They are files and no records, because a write would count as a change of the member's data,
+/// and the same fit could then not be answered again.
+final class ModelStore: MemberCallHandler {
+    /// The body of GET /api/v1/models.
+    struct Listing: Codable, Sendable {
+        /// The newest first.
+        let models: [FittedModel]
+        /// Researchers' members that did not answer, so that their newest models may be absent.
+        let missing: [String]
+    }
+
+    /// Asks a researcher's member for the models that this one may have and lacks.
+    private struct Fetch: Codable {
+        static let call = "models.fetch"
+
+        let known: [String]
+    }
+
+    static let folderName = "models"
+    /// Within the limit of a call. The rest comes with the next one.
+    private static let fetchBytesMax = 3 << 20
+    /// What `SealedFolder` reads back, less its framing.
+    private static let modelBytesMax = 250 << 10
+
+    private let folder: SealedFolder
+    private let own: Identifier
+    private let state: LedgerState
+    private unowned let services: FeatureServices
+
+    init(_ context: NodeContext) {
+        folder = SealedFolder(
+            context.configuration.directory.path + "/" + Self.folderName, context.identity)
+        (own, state, services) = (context.identity.member, context.records.state, context.services)
+    }
+
+    func stored(_ id: Identifier) -> FittedModel? {
+        folder.read(id).flatMap { try? JSONDecoder().decode(FittedModel.self, from: Data($0)) }
+    }
+
+    func keep(_ model: FittedModel, as id: Identifier) throws {
+        let bytes = try canonicalJSON(model)
+        guard bytes.count <= Self.modelBytesMax else {
+            throw NodeError(.tooLarge, "the model exceeds \(Self.modelBytesMax) bytes")
+        }
+        try folder.write(bytes, as: id)
+    }
+
+    func names(of members: [Identifier]) throws -> [String] {
+        try members.map { try state.member($0)?.description_p.name ?? "\($0)" }.sorted()
+    }
+
+    /// The studies whose models somebody sees: a researcher's own, and for clinicians those that
+    /// their member approves.
+    func studies(of caller: Caller) throws -> [Study] {
+        let treats = !Permissions.treating.isDisjoint(with: caller.roles)
+        return try services[StudyService.self].all().filter {
+            $0.researcher == caller.person || treats && $0.approvers.contains(own)
+        }
+    }
+
+    func list(for caller: Caller) async throws -> Listing {
+        let studies = try studies(of: caller)
+        let missing = try await fetch(studies)
+        return Listing(models: try models(of: studies), missing: try names(of: missing))
+    }
+
+    func model(_ name: String, for caller: Caller) async throws -> FittedModel {
+        let (studies, id) = (try studies(of: caller), Identifier(hex: name))
+        if let id, stored(id) == nil { _ = try await fetch(studies) }
+        guard let model = id.flatMap(stored), studies.contains(where: { "\($0.id)" == model.study })
+        else {
+            throw NodeError(.notFound, "there is no such model", hint: "`cairn study models` lists them")
+        }
+        return model
+    }
+
+    private func models(of studies: [Study]) throws -> [FittedModel] {
+        let ids = Set(studies.map { "\($0.id)" })
+        return try folder.names().compactMap(stored).filter { ids.contains($0.study) }
+            .sorted { ($0.created, $0.id) > ($1.created, $1.id) }
+    }
+
+    // MARK: Between members
+
+    /// Gives the members that did not answer.
+    private func fetch(_ studies: [Study]) async throws -> [Identifier] {
+        let bySponsor = Dictionary(grouping: studies.filter { $0.sponsor != own }, by: \.sponsor)
+        let calls = services[MemberCalls.self]
+        let answers = try await withThrowingTaskGroup(of: (Identifier, [FittedModel]?).self) { group in
+            for (sponsor, studies) in bySponsor {
+                let question = Fetch(known: try models(of: studies).map(\.id))
+                group.addTask { (sponsor, try? await calls.ask(sponsor, Fetch.call, question)) }
+            }
+            return try await group.reduce(into: [Identifier: [FittedModel]]()) { $0[$1.0] = $1.1 }
+        }
+        for (sponsor, models) in answers {
+            for model in models where model.isWellFormed {
+                guard let id = Identifier(hex: model.id), stored(id) == nil,
+                    let study = bySponsor[sponsor]?.first(where: { "\($0.id)" == model.study }),
+                    (try? model.specification.check(in: study)) != nil
+                else { continue }
+                do { try keep(model, as: id) } catch let error as NodeError where error.code == .tooLarge {}
+            }
+        }
+        return bySponsor.keys.filter { answers[$0] == nil }
+    }
+
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        guard call.name == Fetch.call else { return nil }
+        let known = Set(try call.question(as: Fetch.self).known)
+        let studies = try services[StudyService.self].all().filter {
+            $0.sponsor == own && $0.approvers.contains(call.member)
+        }
+        var room = Self.fetchBytesMax
+        return try Array(
+            models(of: studies).filter { !known.contains($0.id) }.prefix {
+                room -= try JSONEncoder().encode($0).count
+                return room >= 0
+            })
+    }
+}
