@@ -210,7 +210,7 @@ let core: [Target] = [
     target(.core, "FHIRPath", ["FHIR"]),
     target(.core, "Compression", ["CZstd"]),
     target(.core, "Threads", [nioCore, nioPosix]),
-    target(.core, "ChildProcess", ["Threads"]),
+    target(.core, "ChildProcess", [nioPosix]),
     target(.core, "KeyValue", ["CRocksDB"]),
     target(.core, "LedgerCore", [crypto, protobuf], settings: alwaysOptimised),
     target(.core, "Ordering", []),
@@ -299,6 +299,7 @@ let testing: [Target] = [
         path: "Tests/Fuzzing/Entries", swiftSettings: strict),
 
     tests("Core", "CairnClientTests", ["TestSupport", "cairn"]),
+    tests("Core", "ChildProcessTests", ["ChildProcess"]),
     tests("Core", "ContractsTests", ["StandardContracts", "TestSupport"]),
     tests("Core", "FHIRTests", ["FHIRSearch", "TestSupport"]),
     tests("Core", "FHIRXMLTests", ["FHIRXML", "TestSupport"]),
