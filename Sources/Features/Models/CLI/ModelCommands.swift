@@ -3,7 +3,6 @@ import CLIKit
 import CairnClient
 import Cohorts
 import FoundationEssentials
-import HTTPKit
 package import Studies
 
 extension ModelsFeature: StudyCommandProvider {
@@ -23,7 +22,7 @@ struct FitCommand: AsyncParsableCommand {
             docs/guides/models.md.
             """,
         examples: "--outcome 'Diabetes=Condition?code=44054006' --covariate age,gender",
-        "--outcome 4548-4 --covariate age --treatment 860975 --comparator 106892")
+        "--outcome 4548-4 --covariate age --treatment 860975 --comparator 310490")
 
     @Argument(help: ArgumentHelp("FHIR searches that the patients meet.", valueName: "criterion"))
     var criteria: [String] = []

@@ -4,8 +4,8 @@ import NodeSupport
 /// An outcome or a covariate. Its range is chosen without looking at the data.
 struct Variable: Hashable, Codable, Sendable {
     enum Source: Hashable, Codable, Sendable {
-        /// 1 for the patients of the cohort, and 0 for all others.
-        case indicator(cohort: Cohort)
+        /// 1 for the patients of any of these cohorts, and 0 for all others.
+        case indicator(anyOf: [Cohort])
         /// In completed years.
         case age(min: Double, max: Double)
         /// The latest value.
@@ -17,6 +17,8 @@ struct Variable: Hashable, Codable, Sendable {
     /// Narrower ranges could overflow a coefficient.
     private static let widthMin = 1e-6
     private static let agesAllowed = 0.0...150
+    /// Where a drug's code is looked for.
+    private static let drugTypes = ["MedicationRequest", "MedicationStatement"]
 
     var name: String
     let source: Source
@@ -40,7 +42,7 @@ struct Variable: Hashable, Codable, Sendable {
     var definition: String {
         let bounds = "from \(range.min.significant) to \(range.max.significant)"
         switch source {
-        case .indicator(let cohort): return cohort.words
+        case .indicator(let cohorts): return cohorts.map(\.words).joined(separator: " or ")
         case .age: return "age, \(bounds) years"
         case .observation(let measure):
             return "latest \(measure.code), \(bounds)" + (unit.map { " \($0)" } ?? "")
@@ -62,7 +64,11 @@ struct Variable: Hashable, Codable, Sendable {
             throw NodeError(.badRequest, "a range must go from a lower to a higher number")
         }
         switch source {
-        case .indicator(let cohort): return try cohort.types()
+        case .indicator(let cohorts):
+            guard cohorts.count <= Self.drugTypes.count else {
+                throw NodeError(.badRequest, "a variable has too many alternatives")
+            }
+            return Set(try cohorts.flatMap { try $0.types() })
         case .age(let min, let max):
             guard Self.agesAllowed.contains(min), Self.agesAllowed.contains(max) else {
                 throw NodeError(.badRequest, "ages must be from 0 to 150")
@@ -83,7 +89,7 @@ extension Variable {
     /// Reads `[NAME=]SEARCH`, `[NAME=]gender`, `[NAME=]age[@MIN..MAX]` or
     /// `[NAME=]CODE[@MIN..MAX [UNIT]]`.
     ///
-    /// - Parameter isDrug: whether a bare code means a prescription of that drug.
+    /// - Parameter isDrug: whether a bare code means that drug.
     init(_ text: String, isDrug: Bool = false) throws {
         let head = text.prefix { $0 != "?" && $0 != "=" }
         let isNamed = text.dropFirst(head.count).first == "="
@@ -93,7 +99,7 @@ extension Variable {
         }
         let read =
             isDrug && !body.contains("?")
-            ? try Self.indicator("MedicationRequest?code=" + body) : try Self.read(body)
+            ? try Self.indicator(Self.drugTypes.map { "\($0)?code=\(body)" }, name: body) : try Self.read(body)
         let given = isNamed ? Self.trimmed(head) : ""
         self.init(name: Self.shortened(given.isEmpty ? read.name : given), source: read.source)
     }
@@ -113,16 +119,16 @@ extension Variable {
         return String(scalars)
     }
 
-    private static func indicator(_ search: String, name: String? = nil) throws -> Variable {
-        let cohort = try Cohort(criteria: [search], exclude: [])
-        return Variable(name: name ?? search, source: .indicator(cohort: cohort))
+    private static func indicator(_ searches: [String], name: String) throws -> Variable {
+        let cohorts = try searches.map { try Cohort(criteria: [$0], exclude: []) }
+        return Variable(name: name, source: .indicator(anyOf: cohorts))
     }
 
     private static func read(_ text: String) throws -> Variable {
-        if text.contains("?") { return try indicator(text) }
+        if text.contains("?") { return try indicator([text], name: text) }
         switch text.lowercased() {
-        case "gender", "sex", "male": return try indicator("Patient?gender=male", name: "Male")
-        case "female": return try indicator("Patient?gender=female", name: "Female")
+        case "gender", "sex", "male": return try indicator(["Patient?gender=male"], name: "Male")
+        case "female": return try indicator(["Patient?gender=female"], name: "Female")
         default: break
         }
         let invalid = NodeError(

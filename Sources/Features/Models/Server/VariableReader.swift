@@ -20,8 +20,12 @@ struct VariableReader {
     func values(of variable: Variable, among patients: Set<Identifier>) throws -> Values {
         var values = Values()
         switch variable.source {
-        case .indicator(let cohort):
-            values = try members(of: cohort, among: patients).mapValues { (1, $0) }
+        case .indicator(let cohorts):
+            for cohort in cohorts {
+                for (subject, record) in try members(of: cohort, among: patients) {
+                    values[subject] = (1, record)
+                }
+            }
         case .age:
             let records = try scan("Patient", [], patients)
             let subjects = Dictionary(records.map { ($0.data.record, $0.subject) }) { one, _ in one }
