@@ -42,17 +42,21 @@ import Testing
         ]
         let men = people.rows {
             [
-                $0.isMale && !(1...3).contains($0.number) ? $0.level : nil, min(max($0.age, 30), 80),
+                $0.isMale && !(1...3).contains($0.number) ? $0.level : nil,
+                min(max($0.age, 30), 80),
                 $0.hasDiabetes.number, $0.pressure,
             ]
         }
-        let arms = people.rows { [$0.level, $0.takesFirst == $0.takesSecond ? nil : $0.takesFirst.number, $0.age] }
+        let arms = people.rows {
+            [$0.level, $0.takesFirst == $0.takesSecond ? nil : $0.takesFirst.number, $0.age]
+        }
         let all = people.rows {
             [$0.hasDiabetes.number, $0.age, $0.isMale.number, $0.pressure.map { min($0, 260) }]
         }
         let pooled = try PooledFit.all([
             .init(family: "logistic", rows: all), .init(family: "linear", rows: men),
-            .init(family: "linear", rows: arms), .init(family: "linear", rows: arms.map { Array($0.prefix(2)) }),
+            .init(family: "linear", rows: arms),
+            .init(family: "linear", rows: arms.map { Array($0.prefix(2)) }),
         ])
         #expect(models.map(\.patients) == [all.count, men.count, arms.count])
         for (model, expected) in zip(models, pooled) {
@@ -63,7 +67,8 @@ import Testing
                 #expect(abs(coefficient.standardError / expected.errors[place] - 1) < 1e-3)
             }
         }
-        #expect(abs(try #require(models[2].crude).estimate.value - pooled[3].coefficients[1]) < 1e-6)
+        #expect(
+            abs(try #require(models[2].crude).estimate.value - pooled[3].coefficients[1]) < 1e-6)
         let study = try people.network[0].node.studies.study(named: "Diabetes")
         #expect(Double(study.spent) == 1_000 * models.map(\.privacy.epsilon).reduce(0, +))
         let officer = try await people.network[1].enrol(.privacyOfficer)
@@ -100,7 +105,8 @@ import Testing
                     + #""rounds":12}"#, 403, "budget is too low"
             ), ("[]", 400, "not an object"),
         ]
-        try await people.fit(.init(outcome: "4548-4", covariates: ["age"], epsilon: 1)).expectFiguresOrReason()
+        try await people.fit(.init(outcome: "4548-4", covariates: ["age"], epsilon: 1))
+            .expectFiguresOrReason()
         for (body, status, words) in cases {
             let reply = try await people.researcher.post("/api/v1/models", json: body)
             #expect(reply.status == status && reply.shows(words), "\(body): \(reply.text)")
@@ -112,10 +118,12 @@ import Testing
         let path = try await people.researcher.save(
             "/new-model",
             [
-                "study": comparison.study, "outcome": "Level <b>=4548-4", "covariates": "age\ngender",
+                "study": comparison.study, "outcome": "Level <b>=4548-4",
+                "covariates": "age\ngender",
                 "epsilon": "0.1",
             ])
-        #expect(try await people.researcher.get(path).shows("Level &lt;b&gt; by Age, Male", "<table"))
+        #expect(
+            try await people.researcher.get(path).shows("Level &lt;b&gt; by Age, Male", "<table"))
         let page = try await people.researcher.get("/models/\(comparison.id)")
         #expect(page.shows("Metformin versus Glipizide", "Observational", "Crude", "Adjusted"))
         #expect(try await people.researcher.page("/models").contains(path))

@@ -102,7 +102,8 @@ struct ModelPopulation {
         let id = try #require(StudyContract.id(proposedIn: proposal))
         try await network.agree()
         for member in network.members {
-            try await member.administrator.stamp("studies", StudyAct.decide(id, approves: true).bytes)
+            try await member.administrator.stamp(
+                "studies", StudyAct.decide(id, approves: true).bytes)
         }
         try await network.agree()
     }
@@ -132,7 +133,9 @@ struct ModelPopulation {
 
     /// Of the consenting patients who have all values.
     func rows(_ row: (Subject) -> [Double?]) -> [[Double]] {
-        subjects.filter(\.consents).map(row).filter { !$0.contains(nil) }.map { $0.compactMap(\.self) }
+        subjects.filter(\.consents).map(row).filter { !$0.contains(nil) }.map {
+            $0.compactMap(\.self)
+        }
     }
 }
 

@@ -14,9 +14,11 @@ import Testing
     func onePatientChangesTheSumsByTheSensitivityAtMost(family: Specification.Family) {
         let layout = NewtonSums(family, covariates)
         var random = SeededGenerator(announcing: #function)
+        func draw(_ values: [Double]) -> [Double] {
+            (0..<3).compactMap { _ in values.randomElement(using: &random) }
+        }
         for _ in 0..<200 {
-            let row = (0..<3).map { _ in [-1, 1, 1e9, -1e9].randomElement(using: &random) ?? 1.0 }
-            let at = (0..<3).map { _ in [0, 0.3, -1e4, 1e4].randomElement(using: &random) ?? 0.0 }
+            let (row, at) = (draw([-1, 1, 1e9, -1e9]), draw([0, 0.3, -1e4, 1e4]))
             let change = layout.sums(of: [row], at: at).map(abs).reduce(0, +)
             #expect(change <= Int64(layout.length) * NewtonSums.one)
         }
@@ -32,10 +34,15 @@ import Testing
         for _ in 0..<Soak.times(100, long: 1_000) {
             let rows = (0..<300).map { number -> [Double] in
                 let x: Double = number % 2 == 0 ? 1 : -1
-                let (mean, draw) = (truth[0] + truth[1] * x, Double.random(in: 0..<1, using: &random))
-                return [family == .linear ? mean + draw / 2 - 0.25 : draw < logistic(mean) ? 1 : -1, x]
+                let (mean, draw) = (
+                    truth[0] + truth[1] * x, Double.random(in: 0..<1, using: &random)
+                )
+                return [
+                    family == .linear ? mean + draw / 2 - 0.25 : draw < logistic(mean) ? 1 : -1, x,
+                ]
             }
-            var solver = NewtonSolver(layout, deviation: layout.deviation(milliEpsilon: 500, members: 3))
+            var solver = NewtonSolver(
+                layout, deviation: layout.deviation(milliEpsilon: 500, members: 3))
             while solver.status == .notConverged, solver.rounds < FitRequest.roundsDefault {
                 solver.step(
                     layout.sums(of: rows, at: solver.coefficients).map { sum in

@@ -1,5 +1,4 @@
 import Foundation
-import TestSupport
 import Testing
 
 /// What scikit-learn makes of all patients' rows in one place.
@@ -20,7 +19,8 @@ struct PooledFit: Decodable {
     static func all(_ inputs: [Input]) throws -> [PooledFit] {
         let (process, input, output) = (Process(), Pipe(), Pipe())
         process.executableURL = URL(filePath: "/usr/bin/python3")
-        process.arguments = [VerifierPython.repository.path + "/Tests/Interop/regression.py"]
+        let folder = URL(filePath: #filePath).deletingLastPathComponent()
+        process.arguments = [folder.path + "/../../Interop/regression.py"]
         process.environment = ["OPENBLAS_NUM_THREADS": "1"]
         (process.standardInput, process.standardOutput) = (input, output)
         try process.run()

@@ -1,4 +1,5 @@
 import FHIR
+import FHIRAPI
 import Foundation
 import LedgerCore
 @testable import Models
@@ -23,15 +24,20 @@ struct SecondOpinionSteps {
     func run() async throws {
         let listed = try await doctor.get("/api/v1/models").json.items("models").map { $0.at("id") }
         #expect(listed.contains(risk.id) && listed.contains(comparison.id))
-        let patient = try #require(own.first { $0.isMale && $0.hasDiabetes && $0.pressure ?? 999 < 200 && $0.number > 3 })
+        let patient = try #require(
+            own.first { $0.isMale && $0.hasDiabetes && $0.pressure ?? 999 < 200 && $0.number > 3 })
         try await prediction(patient)
         try await refusals(patient)
         try await reading(patient)
         let page = try await doctor.get("/patients/\(patient.id)")
-        #expect(page.shows("Second opinions by software", "Probability", "Expected value", "Nodule &lt;5 mm"))
+        #expect(
+            page.shows(
+                "Second opinions by software", "Probability", "Expected value", "Nodule &lt;5 mm"))
     }
 
-    private func ask(_ model: FittedModel, _ patient: String, as person: TestPerson) async throws -> TestReply {
+    private func ask(_ model: FittedModel, _ patient: String, as person: TestPerson) async throws
+        -> TestReply
+    {
         try await person.post(
             "/api/v1/predictions", json: #"{"model":"\#(model.id)","patient":"\#(patient)"}"#)
     }
@@ -61,7 +67,8 @@ struct SecondOpinionSteps {
         let stored = try await opinion(try await ask(risk, patient.id, as: doctor))
         let inputs = [1, patient.age, 1, patient.pressure ?? 0]
         let expected = 1 / (1 + exp(-inputs.dot(risk.coefficients.map(\.estimate.value))))
-        #expect(abs((Double(stored.at("prediction.probabilityDecimal") ?? "") ?? -1) - expected) < 1e-4)
+        #expect(
+            abs((Double(stored.at("prediction.probabilityDecimal") ?? "") ?? -1) - expected) < 1e-4)
         #expect(stored.at("basis.reference") == "Observation/\(patient.id)-1")
         try await people.network.eventually("the use is in the access log", isLogged)
 
@@ -80,7 +87,8 @@ struct SecondOpinionSteps {
     private func refusals(_ patient: Subject) async throws {
         let woman = try #require(own.first { !$0.isMale })
         let cases = [
-            (comparison, patient.id, 422, "gives no predictions"), (level, woman.id, 422, "does not apply"),
+            (comparison, patient.id, 422, "gives no predictions"),
+            (level, woman.id, 422, "does not apply"),
             (risk, "p16", 422, "no value for Systolic"), (risk, "nobody", 404, "Patient"),
         ]
         for (model, patient, status, words) in cases {

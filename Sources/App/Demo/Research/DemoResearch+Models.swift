@@ -25,7 +25,9 @@ extension DemoResearch {
             guard model["status"]?.string == "converged" else { return }
             let patient = SampleStory.patientID(.main, at: .hospital)
             let doctor = try layout.client(try .named("doctor"))
-            guard try await doctor.list("entry", at: "/fhir/RiskAssessment?patient=\(patient)").isEmpty
+            guard
+                try await doctor.list("entry", at: "/fhir/RiskAssessment?patient=\(patient)")
+                    .isEmpty
             else { return }
             try await doctor.post("predictions", ["model": model["id"], "patient": patient])
         }

@@ -3,7 +3,7 @@ import CLIKit
 import CairnClient
 import Cohorts
 import FoundationEssentials
-package import Studies
+import Studies
 
 extension ModelsFeature: StudyCommandProvider {
     package static let studyCommands: [any ParsableCommand.Type] = [
@@ -34,11 +34,14 @@ struct FitCommand: AsyncParsableCommand {
         name: [.customLong("covariate"), .long, .customLong("predictor")],
         help: ArgumentHelp("What it explains it by. Repeat for more.", valueName: "variable"))
     var covariates: [String] = []
-    @Option(help: ArgumentHelp("Compare the patients on this drug: a code or a search.", valueName: "drug"))
+    @Option(
+        help: ArgumentHelp(
+            "Compare the patients on this drug: a code or a search.", valueName: "drug"))
     var treatment: String?
     @Option(help: ArgumentHelp("With those on this drug. Default: all others.", valueName: "drug"))
     var comparator: String?
-    @Option(name: [.long, .customLong("model")], help: "linear or logistic. Default: by the outcome.")
+    @Option(
+        name: [.long, .customLong("model")], help: "linear or logistic. Default: by the outcome.")
     var family: String?
     @Option(help: "The privacy loss of each round, 0.001 to 1. Default: 0.5.")
     var epsilon: Double?
@@ -61,7 +64,9 @@ struct FitCommand: AsyncParsableCommand {
             epsilon: epsilon, rounds: rounds)
         try await options.run(ModelsFeature.modelsPath, posting: request) { (model: FittedModel) in
             let (spent, left) = (model.privacy.epsilonSpent ?? 0, model.privacy.epsilonLeft ?? 0)
-            return model.lines + ["privacy budget: \(spent.significant) spent, \(left.significant) left"]
+            return model.lines + [
+                "privacy budget: \(spent.significant) spent, \(left.significant) left"
+            ]
         }
     }
 }
@@ -81,8 +86,11 @@ struct ModelsCommand: AsyncParsableCommand {
             return try await options.run(path) { (model: FittedModel) in model.lines }
         }
         try await options.run(ModelsFeature.modelsPath) { (listing: ModelStore.Listing) in
-            let lines = listing.models.map { "\($0.id)  \($0.created.prefix(10))  \($0.status.rawValue)  \($0.title)" }
-            return (lines.isEmpty ? ["no models"] : lines) + listing.missing.map { "no answer from \($0)" }
+            let lines = listing.models.map {
+                "\($0.id)  \($0.created.prefix(10))  \($0.status.rawValue)  \($0.title)"
+            }
+            return (lines.isEmpty ? ["no models"] : lines)
+                + listing.missing.map { "no answer from \($0)" }
         }
     }
 }
@@ -137,10 +145,14 @@ struct ModelOptions: ParsableArguments {
 extension FittedModel {
     fileprivate var lines: [String] {
         let table = table
-        let widths = (table.first ?? []).indices.map { column in table.map { $0[column].count }.max() ?? 0 }
+        let widths = (table.first ?? []).indices.map { column in
+            table.map { $0[column].count }.max() ?? 0
+        }
         let rows = table.map { row in
-            zip(row.dropLast(), widths).map { $0 + String(repeating: " ", count: $1 + 2 - $0.count) }
-                .joined() + (row.last ?? "")
+            zip(row.dropLast(), widths).map {
+                $0 + String(repeating: " ", count: $1 + 2 - $0.count)
+            }
+            .joined() + (row.last ?? "")
         }
         return [title, summary] + warnings + [""] + (rows.isEmpty ? [] : rows + [""])
             + facts.map { "\($0.name.lowercased()): \($0.value)" }

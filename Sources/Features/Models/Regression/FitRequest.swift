@@ -48,7 +48,8 @@ struct FitPlan: Sendable {
             $0.contains { "?=".contains($0) } ? [$0] : $0.split(separator: ",").map(String.init)
         }
         var specification = Specification(
-            family: family, outcome: outcome, covariates: treatment + (try texts.map { try Variable($0) }),
+            family: family, outcome: outcome,
+            covariates: treatment + (try texts.map { try Variable($0) }),
             cohort: try Cohort(criteria: request.criteria ?? [], exclude: request.exclude ?? []),
             isComparison: !treatment.isEmpty,
             comparator: try request.comparator.map { try Variable($0, isDrug: true) })

@@ -21,7 +21,10 @@ extension FittedModel {
         let head = ["Term", "Coefficient (95% interval)", "Standard error", "From noise"]
         return [head + (isLogistic ? ["Odds ratio (95% interval)"] : [])]
             + rows.map { name, row in
-                [name, row.estimate.words, row.standardError.significant, row.noiseError.significant]
+                [
+                    name, row.estimate.words, row.standardError.significant,
+                    row.noiseError.significant,
+                ]
                     + (isLogistic ? [row.oddsRatio?.words ?? ""] : [])
             }
     }

@@ -99,7 +99,8 @@ extension FittedModel {
                     + "narrower ranges or a larger epsilon.")
         }
         if status == .notConverged {
-            warnings.append("The fit did not converge, so its figures are unreliable. Allow more rounds.")
+            warnings.append(
+                "The fit did not converge, so its figures are unreliable. Allow more rounds.")
         }
         (coefficients, covariance) = unscaled(last)
         if specification.family == .linear {
@@ -109,7 +110,9 @@ extension FittedModel {
     }
 
     /// A solver's result in the variables' own units.
-    private func unscaled(_ solver: NewtonSolver) -> (coefficients: [Coefficient], covariance: Matrix) {
+    private func unscaled(_ solver: NewtonSolver) -> (
+        coefficients: [Coefficient], covariance: Matrix
+    ) {
         let covariates = specification.covariates.prefix(solver.layout.size - 1)
         let (isLinear, outcome) = (specification.family == .linear, specification.outcome.range)
         let gain = isLinear ? (outcome.max - outcome.min) / 2 : 1
@@ -120,9 +123,12 @@ extension FittedModel {
         }
         var values = transform.times(solver.coefficients)
         if isLinear { values[0] += (outcome.max + outcome.min) / 2 }
-        let (sampling, noise) = (transform.sandwich(solver.sampling), transform.sandwich(solver.noise))
+        let (sampling, noise) = (
+            transform.sandwich(solver.sampling), transform.sandwich(solver.noise)
+        )
         let covariance = Matrix.square(values.count) { sampling[$0][$1] + noise[$0][$1] }
-        let coefficients = (["Intercept"] + covariates.map(\.name)).enumerated().map { place, name in
+        let coefficients = (["Intercept"] + covariates.map(\.name)).enumerated().map {
+            place, name in
             let variance = max(0, covariance[place][place])
             let estimate = Estimate(values[place], variance: variance)
             return Coefficient(

@@ -53,7 +53,8 @@ struct NewtonSolver {
             dispersion = residualVariance
         }
         sampling = inverse.map { $0.map { dispersion * $0 } }
-        noise = inverse.sandwich(disturbance(of: direction, variance: gain * gain * deviation * deviation))
+        noise = inverse.sandwich(
+            disturbance(of: direction, variance: gain * gain * deviation * deviation))
         status = layout.family == .linear || isSettled(after: step) ? .converged : .notConverged
     }
 

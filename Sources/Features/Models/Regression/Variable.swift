@@ -99,7 +99,8 @@ extension Variable {
         }
         let read =
             isDrug && !body.contains("?")
-            ? try Self.indicator(Self.drugTypes.map { "\($0)?code=\(body)" }, name: body) : try Self.read(body)
+            ? try Self.indicator(Self.drugTypes.map { "\($0)?code=\(body)" }, name: body)
+            : try Self.read(body)
         let given = isNamed ? Self.trimmed(head) : ""
         self.init(name: Self.shortened(given.isEmpty ? read.name : given), source: read.source)
     }
@@ -132,7 +133,8 @@ extension Variable {
         default: break
         }
         let invalid = NodeError(
-            .badRequest, "\"\(shortened(text))\" is not a variable with a known range", hint: syntax)
+            .badRequest, "\"\(shortened(text))\" is not a variable with a known range", hint: syntax
+        )
         let pattern = /([^@&,\\\s]{1,300})(?:@([-0-9.]{1,30})\.\.([-0-9.]{1,30})(?: (\S+))?)?/
         guard let (_, code, low, high, unit) = text.wholeMatch(of: pattern)?.output else {
             throw invalid

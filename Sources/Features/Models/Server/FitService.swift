@@ -50,7 +50,8 @@ final class FitService: Sendable {
             guard !round.members.isEmpty else {
                 throw NodeError(
                     .unavailable,
-                    "no answer from " + (try store.names(of: round.missing)).joined(separator: ", "),
+                    "no answer from "
+                        + (try store.names(of: round.missing)).joined(separator: ", "),
                     hint: "try again later")
             }
             let id = try name(of: plan, study, round)
@@ -91,7 +92,8 @@ final class FitService: Sendable {
                 milliEpsilon: plan.milliEpsilon, members: first.members.count)
             var solver = NewtonSolver(layout, deviation: addsNoise.withLock { $0 } ? deviation : 0)
             while solver.status == .notConverged, solver.rounds < plan.rounds {
-                let round = if let round = unused.take() { round } else { try await reopen(first, study) }
+                let round =
+                    if let round = unused.take() { round } else { try await reopen(first, study) }
                 let question = FitQuestion(
                     specification: specification, coefficients: solver.coefficients)
                 spent += plan.milliEpsilon
@@ -125,7 +127,8 @@ final class FitService: Sendable {
             id: "\(id)", title: plan.specification.title, study: "\(study.id)",
             studyTitle: study.title, created: Instant.format(Int64(clock())),
             ledgerHeight: records.committer.engine.heads.height, specification: plan.specification,
-            members: try store.names(of: round.members), missing: try store.names(of: round.missing),
+            members: try store.names(of: round.members),
+            missing: try store.names(of: round.missing),
             privacy: .init(
                 epsilonPerRound: Double(plan.milliEpsilon) / 1_000,
                 rounds: Int(cost / plan.milliEpsilon), epsilon: Double(cost) / 1_000,
@@ -139,7 +142,8 @@ final class FitService: Sendable {
     private func name(of plan: FitPlan, _ study: Study, _ round: SumRound) throws -> Identifier {
         let terms = "\(study.id) \(plan.milliEpsilon) \(plan.rounds) \(round.dataVersion) "
         let input =
-            Array(terms.utf8) + (try plan.specification.canonicalBytes) + round.members.flatMap(\.bytes)
+            Array(terms.utf8) + (try plan.specification.canonicalBytes)
+            + round.members.flatMap(\.bytes)
         return Identifier(Digest.sha256(input).bytes.prefix(Identifier.size)) ?? study.id
     }
 }

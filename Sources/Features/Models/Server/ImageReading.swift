@@ -25,12 +25,14 @@ struct ImageReading: Codable, Sendable {
     func opinion(_ reader: RecordReader) async throws -> SecondOpinion {
         try validate()
         let unfit = NodeError(
-            .unprocessable, "the image must be a patient's ImagingStudy, Media or DocumentReference",
+            .unprocessable,
+            "the image must be a patient's ImagingStudy, Media or DocumentReference",
             hint: "name it as in ImagingStudy/123")
         guard case .relative(let type, let id, _) = ReferenceTarget(image) else { throw unfit }
         let stored = try await reader.read(type: type, id: id)
         guard Self.imageTypes.contains(type),
-            let subject = PatientCompartment.subject(of: try JSONDocument(parsing: stored.served()).root),
+            let subject = PatientCompartment.subject(
+                of: try JSONDocument(parsing: stored.served()).root),
             case .relative("Patient", let patient, _) = ReferenceTarget(subject)
         else { throw unfit }
         try stored.requireOwn()
@@ -44,11 +46,12 @@ struct ImageReading: Codable, Sendable {
             statement: finding + certainty, patient: "Patient/\(patient)",
             sources: [stored.row.reference],
             result: JSONObject([
-                "valueString": finding,
+                "valueString": finding, "derivedFrom": [JSONObject.reference(stored.row.reference)],
                 "component": confidence.map {
                     [
                         JSONObject([
-                            "code": JSONObject.concept(SecondOpinion.system, "confidence", "Confidence"),
+                            "code": JSONObject.concept(
+                                SecondOpinion.system, "confidence", "Confidence"),
                             "valueQuantity": JSONObject(["value": RoundedNumber($0)]),
                         ])
                     ]
@@ -62,7 +65,8 @@ struct ImageReading: Codable, Sendable {
             ("manufacturer", manufacturer ?? program, Self.nameBytesMax),
             ("finding", finding, Self.findingBytesMax),
         ]
-        for (name, text, limit) in texts where text.utf8.count > limit || text.allSatisfy(\.isWhitespace) {
+        for (name, text, limit) in texts
+        where text.utf8.count > limit || text.allSatisfy(\.isWhitespace) {
             throw NodeError(.badRequest, "\(name) must be a text of 1 to \(limit) bytes")
         }
         guard (0...1).contains(confidence ?? 0) else {

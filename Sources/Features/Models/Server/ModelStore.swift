@@ -84,7 +84,8 @@ final class ModelStore: MemberCallHandler {
         if let id, stored(id) == nil { _ = try await fetch(studies) }
         guard let model = id.flatMap(stored), studies.contains(where: { "\($0.id)" == model.study })
         else {
-            throw NodeError(.notFound, "there is no such model", hint: "`cairn study models` lists them")
+            throw NodeError(
+                .notFound, "there is no such model", hint: "`cairn study models` lists them")
         }
         return model
     }
@@ -101,7 +102,8 @@ final class ModelStore: MemberCallHandler {
     private func fetch(_ studies: [Study]) async throws -> [Identifier] {
         let bySponsor = Dictionary(grouping: studies.filter { $0.sponsor != own }, by: \.sponsor)
         let calls = services[MemberCalls.self]
-        let answers = try await withThrowingTaskGroup(of: (Identifier, [FittedModel]?).self) { group in
+        let answers = try await withThrowingTaskGroup(of: (Identifier, [FittedModel]?).self) {
+            group in
             for (sponsor, studies) in bySponsor {
                 let question = Fetch(known: try models(of: studies).map(\.id))
                 group.addTask { (sponsor, try? await calls.ask(sponsor, Fetch.call, question)) }
@@ -114,7 +116,9 @@ final class ModelStore: MemberCallHandler {
                     let study = bySponsor[sponsor]?.first(where: { "\($0.id)" == model.study }),
                     (try? model.specification.check(in: study)) != nil
                 else { continue }
-                do { try keep(model, as: id) } catch let error as NodeError where error.code == .tooLarge {}
+                do { try keep(model, as: id) } catch let error as NodeError
+                    where error.code == .tooLarge
+                {}
             }
         }
         return bySponsor.keys.filter { answers[$0] == nil }

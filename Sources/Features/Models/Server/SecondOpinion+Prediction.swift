@@ -19,7 +19,8 @@ extension SecondOpinion {
             throw NodeError(
                 .unprocessable,
                 model.specification.isComparison
-                    ? "a comparison of treatments gives no predictions" : "this model did not converge")
+                    ? "a comparison of treatments gives no predictions"
+                    : "this model did not converge")
         }
         let (values, records) = try await BlockingPool.run {
             try covariates(of: model.specification, patient.row, reader, day: FHIRTime.date(nowMs))
@@ -32,28 +33,47 @@ extension SecondOpinion {
         guard let estimate = model.prediction(for: values) else {
             throw NodeError(.unprocessable, "the model's coefficients are out of range")
         }
-        let (outcome, isRisk) = (model.specification.outcome, model.specification.family == .logistic)
+        let (outcome, isRisk) = (
+            model.specification.outcome, model.specification.family == .logistic
+        )
         let figures = isRisk ? estimate.map { (1_000 * $0).rounded() / 10 } : estimate
         let unit = isRisk ? "%" : outcome.unit.map { " \($0)" } ?? ""
         let inputs = zip(model.specification.covariates, values).map { variable, value in
-            "\(variable.name): " + (variable.isIndicator ? value > 0 ? "yes" : "no" : value.significant)
+            "\(variable.name): "
+                + (variable.isIndicator ? value > 0 ? "yes" : "no" : value.significant)
         }
         let statement =
             "\(isRisk ? "Probability" : "Expected value") \(figures.value.significant)\(unit) "
             + "(95% interval: \(figures.low.significant) to \(figures.high.significant)\(unit)). "
             + "Based on \(inputs.joined(separator: "; "))."
-        let number = RoundedNumber(estimate.value)
-        let risk = JSONObject([
-            "outcome": JSONObject(["text": outcome.name]), "probabilityDecimal": number,
-        ])
         return SecondOpinion(
             software: .init(
-                id: model.id, name: "\(model.title) (study: \(model.studyTitle))", version: model.id),
-            type: isRisk ? "RiskAssessment" : "Observation", code: "prediction", topic: outcome.name,
+                id: model.id, name: "\(model.title) (study: \(model.studyTitle))", version: model.id
+            ),
+            type: isRisk ? "RiskAssessment" : "Observation", code: "prediction",
+            topic: outcome.name,
             statement: statement, patient: patient.row.reference, sources: sources.map(\.reference),
-            result: isRisk
-                ? JSONObject(["prediction": [risk]])
-                : JSONObject(["valueQuantity": JSONObject(["value": number, "unit": outcome.unit])]))
+            result: result(RoundedNumber(estimate.value), of: model.specification, sources))
+    }
+
+    private static func result(
+        _ number: RoundedNumber, of specification: Specification, _ sources: [VersionRow]
+    ) -> JSONObject {
+        let (outcome, references) = (
+            specification.outcome, sources.map { JSONObject.reference($0.reference) }
+        )
+        guard specification.family == .linear else {
+            let risk = JSONObject([
+                "outcome": JSONObject(["text": outcome.name]), "probabilityDecimal": number,
+            ])
+            return JSONObject(["basis": references, "prediction": [risk]])
+        }
+        // `derivedFrom` cannot name a Condition or a prescription.
+        let url = "http://hl7.org/fhir/StructureDefinition/workflow-supportingInfo"
+        return JSONObject([
+            "extension": references.map { JSONObject(["url": url, "valueReference": $0]) },
+            "valueQuantity": JSONObject(["value": number, "unit": outcome.unit]),
+        ])
     }
 
     private static func covariates(
@@ -61,13 +81,17 @@ extension SecondOpinion {
     ) throws -> (values: [Double], records: Set<Identifier>) {
         let index = reader.records.index
         let subject = try index.subject(of: patient.record) ?? patient.record
-        let variables = VariableReader(index: index, day: day, clauses: [.subject(anyOf: [subject])]) { data in
+        let variables = VariableReader(
+            index: index, day: day, clauses: [.subject(anyOf: [subject])]
+        ) { data in
             guard data.share == nil, let found = try index.found(record: data.record) else {
                 return false
             }
             return try reader.judge(found, .read).decision.isPermitted
         }
-        guard let evidence = try variables.members(of: specification.cohort, among: [subject])[subject]
+        guard
+            let evidence = try variables.members(of: specification.cohort, among: [subject])[
+                subject]
         else {
             throw NodeError(
                 .unprocessable, "the model does not apply to this patient",

@@ -28,9 +28,9 @@ struct SecondOpinion {
     /// What it says, as a sentence.
     let statement: String
     let patient: String
-    /// The records that it follows from. It inherits their sensitivity labels.
+    /// The records that it follows from.
     let sources: [String]
-    /// Its result, in the elements of its type.
+    /// Its result and its sources, in the elements of its type. It inherits their sensitivity.
     let result: JSONObject
 
     /// The entries of its transaction: the Device unless it exists, the opinion, the Provenance.
@@ -46,7 +46,7 @@ struct SecondOpinion {
                 "text": "Second opinion by software: \(topic)",
             ]), "subject": JSONObject.reference(patient),
             isRisk ? "occurrenceDateTime" : "effectiveDateTime": now,
-            isRisk ? "performer" : "device": author, isRisk ? "basis" : "derivedFrom": references,
+            isRisk ? "performer" : "device": author,
             "note": [statement, Self.notice].map { JSONObject(["text": $0]) },
         ])
         opinion.add(contentsOf: result)
@@ -60,7 +60,10 @@ struct SecondOpinion {
             "activity": JSONObject.concept(Self.system, code), "agent": agents,
             "entity": references.map { JSONObject(["role": "source", "what": $0]) },
         ])
-        return [device, .creating(type, opinion, fullURL: Self.ownURL), .creating("Provenance", provenance)]
+        return [
+            device, .creating(type, opinion, fullURL: Self.ownURL),
+            .creating("Provenance", provenance),
+        ]
     }
 
     private var device: JSONObject {

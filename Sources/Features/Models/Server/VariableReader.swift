@@ -28,7 +28,8 @@ struct VariableReader {
             }
         case .age:
             let records = try scan("Patient", [], patients)
-            let subjects = Dictionary(records.map { ($0.data.record, $0.subject) }) { one, _ in one }
+            let subjects = Dictionary(records.map { ($0.data.record, $0.subject) }) { one, _ in one
+            }
             let people = try Demographics.of(subjects, in: index)
             for (subject, data) in records {
                 values[subject] = people[subject]?.age(day: day).map { (Double($0), data.record) }
@@ -50,7 +51,9 @@ struct VariableReader {
     }
 
     /// Those of some patients who are in a cohort, each with a record that says so.
-    func members(of cohort: Cohort, among patients: Set<Identifier>) throws -> [Identifier: Identifier] {
+    func members(of cohort: Cohort, among patients: Set<Identifier>) throws -> [Identifier:
+        Identifier]
+    {
         var found = try meeting(cohort.include, patients)
         for criteria in cohort.exclude {
             for patient in try meeting(criteria, patients).keys { found[patient] = nil }
@@ -96,7 +99,9 @@ struct VariableReader {
         var found: [(subject: Identifier, data: AccessedData)] = []
         let chains = IndexScope { $0.type == "Medication" && $0.subject == nil }
         try index.scan(IndexQuery(type: type, clauses: clauses + more), chains: chains) { data in
-            if let subject = data.subject, patients.contains(subject) { found.append((subject, data)) }
+            if let subject = data.subject, patients.contains(subject) {
+                found.append((subject, data))
+            }
         }
         return try found.filter { try admits($0.data) }
     }

@@ -37,7 +37,8 @@ extension ModelsFeature: EndpointProvider {
         },
         Endpoint(
             .get, modelsPath, name: "listModels", permission: .roles(viewers),
-            documentation: .one("The models that the caller may use.", APIOperation.json, APISchema.any)
+            documentation: .one(
+                "The models that the caller may use.", APIOperation.json, APISchema.any)
         ) { handlers, call in
             try handlers.requireNoQuery(call)
             return try json(try await handlers.node.models.list(for: call.requireCaller()))
@@ -52,13 +53,15 @@ extension ModelsFeature: EndpointProvider {
                 try await handlers.node.models.model(call.argument(0), for: call.requireCaller()))
         },
         Endpoint(
-            .post, predictionsPath, name: "recordPrediction", permission: .roles(Permissions.treating),
+            .post, predictionsPath, name: "recordPrediction",
+            permission: .roles(Permissions.treating),
             traits: [.onRecords],
             documentation: .posted(
                 "Record a model's prediction for a patient as a second opinion.",
                 APISchema.object([("model", APISchema.id), ("patient", APISchema.string)]))
         ) { handlers, call in
-            let request: PredictionRequest = try await handlers.decode(call, fields: ["model", "patient"])
+            let request: PredictionRequest = try await handlers.decode(
+                call, fields: ["model", "patient"])
             let id = String(request.patient.trimmingPrefix("Patient/"))
             let patient = try await handlers.ownPatient(id, call)
             return try await handlers.record(
@@ -104,7 +107,8 @@ extension Handlers {
                     return try JSONDecoder().decode(Body.self, from: Data(root.rawBytes))
                 } catch DecodingError.keyNotFound(let key, _) {
                     problem = "lacks \(key.stringValue)"
-                } catch DecodingError.typeMismatch(_, let context) where !context.codingPath.isEmpty {
+                } catch DecodingError.typeMismatch(_, let context) where !context.codingPath.isEmpty
+                {
                     problem = "has the wrong type for \(context.codingPath[0].stringValue)"
                 } catch {}
             }
@@ -137,7 +141,9 @@ extension Handlers {
             caller: try call.requireCaller(), base: call.serverBase, reader: try reader(call))
         let outcome = try await records.bundle(try await transaction(opinion, call).bytes, request)
         var answer = JSONObject(["statement": opinion.statement, "notice": SecondOpinion.notice])
-        for case (let name, .written(let written)) in zip(["device", "opinion", "provenance"], outcome.entries) {
+        for case (let name, .written(let written)) in zip(
+            ["device", "opinion", "provenance"], outcome.entries)
+        {
             answer.add(name, written.row?.reference)
         }
         answer.add("transaction", outcome.transaction)

@@ -39,7 +39,8 @@ extension ModelsFeature: PageContributor {
             summary: "Fit a model, or compare treatments."
         ) { try await $0.modelForm($1) }
         + Endpoint.form(
-            "/second-opinions/{id}", name: "predictionForm", permission: .roles(Permissions.treating),
+            "/second-opinions/{id}", name: "predictionForm",
+            permission: .roles(Permissions.treating),
             summary: "Record a model's prediction for a patient as a second opinion."
         ) { try await $0.predictionForm($1) }
 }
@@ -100,7 +101,9 @@ extension Handlers {
                 $0.element("p", [("class", "quiet")], "You have no active study to fit a model in.")
             }
         }
-        let options = studies.map { ("\($0.id)", "\($0.title) (budget left: \(PrivacyBudget.text($0.remaining)))") }
+        let options = studies.map {
+            ("\($0.id)", "\($0.title) (budget left: \(PrivacyBudget.text($0.remaining)))")
+        }
         let fields = [
             Field("study", "Study", .select(options), isRequired: true, initial: "\(first.id)"),
             Field(
@@ -113,23 +116,31 @@ extension Handlers {
                     + "39156-5@15..45."),
             Field("criteria", "Only patients with", .lines, hint: "One FHIR search on each line."),
             Field("exclude", "Exclusions", .lines),
-            Field("treatment", "Treatment", hint: "To compare drugs: a code, such as Metformin=860975."),
-            Field("comparator", "Comparator", hint: "If empty, all patients without the treatment."),
+            Field(
+                "treatment", "Treatment",
+                hint: "To compare drugs: a code, such as Metformin=860975."),
+            Field(
+                "comparator", "Comparator", hint: "If empty, all patients without the treatment."),
             Field(
                 "epsilon", "Epsilon for each round", .number(0.001...1),
-                hint: "A linear fit takes one round, a logistic fit up to \(FitRequest.roundsDefault).",
+                hint:
+                    "A linear fit takes one round, a logistic fit up to \(FitRequest.roundsDefault).",
                 initial: "\(FitRequest.epsilonDefault)"),
         ]
-        let form = Form(title, action: "/new-model", fields: fields, button: "Fit", cancel: "/models")
+        let form = Form(
+            title, action: "/new-model", fields: fields, button: "Fit", cancel: "/models")
         return try await answer(call, form: form) { values in
-            guard fields.compactMap({ values[$0.name]?.utf8.count }).reduce(0, +) <= Self.modelRequestBytesMax
+            guard
+                fields.compactMap({ values[$0.name]?.utf8.count }).reduce(0, +)
+                    <= Self.modelRequestBytesMax
             else { throw FormError(nil, "Use at most \(Self.modelRequestBytesMax) bytes in all.") }
             func lines(_ name: String) -> [String]? {
                 values[name]?.split(whereSeparator: \.isNewline).map(String.init)
             }
             let request = FitRequest(
                 study: values["study"], outcome: values["outcome"], covariates: lines("covariates"),
-                criteria: lines("criteria"), exclude: lines("exclude"), treatment: values["treatment"],
+                criteria: lines("criteria"), exclude: lines("exclude"),
+                treatment: values["treatment"],
                 comparator: values["comparator"], epsilon: values.number("epsilon")?.value)
             return .saved(next: "/models/\(try await node.fits.fit(request, by: caller).id)")
         }
@@ -141,7 +152,8 @@ extension HTML {
         guard !listing.missing.isEmpty else { return }
         element(
             "p", [("class", "alert")],
-            "No answer from \(listing.missing.joined(separator: ", ")). Newer models may be missing.")
+            "No answer from \(listing.missing.joined(separator: ", ")). Newer models may be missing."
+        )
     }
 
     /// On a phone, each row becomes a list whose labels are the head's.

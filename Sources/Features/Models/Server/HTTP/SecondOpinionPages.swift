@@ -37,14 +37,19 @@ extension Handlers {
         var opinions: [StoredVersion] = []
         for type in ["RiskAssessment", "Observation"] {
             let parameters = [
-                ("patient", patient.row.fhirID), ("_tag", "\(SecondOpinion.system)|\(SecondOpinion.tag)"),
+                ("patient", patient.row.fhirID),
+                ("_tag", "\(SecondOpinion.system)|\(SecondOpinion.tag)"),
                 ("_sort", "-_lastUpdated"), ("_count", "\(Self.opinionsMax)"), ("_total", "none"),
             ]
-            opinions += try await reader(call).search(SearchQuery(type: type, parameters: parameters)).versions
+            opinions += try await reader(call).search(
+                SearchQuery(type: type, parameters: parameters)
+            ).versions
         }
-        let items = try opinions.sorted { $0.row.lastUpdatedMs > $1.row.lastUpdatedMs }.compactMap(Self.item)
+        let items = try opinions.sorted { $0.row.lastUpdatedMs > $1.row.lastUpdatedMs }.compactMap(
+            Self.item)
         let mayAsk =
-            try !Permissions.treating.isDisjoint(with: caller.roles) && patient.sidecar.origin == nil
+            try !Permissions.treating.isDisjoint(with: caller.roles)
+            && patient.sidecar.origin == nil
             && !node.models.studies(of: caller).isEmpty
         guard mayAsk || !items.isEmpty else { return nil }
         return { html in
