@@ -33,7 +33,8 @@ import Testing
             try await people.fit(risk),
             try await people.fit(
                 .init(
-                    outcome: "4548-4", covariates: ["age@30..80", Self.diabetes, "8480-6@90..437"],
+                    family: "linear", outcome: "Observation?code=4548-4",
+                    covariates: ["age@30..80", Self.diabetes, "8480-6@90..437"],
                     criteria: ["Patient?gender=male"], exclude: ["Patient?_id=p1,p2,p3"])),
             try await people.fit(
                 .init(

@@ -24,7 +24,7 @@ import Testing
         }
     }
 
-    /// The noise is several times the sampling error here, so intervals without it would fail.
+    /// The noise is more than twice the sampling error here, so intervals without it would fail.
     @Test(arguments: [Specification.Family.linear, .logistic])
     func intervalsHoldTheTruthNineteenTimesInTwenty(family: Specification.Family) {
         let (layout, truth) = (NewtonSums(family, covariates.prefix(1)), [-0.4, 0.3])

@@ -1,9 +1,12 @@
+import Contracts
 import FHIR
 import FHIRAPI
+import FeatureKit
 import Foundation
 import LedgerCore
 @testable import Models
 @testable import NodeTestSupport
+import RecordStore
 import Testing
 
 /// A doctor at the second member uses the models that the first member's researcher fitted.
@@ -80,7 +83,12 @@ struct SecondOpinionSteps {
                 + #""system":"http://terminology.hl7.org/CodeSystem/v3-ActCode","code":"PSY"}]}"#)
         try await doctor.save("/second-opinions/\(patient.id)", ["model": level.id])
         let second = try await ask(level, patient.id, as: doctor)
-        #expect(try await opinion(second).at("meta.security.code") == "PSY")
+        #expect(try await opinion(second).at("valueQuantity.unit") == "%")
+        for name in ["opinion", "provenance"] {
+            let parts = try #require(try second.json.at(name)).components(separatedBy: "/")
+            let found = try member.node.records.index.found(type: parts[0], fhirID: parts[1])
+            #expect(found?.data.sensitivity.codes == ["psy"], "\(name)")
+        }
         #expect(try await doctor.find("Device").count == 2)
     }
 

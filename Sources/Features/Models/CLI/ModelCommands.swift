@@ -65,7 +65,7 @@ struct FitCommand: AsyncParsableCommand {
         try await options.run(ModelsFeature.modelsPath, posting: request) { (model: FittedModel) in
             let (spent, left) = (model.privacy.epsilonSpent ?? 0, model.privacy.epsilonLeft ?? 0)
             return model.lines + [
-                "privacy budget: \(spent.significant) spent, \(left.significant) left"
+                "privacy budget: \(spent.exact) spent, \(left.exact) left"
             ]
         }
     }

@@ -32,9 +32,16 @@ struct FitPlan: Sendable {
     let rounds: Int
 
     init(_ request: FitRequest, day: String) throws {
-        guard let outcome = try request.outcome.map({ try Variable($0) }) else {
+        guard var text = request.outcome else {
             throw NodeError(.badRequest, "a model needs an outcome")
         }
+        // A linear model of an observation is about its value, not about whether there is one.
+        if request.family == "linear",
+            let search = text.wholeMatch(of: /([^?]*)Observation\?code=([^&,]+)/)
+        {
+            text = String(search.1 + search.2)
+        }
+        let outcome = try Variable(text)
         let usual = outcome.isIndicator ? "logistic" : "linear"
         guard let family = Specification.Family(rawValue: request.family ?? usual) else {
             throw NodeError(.badRequest, "the family must be linear or logistic")

@@ -47,7 +47,7 @@ extension FittedModel {
         return facts + [
             ("Cohort", specification.cohort.words), ("Study", studyTitle),
             ("Members", members.joined(separator: ", ")),
-            ("Privacy cost", "epsilon \(privacy.epsilon.significant) in \(rounds)"),
+            ("Privacy cost", "epsilon \(privacy.epsilon.exact) in \(rounds)"),
             ("Fitted", "\(created.prefix(10)), at block \(ledgerHeight)"), ("Model", id),
         ]
     }
@@ -61,4 +61,6 @@ extension FittedModel.Estimate {
 extension Double {
     /// With four significant digits.
     var significant: String { String(format: "%.4g", self) }
+    /// As it was typed.
+    var exact: String { String(format: "%.15g", self) }
 }

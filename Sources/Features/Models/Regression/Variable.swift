@@ -40,7 +40,7 @@ struct Variable: Hashable, Codable, Sendable {
 
     /// Such as "4548-4, from 4 to 14 %".
     var definition: String {
-        let bounds = "from \(range.min.significant) to \(range.max.significant)"
+        let bounds = "from \(range.min.exact) to \(range.max.exact)"
         switch source {
         case .indicator(let cohorts): return cohorts.map(\.words).joined(separator: " or ")
         case .age: return "age, \(bounds) years"

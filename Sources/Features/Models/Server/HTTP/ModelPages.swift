@@ -124,7 +124,7 @@ extension Handlers {
             Field(
                 "epsilon", "Epsilon for each round", .number(0.001...1),
                 hint:
-                    "A linear fit takes one round, a logistic fit up to \(FitRequest.roundsDefault).",
+                    "A logistic fit takes up to \(FitRequest.roundsDefault) rounds.",
                 initial: "\(FitRequest.epsilonDefault)"),
         ]
         let form = Form(
@@ -152,7 +152,7 @@ extension HTML {
         guard !listing.missing.isEmpty else { return }
         element(
             "p", [("class", "alert")],
-            "No answer from \(listing.missing.joined(separator: ", ")). Newer models may be missing."
+            "No answer from \(listing.missing.joined(separator: ", ")). Models may be missing."
         )
     }
 
