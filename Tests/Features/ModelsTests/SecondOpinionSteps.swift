@@ -35,7 +35,8 @@ struct SecondOpinionSteps {
         let page = try await doctor.get("/patients/\(patient.id)")
         #expect(
             page.shows(
-                "Second opinions by software", "Probability", "Expected value", "Nodule &lt;5 mm"))
+                "Ask a model", "Second opinions by software", "Probability", "Expected value",
+                "Nodule &lt;5 mm"))
     }
 
     private func ask(_ model: FittedModel, _ patient: String, as person: TestPerson) async throws

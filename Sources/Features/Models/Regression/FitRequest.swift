@@ -7,8 +7,8 @@ struct FitRequest: Codable, Sendable {
         "study", "family", "outcome", "covariates", "criteria", "exclude", "treatment",
         "comparator", "epsilon", "rounds",
     ]
-    /// Of each round, as for a statistic of a cohort.
-    static let epsilonDefault = 0.5
+    /// Of each round, the most allowed: with less, a thousand patients are often too few.
+    static let epsilonDefault = 1.0
     static let milliEpsilonMax: UInt64 = 1_000
     /// Newton's method needs about five rounds for all digits, and fewer to reach the noise.
     static let roundsDefault = 6

@@ -18,8 +18,8 @@ extension FittedModel {
         }
         guard !rows.isEmpty else { return [] }
         let isLogistic = specification.family == .logistic
-        let head = ["Term", "Coefficient (95% interval)", "Standard error", "From noise"]
-        return [head + (isLogistic ? ["Odds ratio (95% interval)"] : [])]
+        let head = ["Term", "Coefficient (95% CI)", "Standard error", "From noise"]
+        return [head + (isLogistic ? ["Odds ratio (95% CI)"] : [])]
             + rows.map { name, row in
                 [
                     name, row.estimate.words, row.standardError.significant,

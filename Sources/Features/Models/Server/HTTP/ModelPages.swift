@@ -125,7 +125,7 @@ extension Handlers {
                 "epsilon", "Epsilon for each round", .number(0.001...1),
                 hint:
                     "A logistic fit takes up to \(FitRequest.roundsDefault) rounds.",
-                initial: "\(FitRequest.epsilonDefault)"),
+                initial: FitRequest.epsilonDefault.exact),
         ]
         let form = Form(
             title, action: "/new-model", fields: fields, button: "Fit", cancel: "/models")

@@ -19,7 +19,13 @@ extension Handlers {
     func secondOpinions(in slot: ContentSlot, _ call: Call) async throws -> PageSection? {
         guard let caller = call.caller else { return nil }
         switch slot {
-        case .patient(let patient): return try await section(of: patient, caller, call)
+        case .patientActions(let patient):
+            guard !Permissions.treating.isDisjoint(with: caller.roles),
+                patient.sidecar.origin == nil,
+                try !node.models.studies(of: caller).isEmpty
+            else { return nil }
+            return { $0.linkButton("Ask a model", "/second-opinions/\(patient.row.fhirID)") }
+        case .patient(let patient): return try await section(of: patient, call)
         case .record(let stored, _):
             let resource = try JSONDocument(parsing: stored.served()).root
             let tags = resource["meta"]?.items("tag") ?? []
@@ -31,9 +37,7 @@ extension Handlers {
         }
     }
 
-    private func section(of patient: StoredVersion, _ caller: Caller, _ call: Call) async throws
-        -> PageSection?
-    {
+    private func section(of patient: StoredVersion, _ call: Call) async throws -> PageSection? {
         var opinions: [StoredVersion] = []
         for type in ["RiskAssessment", "Observation"] {
             let parameters = [
@@ -47,21 +51,11 @@ extension Handlers {
         }
         let items = try opinions.sorted { $0.row.lastUpdatedMs > $1.row.lastUpdatedMs }.compactMap(
             Self.item)
-        let mayAsk =
-            try !Permissions.treating.isDisjoint(with: caller.roles)
-            && patient.sidecar.origin == nil
-            && !node.models.studies(of: caller).isEmpty
-        guard mayAsk || !items.isEmpty else { return nil }
+        guard !items.isEmpty else { return nil }
         return { html in
             html.section("Second opinions by software", id: "second-opinions") { html in
-                if !items.isEmpty {
-                    html.element("p", [("class", "quiet")], "These are not a clinician's findings.")
-                    html.worklist(items, empty: "")
-                }
-                guard mayAsk else { return }
-                html.element("p", [("class", "buttons")]) {
-                    $0.linkButton("Ask a model", "/second-opinions/\(patient.row.fhirID)")
-                }
+                html.element("p", [("class", "quiet")], "These are not a clinician's findings.")
+                html.worklist(items, empty: "")
             }
         }
     }
