@@ -1,6 +1,31 @@
 package import FeatureKit
+import NodeSupport
 
 /// Case reports and syndromic surveillance.
 package enum PublicHealthFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {}
+    package static func open(_ context: NodeContext) throws {
+        let duties = ReportingDuties(context)
+        context.services.add(duties)
+        context.services.add(CaseReporter(context, duties))
+        context.services.add(try CaseRegister(context, duties))
+        context.services.add(SyndromeCounter(context, duties))
+        context.services.add(try Surveillance(context, duties))
+    }
+}
+
+extension PublicHealthFeature: BackupParticipant {
+    package static let backupFolders = StoredKind.allCases.map {
+        BackupFolder($0.rawValue, filesMayVanish: true)
+    }
+}
+
+extension PublicHealthFeature: NoticeKindProvider {
+    package static let noticeKinds: [Notice.Kind] = [.caseReported, .outbreakSuspected]
+}
+
+extension CairnNode {
+    var reportingDuties: ReportingDuties { services[ReportingDuties.self] }
+    var caseReporter: CaseReporter { services[CaseReporter.self] }
+    var caseRegister: CaseRegister { services[CaseRegister.self] }
+    var surveillance: Surveillance { services[Surveillance.self] }
 }

@@ -1,0 +1,260 @@
+package import ArgumentParser
+package import CLIKit
+import CairnClient
+import Contracts
+import FoundationEssentials
+import LedgerCore
+import NodeSupport
+
+extension PublicHealthFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .privacy: [PublicHealthCommand.self]
+    ]
+}
+
+/// `cairn public-health`
+struct PublicHealthCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "public-health",
+        abstract: "Report notifiable conditions, and watch for outbreaks.",
+        discussion: CommandStatus.discussion(
+            examples: """
+                  cairn public-health enable --authority 'Health Office' --statute ifsg-6
+                  cairn public-health cases
+                  cairn public-health counts
+                """),
+        subcommands: [
+            Enable.self, Disable.self, Status.self, Conditions.self, Cases.self, Case.self,
+            Counts.self,
+        ])
+
+    private static func about(_ abstract: String, _ example: String) -> CommandConfiguration {
+        CommandConfiguration(
+            abstract: abstract,
+            discussion: CommandStatus.discussion(examples: "  cairn public-health " + example))
+    }
+
+    struct Enable: AsyncParsableCommand {
+        static let configuration = about(
+            "Start or change reporting to an authority, as a privacy officer.",
+            "enable --authority Office --statute ifsg-6 --conditions list.json")
+
+        @Option(help: "The member that receives the reports, by name or id.")
+        var authority: String
+
+        @Option(help: "The statute's code: lower-case letters, digits, hyphens.")
+        var statute: String
+
+        @Option(
+            help: ArgumentHelp("A FHIR ValueSet in JSON. Default: 16 diseases.", valueName: "file"))
+        var conditions: String?
+
+        @OptionGroup var channel: ChannelOptions
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func validate() throws {
+            guard Name.isValid(statute) else {
+                throw ValidationError("the statute must be lower-case letters, digits and hyphens")
+            }
+        }
+
+        func run() async throws {
+            let file = try conditions.map {
+                try FileWriting.read($0, bytesMax: CodeList.valueSetBytesMax)
+            }
+            let list = try file.map { try CodeList(valueSet: $0) } ?? .standard
+            try await server.withClient { client, wallet in
+                let member = try await MemberLookup.find(authority, client, channel.channel)
+                let earlier = try await client.reportingDuties(to: member.id)
+                _ = try await client.send(
+                    ClientRequest(
+                        .post,
+                        PublicHealthFeature.api
+                            + "/reporting?authority=\(member.id)&statute=\(statute)",
+                        headers: [(name: "Content-Type", value: "application/json")],
+                        body: .bytes(file ?? [], digest: nil)))
+                // The command is built here, so that the node cannot have anything else signed.
+                let id = try await ReportingDuty.opening(to: member.id, statute: statute, list)
+                    .submit(client, wallet, witness: nil, channel.channel)
+                for duty in earlier {
+                    _ = try await ConsentAct.end(duty, reason: "replaced")
+                        .submit(client, wallet, witness: nil, channel.channel)
+                }
+                output.tell(
+                    "reporting \(list.included.count) codes to \(member.name) under duty \(id)",
+                    [("duty", "\(id)")])
+            }
+        }
+    }
+
+    struct Disable: AsyncParsableCommand {
+        static let configuration = about(
+            "Stop reporting to an authority.", "disable --authority Office")
+
+        @Option(help: "The member that receives the reports, by name or id.")
+        var authority: String
+
+        @OptionGroup var channel: ChannelOptions
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.withClient { client, wallet in
+                let member = try await MemberLookup.find(authority, client, channel.channel)
+                let duties = try await client.reportingDuties(to: member.id)
+                guard !duties.isEmpty else {
+                    throw CommandFailure.usage(
+                        "this member does not report to \(member.name)",
+                        hint: "see cairn public-health status")
+                }
+                for duty in duties {
+                    _ = try await ConsentAct.end(duty, reason: "stopped")
+                        .submit(client, wallet, witness: nil, channel.channel)
+                }
+                output.tell("stopped reporting to \(member.name)", [("authority", "\(member.id)")])
+            }
+        }
+    }
+
+    struct Status: AsyncParsableCommand {
+        static let configuration = about("Show the authorities that get reports.", "status")
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.tell("/reporting", output) { (answer: [String: [ReportingStatus]]) in
+                let lines = answer["reporting", default: []].map {
+                    "\($0.authorityName): \($0.words)"
+                }
+                return lines.isEmpty ? ["this member reports to no authority"] : lines
+            }
+        }
+    }
+
+    struct Conditions: AsyncParsableCommand {
+        static let configuration = about(
+            "Print the notifiable conditions as a FHIR ValueSet.", "conditions > list.json")
+
+        @Option(help: "The authority, if there are several.")
+        var authority: String?
+
+        @OptionGroup var channel: ChannelOptions
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.withClient { client, _ in
+                var target = PublicHealthFeature.api + "/conditions"
+                if let authority {
+                    let member = try await MemberLookup.find(authority, client, channel.channel)
+                    target += "?authority=\(member.id)"
+                }
+                Output.json(try await client.send(ClientRequest(.get, target)).body)
+            }
+        }
+    }
+
+    struct Cases: AsyncParsableCommand {
+        static let configuration = about(
+            "List the case reports that an authority has received.", "cases --offset 100")
+
+        @Option(help: "Skip this many of the newest; 100 are listed at a time.")
+        var offset: UInt32 = 0
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.tell("/cases?offset=\(offset)", output) { (page: CaseRegister.Page) in
+                page.reports.map { "\($0.id)  \($0.status)  \($0.title)  (\($0.detail))" }
+                    + ["\(page.reports.count) of \(page.total) case reports"]
+            }
+        }
+    }
+
+    struct Case: AsyncParsableCommand {
+        static let configuration = about("Show one case report.", "case 07be…")
+
+        @Argument(help: "The report's id, from `cairn public-health cases`.")
+        var id: String
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func validate() throws {
+            guard Identifier(hex: id) != nil else {
+                throw ValidationError("a report's id must be 32 lower-case hexadecimal digits")
+            }
+        }
+
+        func run() async throws {
+            try await server.tell("/cases/\(id)", output) { (entry: CaseRegister.Entry) in
+                [entry.title] + entry.facts.map { "\($0.name): \($0.value)" }
+            }
+        }
+    }
+
+    struct Counts: AsyncParsableCommand {
+        static let configuration = about(
+            "Show outbreak alerts, and daily counts by syndrome and region.", "counts --json")
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            try await server.tell("/counts", output) { (dashboard: Dashboard) in dashboard.lines }
+        }
+    }
+}
+
+extension Dashboard {
+    /// As many days as fit a terminal.
+    private static let listedDays = 14
+
+    fileprivate var lines: [String] {
+        var lines = missing.map { "no answer from \($0): its patients are not counted" }
+        guard !members.isEmpty else {
+            return lines.isEmpty ? ["no member reports to this one"] : lines
+        }
+        lines += current.map { "ALERT  \($0.title): \($0.figures)" }
+        if current.isEmpty { lines.append("no alerts in the last seven days") }
+        lines += ["", "patients per day until \(dates.last ?? "") at \(members.joined(separator: ", "))"]
+        return lines
+            + series.filter { $0.region == nil || $0.total > 0 }.map { series in
+                series.counts.suffix(Self.listedDays).map { count in
+                    String(repeating: " ", count: max(1, 4 - "\(count)".count)) + "\(count)"
+                }.joined() + "  \(series.syndrome.title), \(series.region ?? "all regions")"
+            }
+    }
+}
+
+extension ServerOptions {
+    /// Prints an answer as it is, or as lines.
+    fileprivate func tell<Answer: Decodable>(
+        _ path: String, _ output: OutputOptions, _ lines: (Answer) -> [String]
+    ) async throws {
+        let bytes = try await withClient { client, _ in
+            try await client.send(ClientRequest(.get, PublicHealthFeature.api + path)).body
+        }
+        guard !output.json else { return Output.json(bytes) }
+        for line in lines(try decoded(bytes)) { Output.line(line) }
+    }
+}
+
+extension CairnHTTPClient {
+    fileprivate func reportingDuties(to authority: Identifier) async throws -> [Digest] {
+        let answer: [String: [ReportingStatus]] = try decoded(
+            await send(ClientRequest(.get, PublicHealthFeature.api + "/reporting")).body)
+        return answer["reporting", default: []].filter { $0.authority == "\(authority)" }
+            .compactMap { Digest(hex: $0.duty) }
+    }
+}
+
+private func decoded<Answer: Decodable>(_ bytes: [UInt8]) throws -> Answer {
+    guard let answer = try? JSONDecoder().decode(Answer.self, from: Data(bytes)) else {
+        throw ClientError.unexpected(what: "the answer is not in the expected format")
+    }
+    return answer
+}

@@ -1,0 +1,101 @@
+import ConsoleKit
+import FHIR
+import FHIRAPI
+
+/// What an authority learns of a case: enough to find the patient, and nothing else of the record.
+struct CaseReport: Codable, Equatable, Sendable {
+    /// The entry of the notifiable list. The record's own text is not passed on.
+    let condition: CodeList.Code
+    /// A diagnosis' verification status, or `laboratory-positive`.
+    let evidence: String
+    /// When it was recorded or sampled, and when the illness began.
+    let date, onset: String?
+    /// The record and the Patient, as the reporting member names them.
+    let source, patient: String
+    let name, birthDate, gender, address, phone, region: String?
+
+    /// Keeps a report to a few KiB.
+    private static let textBytesMax = 256
+    /// SNOMED CT's "detected" and "positive".
+    private static let positive: Set = ["260373001", "10828004"]
+
+    init(_ record: JSONView, _ condition: CodeList.Code, patient person: JSONView) {
+        func reference(_ resource: JSONView) -> String {
+            "\(resource["resourceType"]?.string ?? "")/\(resource["id"]?.string ?? "")"
+        }
+        self.condition = .init(
+            system: condition.system, code: condition.code, display: Self.short(condition.display))
+        let status = Self.short([CodeList.Code](concept: record["verificationStatus"]).first?.code)
+        evidence = Self.isResult(record) ? "laboratory-positive" : status ?? "diagnosed"
+        (date, onset) = Self.dates(of: record)
+        (source, patient) = (reference(record), reference(person))
+        name = Self.short(person["name"]?.humanName)
+        (birthDate, gender) = (person["birthDate"]?.string, person["gender"]?.string)
+        let home = Self.home(of: person)
+        let parts =
+            (home?.items("line") ?? []).compactMap(\.filled)
+            + ["postalCode", "city", "state", "country"].compactMap { home?[$0]?.filled }
+        address = Self.short(parts.isEmpty ? home?["text"]?.filled : parts.joined(separator: ", "))
+        let number = person.items("telecom").first {
+            $0["system"]?.string == "phone" && $0["use"]?.string != "old"
+        }
+        (phone, region) = (Self.short(number?["value"]?.filled), Self.region(of: person))
+    }
+
+    var title: String { condition.display ?? condition.code }
+
+    /// Why a Condition or an Observation is no case; `nil` if it is one.
+    static func objection(to record: JSONView) -> String? {
+        guard isResult(record) else {
+            return ["entered-in-error", "refuted"].first {
+                record["verificationStatus"]?.hasCode([$0]) == true
+            }
+        }
+        if let status = record["status"]?.string, ["entered-in-error", "cancelled"].contains(status)
+        {
+            return status
+        }
+        let isPositive =
+            record["valueCodeableConcept"]?.hasCode(positive) == true
+            || record["interpretation"]?.hasCode(["POS", "DET"]) == true
+        return isPositive ? nil : "not-positive"
+    }
+
+    /// Whether it is a result or a past illness from before a moment, as in an imported history.
+    static func isHistory(_ record: JSONView, beforeMs: Int64) -> Bool {
+        let (date, onset) = dates(of: record)
+        let isOver =
+            isResult(record) || record["abatementDateTime"] != nil
+            || record["clinicalStatus"]?.hasCode(["resolved", "inactive", "remission"]) == true
+        let lastMs = (onset ?? date).flatMap { FHIRTime.range($0)?.highMs }
+        return isOver && lastMs ?? .max < beforeMs
+    }
+
+    /// The state, else the district, else the city of a Patient's home.
+    static func region(of patient: JSONView) -> String? {
+        let home = home(of: patient)
+        let name = ["state", "district", "city"].compactMap { home?[$0]?.filled }.first
+        return short(name?.split(whereSeparator: \.isWhitespace).joined(separator: " "))
+    }
+
+    private static func home(of patient: JSONView) -> JSONView? {
+        let current = patient.items("address").filter { $0["use"]?.string != "old" }
+        return current.first { $0["use"]?.string == "home" } ?? current.first
+    }
+
+    private static func isResult(_ record: JSONView) -> Bool {
+        record["resourceType"]?.string == "Observation"
+    }
+
+    private static func dates(of record: JSONView) -> (date: String?, onset: String?) {
+        let date =
+            ["recordedDate", "effectiveDateTime", "effectiveInstant"].compactMap { record[$0] }
+            .first ?? record["effectivePeriod"]?["start"] ?? record["issued"]
+        let onset = record["onsetDateTime"] ?? record["onsetPeriod"]?["start"]
+        return (short(date?.string), short(onset?.string))
+    }
+
+    private static func short(_ text: String?) -> String? {
+        text.map { String(decoding: $0.utf8.prefix(textBytesMax), as: UTF8.self) }
+    }
+}

@@ -1,0 +1,240 @@
+import CairnClient
+package import ConsoleAssets
+package import ConsoleKit
+import Contracts
+import FHIR
+import FeatureKit
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+package import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// One request to a console page of this feature.
+struct PublicHealthPages {
+    let handlers: Handlers
+    let call: Call
+
+    static let dashboard = "/surveillance"
+    static let cases = "/case-reports"
+    static let reporting = "/case-reporting"
+
+    static let endpoints: [Endpoint] =
+        [
+            get(dashboard, "surveillancePage", "Daily counts by syndrome and region.", []) {
+                try await $0.dashboardPage()
+            },
+            get(cases, "caseReportsPage", "Case reports.") { try await $0.casesPage() },
+            get(cases + "/{id}", "caseReportPage", "One case report.") { try await $0.casePage() },
+            .post(
+                reporting + "/stop", name: "stopReportingButton",
+                permission: PublicHealthFeature.privacyOfficers, traits: [],
+                summary: "Stop reporting to an authority."
+            ) { try await Self(handlers: $0, call: $1).stop() },
+        ]
+        + Endpoint.form(
+            reporting, name: "reportingForm", permission: PublicHealthFeature.privacyOfficers,
+            traits: [], summary: "Report notifiable conditions to an authority."
+        ) { try await Self(handlers: $0, call: $1).reportingForm() }
+
+    private static func get(
+        _ pattern: String, _ name: String, _ summary: String,
+        _ traits: Endpoint.Traits = [.onRecords],
+        _ handler: @escaping @Sendable (Self) async throws -> Response
+    ) -> Endpoint {
+        Endpoint(
+            .get, pattern, name: name, permission: PublicHealthFeature.officers,
+            traits: traits.union(.page), documentation: .page(summary, problems: [404, 507])
+        ) { try await handler(Self(handlers: $0, call: $1)) }
+    }
+
+    private var duties: ReportingDuties { handlers.node.reportingDuties }
+
+    // MARK: The authority
+
+    private func dashboardPage() async throws -> Response {
+        try duties.requireOfficer(try call.requireCaller())
+        let dashboard = try await handlers.node.surveillance.dashboard()
+        return await handlers.page(call, title: "Surveillance") { html in
+            html.styleSheet("publichealth.css")
+            html.dashboard(dashboard)
+        }
+    }
+
+    private func casesPage() async throws -> Response {
+        let offset = try FHIRParameters(try call.parameters()).offset()
+        let page = try await handlers.node.caseRegister.page(
+            offset: offset, for: try handlers.reader(call))
+        let items = page.reports.map {
+            WorkItem(
+                $0.title, path: "\(Self.cases)/\($0.id)", detail: $0.detail,
+                badge: $0.status == "active" ? nil : $0.status)
+        }
+        return await handlers.page(call, title: "Case reports") { html in
+            html.worklist(items, empty: "Cases appear here when a member reports them.")
+            guard page.total - offset > items.count else { return }
+            html.element("p", [("class", "buttons")]) {
+                $0.linkButton("Older reports", "\(Self.cases)?offset=\(offset + items.count)")
+            }
+        }
+    }
+
+    private func casePage() async throws -> Response {
+        let entry = try await handlers.node.caseRegister.entry(
+            call.argument(0), for: try handlers.reader(call))
+        return await handlers.page(call, title: "Case report") { html in
+            html.section(entry.title, id: "case") { html in
+                html.element("dl", [("class", "facts")]) { html in
+                    for (name, value) in entry.facts {
+                        html.element("dt", name)
+                        html.element("dd", value)
+                    }
+                }
+            }
+        }
+    }
+
+    // MARK: The reporting member
+
+    private func reportingForm() async throws -> Response {
+        let all = try ReportingStatus.all(at: handlers.node)
+        let others = try PeerDirectory(state: handlers.records.state).members().filter {
+            $0.until == nil && $0.id != handlers.node.identity.member
+        }
+        let fields = [
+            Field(
+                "authority", "Authority", .select(others.map { ("\($0.id)", $0.name) }),
+                isRequired: true),
+            Field("statute", "Statute", isRequired: true, hint: "A code such as ifsg-6."),
+            Field(
+                "conditions", "Notifiable conditions", .file,
+                hint: "A FHIR ValueSet in JSON. Without one: "
+                    + Set(CodeList.standard.included.compactMap(\.display)).sorted()
+                    .joined(separator: ", ") + "."),
+        ]
+        let form = Form(
+            "Case reporting", action: Self.reporting, fields: fields, button: "Review and sign",
+            introduction: { $0.reporting(all) })
+        return try await handlers.answer(call, form: form) { try await start($0) }
+    }
+
+    private func start(_ values: FormValues) async throws -> Response {
+        let authority = values["authority"].flatMap { Identifier(hex: $0) } ?? .zero
+        let statute = values["statute"] ?? ""
+        guard Name.isValid(statute) else {
+            throw FormError("statute", "Use lower-case letters, digits and hyphens.")
+        }
+        let list = try values.file("conditions").map { try CodeList(valueSet: $0.bytes) }
+        return try await sign(
+            try duties.prepare(to: authority, statute: statute, list ?? .standard),
+            "Start case reporting",
+            "Report notifiable conditions (\((list ?? .standard).included.count) codes) and daily "
+                + "syndrome counts to \(duties.name(of: authority)) under the statute \(statute).",
+            detail: "A case report has the patient's name, birth date, address and phone number. "
+                + "It is sent automatically, despite objections, and shown in their access log.")
+    }
+
+    private func stop() async throws -> Response {
+        let id = try await FormValues(call)["duty"]
+        guard let duty = try duties.outgoing().first(where: { "\($0.id)" == id }) else {
+            throw NodeError(.notFound, "this member has no such reporting duty in force")
+        }
+        return try await sign(
+            [.end(duty.id, reason: "stopped")], "Stop case reporting",
+            "Stop reporting cases and counts to \(duties.name(of: duty.authority)).",
+            detail: "The authority keeps the reports that it has.")
+    }
+
+    private func sign(_ acts: [ConsentAct], _ title: String, _ sentence: String, detail: String)
+        async throws -> Response
+    {
+        try await handlers.signaturePage(
+            call,
+            SignatureRequest(
+                title: title, sentence: sentence, detail: detail,
+                commands: acts.map { .init(Contracts.Name.basis.rawValue, $0.bytes) },
+                next: Self.reporting))
+    }
+}
+
+extension HTML {
+    fileprivate mutating func reporting(_ all: [ReportingStatus]) {
+        if all.isEmpty {
+            element("p", [("class", "quiet")], "This member reports to no authority yet.")
+        }
+        for status in all {
+            section("Reporting to \(status.authorityName)", id: "duty-\(status.duty)") { html in
+                html.element("p", [("class", status.problem == nil ? "" : "alert")], status.words)
+                html.element("div", [("class", "buttons")]) {
+                    $0.postButton(
+                        "Stop reporting", action: PublicHealthPages.reporting + "/stop",
+                        values: ["duty": status.duty])
+                }
+            }
+        }
+        section("Start or change reporting", id: "start") { _ in }
+    }
+}
+
+extension CaseRegister.Entry {
+    var title: String {
+        report.map { "\($0.title): \($0.name ?? "unnamed patient")" } ?? "Retracted report"
+    }
+
+    var detail: String {
+        [FHIRTime.day(Int64(clamping: receivedMs)), memberName, report?.region ?? retraction]
+            .compactMap { $0 }.joined(separator: " · ")
+    }
+
+    var facts: [(name: String, value: String)] {
+        let all: [(String, String?)] = [
+            ("Status", status), ("Reason", retraction),
+            ("Code", report.map { "\($0.condition.code) (\($0.condition.system))" }),
+            ("Evidence", report?.evidence), ("Recorded", report?.date.map(FHIRTime.words)),
+            ("Onset", report?.onset.map(FHIRTime.words)),
+            ("Born", report?.birthDate.map(FHIRTime.words)), ("Gender", report?.gender),
+            ("Address", report?.address), ("Region", report?.region), ("Phone", report?.phone),
+            ("Reported by", memberName),
+            ("Their records", report.map { "\($0.patient), \($0.source)" }), ("Statute", statute),
+            ("Received", FHIRTime.minute(Int64(clamping: receivedMs))),
+            ("Changed", status == "active" ? nil : FHIRTime.minute(Int64(clamping: updatedMs))),
+        ]
+        return all.compactMap { name, value in value.map { (name, $0) } }
+    }
+}
+
+extension PublicHealthFeature: PageContributor {
+    package static let assets = [
+        "publichealth.css": Asset.File(PackageResources.publichealth_css, "text/css; charset=utf-8")
+    ]
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        let duties = handlers.node.reportingDuties
+        let own =
+            caller.holds(.privacyOfficer)
+            ? [PageLink("Case reporting", PublicHealthPages.reporting)] : []
+        guard duties.isOfficer(caller), duties.isAuthority else { return own }
+        return own + [
+            PageLink("Surveillance", PublicHealthPages.dashboard),
+            PageLink("Case reports", PublicHealthPages.cases),
+        ]
+    }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        let node = handlers.node
+        guard case .home = slot, let caller = call.caller, node.reportingDuties.isOfficer(caller),
+            node.reportingDuties.isAuthority
+        else { return nil }
+        let items = node.surveillance.latestAlerts.map { $0.item(on: PublicHealthPages.dashboard) }
+        return { html in
+            html.section("Outbreak alerts", id: "outbreak-alerts") {
+                $0.worklist(items, empty: "No alert was raised in the last seven days.")
+            }
+        }
+    }
+}

@@ -1,0 +1,110 @@
+import AccessPolicy
+import FeatureKit
+import LedgerCore
+import MemberCalls
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Synchronization
+
+/// Counts this member's patients by syndrome, region and day for an authority.
+final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
+    private struct Sighting: Hashable {
+        let syndrome: Syndrome
+        let subject: Identifier
+        let day: Int
+    }
+
+    private let access: AccessControl
+    private let duties: ReportingDuties
+    /// By the locator of a Patient's version, so that each is decrypted once.
+    private let regions = Mutex<[Identifier: String]>([:])
+
+    /// The smaller regions beyond these are counted together.
+    static let regionsMax = 200
+    /// Patients whose region is remembered.
+    private static let rememberedMax = 200_000
+    private static let sources = [
+        (type: "Condition", codes: "code", status: "verification-status"),
+        (type: "Encounter", codes: "reason-code", status: "status"),
+    ]
+    private static let void = ["entered-in-error", "refuted", "cancelled", "planned"]
+
+    init(_ context: NodeContext, _ duties: ReportingDuties) {
+        (access, self.duties) = (context.access, duties)
+    }
+
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
+        guard call.name == CaseMessage.counts else { return nil }
+        guard try duties.outgoing().contains(where: { $0.authority == call.member }) else {
+            throw NodeError(.forbidden, "this member does not report to yours")
+        }
+        let firstDay: Int64 = try call.question()
+        let today = Int64(clamping: access.clock()) / Dashboard.dayMs
+        // The two clocks may stand on either side of midnight.
+        guard (0...2).map({ today - Int64(Dashboard.countedDays) + $0 }).contains(firstDay) else {
+            throw NodeError(.badRequest, "only the latest days are counted")
+        }
+        return try await counts(fromMs: firstDay * Dashboard.dayMs)
+    }
+
+    func erase(_ records: [Identifier], for erasure: Digest) { regions.withLock { $0 = [:] } }
+
+    private func counts(fromMs: Int64) async throws -> [DailyCounts] {
+        var byRegion: [String: [Sighting]] = [:]
+        for (subject, own) in Dictionary(grouping: try sightings(fromMs: fromMs), by: \.subject) {
+            byRegion[try await region(of: subject), default: []] += own
+        }
+        let largestFirst = byRegion.sorted { ($0.value.count, $0.key) > ($1.value.count, $1.key) }
+        for (region, small) in largestFirst.dropFirst(Self.regionsMax) {
+            byRegion[region] = nil
+            byRegion["Other regions", default: []] += small
+        }
+        return byRegion.flatMap { region, all in
+            Dictionary(grouping: all, by: \.syndrome).map { syndrome, own in
+                var counts = [Int](repeating: 0, count: Dashboard.countedDays)
+                for sighting in own { counts[sighting.day] += 1 }
+                return DailyCounts(syndrome: syndrome, region: region, counts: counts)
+            }
+        }
+    }
+
+    /// A patient counts once for a syndrome and day, however many records say so.
+    private func sightings(fromMs: Int64) throws -> Set<Sighting> {
+        let lists = Syndrome.allCases.map { (syndrome: $0, codes: $0.codes) }
+        let all = CodeList(included: lists.flatMap(\.codes.included))
+        let period = fromMs..<fromMs + Int64(Dashboard.countedDays) * Dashboard.dayMs
+        var sightings = Set<Sighting>()
+        for source in Self.sources {
+            let stands = IndexClause.token(
+                parameter: source.status, anyOf: Self.void.map { .anySystem(code: $0) },
+                negated: true)
+            for found in try access.records.ownRecords(
+                source.type, .all([all.clause(source.codes), stands]), writtenSinceMs: fromMs)
+            {
+                guard let subject = found.data.subject, period.contains(found.data.dataMs) else {
+                    continue
+                }
+                let entries = try access.records.index.ask { try $0.entries(found.row.record) }
+                let codes = [CodeList.Code](source.codes, in: entries)
+                let day = Int((found.data.dataMs - fromMs) / Dashboard.dayMs)
+                for list in lists where list.codes.match(codes) != nil {
+                    sightings.insert(Sighting(syndrome: list.syndrome, subject: subject, day: day))
+                }
+            }
+        }
+        return sightings
+    }
+
+    private func region(of subject: Identifier) async throws -> String {
+        let unknown = "Unknown region"
+        guard let row = try access.records.ownPatient(subject) else { return unknown }
+        if let known = regions.withLock({ $0[row.locator] }) { return known }
+        let region = try await access.records.resource(row).flatMap(CaseReport.region) ?? unknown
+        regions.withLock { regions in
+            if regions.count >= Self.rememberedMax { regions = [:] }
+            regions[row.locator] = region
+        }
+        return region
+    }
+}
