@@ -63,7 +63,13 @@ struct PublicHealthCommand: ParsableCommand {
             let file = try conditions.map {
                 try FileWriting.read($0, bytesMax: CodeList.valueSetBytesMax)
             }
-            let list = try file.map { try CodeList(valueSet: $0) } ?? .standard
+            let list: CodeList
+            do {
+                list = try file.map { try CodeList(valueSet: $0) } ?? .standard
+            } catch let error as NodeError {
+                throw CommandFailure.usage(
+                    error.message, hint: error.hint ?? "cairn public-health conditions prints one")
+            }
             try await server.withClient { client, wallet in
                 let member = try await MemberLookup.find(authority, client, channel.channel)
                 let earlier = try await client.reportingDuties(to: member.id)
@@ -220,7 +226,9 @@ extension Dashboard {
         }
         lines += current.map { "ALERT  \($0.title): \($0.figures)" }
         if current.isEmpty { lines.append("no alerts in the last seven days") }
-        lines += ["", "patients per day until \(dates.last ?? "") at \(members.joined(separator: ", "))"]
+        lines += [
+            "", "patients per day until \(dates.last ?? "") at \(members.joined(separator: ", "))",
+        ]
         return lines
             + series.filter { $0.region == nil || $0.total > 0 }.map { series in
                 series.counts.suffix(Self.listedDays).map { count in

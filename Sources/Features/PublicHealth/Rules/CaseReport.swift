@@ -51,7 +51,8 @@ struct CaseReport: Codable, Equatable, Sendable {
                 record["verificationStatus"]?.hasCode([$0]) == true
             }
         }
-        if let status = record["status"]?.string, ["entered-in-error", "cancelled"].contains(status)
+        if let status = record["status"]?.string,
+            ["entered-in-error", "cancelled"].contains(status)
         {
             return status
         }

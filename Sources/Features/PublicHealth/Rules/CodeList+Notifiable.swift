@@ -37,6 +37,9 @@ extension CodeList {
     ///
     /// - Throws: `NodeError`.
     init(valueSet bytes: [UInt8]) throws {
+        guard bytes.count <= Self.valueSetBytesMax else {
+            throw NodeError(.tooLarge, "the value set exceeds 2 MiB")
+        }
         let root: JSONView
         do { root = try JSONDocument(input: bytes).root } catch {
             throw NodeError(.badRequest, "the value set cannot be read: \(error)")

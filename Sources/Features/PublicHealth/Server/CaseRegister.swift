@@ -89,7 +89,8 @@ final class CaseRegister: Sendable {
         guard Identifier(hex: update.record) != nil,
             try encoded(update).count <= Self.updateBytesMax
         else { throw NodeError(.badRequest, "a case report is malformed or too large") }
-        let (id, now) = (Identifier(hashing: "\(duty.member)/\(update.record)"), access.clock())
+        let id = try Identifier(hashing: "\(duty.member)/\(update.record)")
+        let now = access.clock()
         try entries.withLock { entries in
             let known = entries[id]
             guard known?.report != update.report, known?.version ?? 0 <= update.version else {

@@ -1,6 +1,7 @@
 import FeatureKit
 import FoundationEssentials
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 
 /// The feature's folders in the data directory.
@@ -41,10 +42,10 @@ func encoded(_ value: some Encodable) throws -> [UInt8] {
 
 extension Identifier {
     /// The first half of a digest.
-    init(truncating digest: Digest) {
-        self = Identifier(digest.bytes.prefix(Identifier.size)) ?? .zero
+    init(truncating digest: Digest) throws {
+        try self.init(field: digest.bytes.prefix(Identifier.size), of: "digest")
     }
 
     /// The same for equal texts.
-    init(hashing text: String) { self.init(truncating: Digest.sha256(Array(text.utf8))) }
+    init(hashing text: String) throws { try self.init(truncating: Digest.sha256(Array(text.utf8))) }
 }

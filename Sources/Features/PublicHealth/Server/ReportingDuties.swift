@@ -21,11 +21,12 @@ struct ReportingDuty: Sendable {
     let basis: WireBasisState
 
     /// Tells these duties from those about one patient.
-    static let handle = Identifier(hashing: "urn:cairn:public-health-reporting")
+    static let handle =
+        Data(Digest.sha256(Array("urn:cairn:public-health".utf8)).bytes.prefix(Identifier.size))
 
     init?(_ id: Digest, _ basis: WireBasisState) {
         guard basis.opened.kind == AccessRule.Kind.duty.rawValue,
-            basis.opened.handles == [Self.handle.bytes.field],
+            basis.opened.handles == [Self.handle],
             let member = Identifier(basis.custodian),
             let authority = Identifier(basis.opened.grantee)
         else { return nil }
@@ -41,7 +42,7 @@ struct ReportingDuty: Sendable {
         (open.grantee, open.statute) = (authority.bytes.field, statute)
         open.operations = [AccessOperation.read.rawValue]
         open.purposes = [PurposeOfUse.pubhlth.rawValue]
-        open.handles = [handle.bytes.field]
+        open.handles = [handle]
         open.terms = Digest.sha256(try encoded(conditions)).bytes.field
         return .open(open)
     }
@@ -125,7 +126,7 @@ final class ReportingDuties: Sendable {
     func conditions(of duty: ReportingDuty) throws -> CodeList? {
         guard let terms = Digest(duty.basis.opened.terms) else { return nil }
         if terms == Digest.sha256(try encoded(CodeList.standard)) { return .standard }
-        return lists.read(Identifier(truncating: terms))
+        return lists.read(try Identifier(truncating: terms))
     }
 
     /// Keeps a list, and gives the commands that start reporting in place of earlier settings.
@@ -141,7 +142,7 @@ final class ReportingDuties: Sendable {
             throw NodeError(.unprocessable, "the authority must be another member of the network")
         }
         let signed = try all().compactMap { Digest($0.basis.opened.terms) }
-            .map { Identifier(truncating: $0) }
+            .map { try Identifier(truncating: $0) }
         let unsigned = Set(try lists.files.names()).subtracting(signed)
         if unsigned.count > Self.unsignedMax { try unsigned.forEach(lists.files.remove) }
         try lists.write(

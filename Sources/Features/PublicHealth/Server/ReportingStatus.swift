@@ -1,5 +1,4 @@
 import FeatureKit
-import FoundationEssentials
 import LedgerCore
 
 /// One authority that this member reports to, as the API gives it.

@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 import FHIR
 import FeatureKit
@@ -89,7 +90,7 @@ final class Surveillance: Sendable {
                     $0.alert.title == alert.title && current.contains($0.alert.date)
                 }
                 guard !isKnown else { continue }
-                let id = Identifier(hashing: alert.title + alert.date)
+                let id = try Identifier(hashing: alert.title + alert.date)
                 let new = Raised(alert: alert, atMs: access.clock())
                 try folder.write(new, as: id)
                 raised[id] = new

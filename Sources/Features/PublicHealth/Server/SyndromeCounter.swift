@@ -2,6 +2,7 @@ import AccessPolicy
 import FeatureKit
 import LedgerCore
 import MemberCalls
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SearchIndex

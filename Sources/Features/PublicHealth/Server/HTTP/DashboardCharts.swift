@@ -81,7 +81,8 @@ extension HTML {
                         $0.element("title", "\(FHIRTime.words(dates[day])): \(count)")
                     }
                     guard isAlert else { continue }
-                    html.element("path", [("class", "alarm"), ("d", "M\(x) \(top - 9)h6l-3 6z")], "")
+                    html.element(
+                        "path", [("class", "alarm"), ("d", "M\(x) \(top - 9)h6l-3 6z")], "")
                 }
                 let line = series.expected.enumerated().map { "\(left + step * $0 + 3),\(y($1))" }
                 html.element("polyline", [("points", line.joined(separator: " "))], "")

@@ -1,5 +1,6 @@
 import CairnClient
 import FHIRAPI
+import FHIR
 import FeatureKit
 package import HTTPKit
 import HTTPTypes

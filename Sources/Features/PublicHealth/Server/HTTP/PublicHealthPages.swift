@@ -122,16 +122,23 @@ struct PublicHealthPages {
     }
 
     private func start(_ values: FormValues) async throws -> Response {
-        let authority = values["authority"].flatMap { Identifier(hex: $0) } ?? .zero
+        guard let authority = values["authority"].flatMap({ Identifier(hex: $0) }) else {
+            throw FormError("authority", "Choose a member.")
+        }
         let statute = values["statute"] ?? ""
         guard Name.isValid(statute) else {
             throw FormError("statute", "Use lower-case letters, digits and hyphens.")
         }
-        let list = try values.file("conditions").map { try CodeList(valueSet: $0.bytes) }
+        var list = CodeList.standard
+        do {
+            if let file = values.file("conditions") { list = try CodeList(valueSet: file.bytes) }
+        } catch let error as NodeError {
+            throw FormError("conditions", "This file cannot be used: \(error.message).")
+        }
         return try await sign(
-            try duties.prepare(to: authority, statute: statute, list ?? .standard),
+            try duties.prepare(to: authority, statute: statute, list),
             "Start case reporting",
-            "Report notifiable conditions (\((list ?? .standard).included.count) codes) and daily "
+            "Report notifiable conditions (\(list.included.count) codes) and daily "
                 + "syndrome counts to \(duties.name(of: authority)) under the statute \(statute).",
             detail: "A case report has the patient's name, birth date, address and phone number. "
                 + "It is sent automatically, despite objections, and shown in their access log.")

@@ -1,0 +1,109 @@
+import CLIKit
+import CairnClient
+import FHIR
+import FHIRAPI
+import Identity
+import SampleData
+
+/// Five quiet weeks, then gastroenteritis in one district, and three notifiable cases.
+extension DemoResearch {
+    private static let district = "Harbourside"
+    private static let snomed = "http://snomed.info/sct"
+    /// At each member, for the district and for the rest of the town.
+    private static let patientsEach = 5
+
+    private typealias Illness = (code: String, name: String)
+    private static let gastroenteritis: Illness = ("25374005", "Gastroenteritis")
+    private static let everyday: [Illness] = [
+        ("95891005", "Influenza-like illness"), gastroenteritis, ("49727002", "Cough"),
+        ("95891005", "Influenza-like illness"), ("271807003", "Rash"),
+    ]
+
+    func setUpPublicHealth() async throws {
+        try await concurrently([DemoMember.hospital, .clinic]) { member in
+            try await layout.step("case-reporting-\(member.folder)") {
+                try await enableReporting(at: member)
+            }
+            try await layout.step("outbreak-\(member.folder)") { try await recordIllness(member) }
+        }
+        // The authority would ask by itself within five minutes.
+        try await layout.step("outbreak-alert") {
+            try await catchUp(.institute, with: .hospital)
+            _ = try await layout.client(.publicHealthOfficer).get("/api/v1/public-health/counts")
+        }
+    }
+
+    private func enableReporting(at member: DemoMember) async throws {
+        let enable = [
+            "public-health", "enable", "--authority", DemoMember.institute.name, "--statute",
+            "infection-act-6",
+        ]
+        try await catchUp(member, with: .institute)
+        guard member != .hospital else {
+            try await layout.run(enable, as: try .named("privacy-officer"))
+            return
+        }
+        // In a small practice the administrator is the privacy officer too.
+        let (client, role) = (try layout.client(member), "privacy-officer")
+        let roles = try await client.list("roles", at: "/api/v1/people/me")
+        if !roles.contains(where: { $0.string == role }) {
+            let command = PeopleCommand.grantRole(person: client.wallet.person, role: role)
+            _ = try await client.with {
+                try await $0.submit(
+                    command.bytes, to: "people", client.wallet, channel: DemoClient.channel)
+            }
+        }
+        _ = try await DemoProcess.run(enable + layout.administrator(of: member), in: layout.folder)
+    }
+
+    private func recordIllness(_ member: DemoMember) async throws {
+        let client = try layout.client(member)
+        let cast = Set(SampleRole.allCases.map { SampleStory.patientID($0, at: member) })
+        let patients = try await client.list("entry", at: "/fhir/Patient?_count=200")
+            .compactMap { $0["resource"] }.filter {
+                $0["meta"]?["source"] == nil && $0["deceasedDateTime"] == nil && $0["link"] == nil
+                    && !cast.contains($0["id"]?.string ?? "")
+            }.prefix(2 * Self.patientsEach)
+        let ids = patients.compactMap { $0["id"]?.string }
+        guard !ids.isEmpty else { return }
+        var entries: [JSONObject] = []
+        func add(_ illness: Illness, patient: Int, daysAgo: Int) {
+            let id = "demo-illness-\(entries.count)"
+            let condition = JSONObject([
+                "resourceType": "Condition", "id": id,
+                "clinicalStatus": Self.concept(
+                    "http://terminology.hl7.org/CodeSystem/condition-clinical",
+                    daysAgo > 7 ? "resolved" : "active"),
+                "code": Self.concept(Self.snomed, illness.code, illness.name),
+                "subject": Self.reference("Patient/\(ids[patient % ids.count])"),
+                "onsetDateTime": day(-daysAgo),
+            ])
+            let request = JSONObject(["method": "PUT", "url": "Condition/\(id)"])
+            entries.append(JSONObject(["resource": condition, "request": request]))
+        }
+        for (number, daysAgo) in stride(from: member == .hospital ? 40 : 39, to: 2, by: -2)
+            .enumerated()
+        {
+            add(Self.everyday[number % 5], patient: number * 3 + number / 5, daysAgo: daysAgo)
+        }
+        for patient in 0..<Self.patientsEach {
+            add(Self.gastroenteritis, patient: patient, daysAgo: patient < 2 ? 2 : 1)
+        }
+        add(("302231008", "Salmonella infection"), patient: 0, daysAgo: 1)
+        if member == .hospital { add(("27836007", "Pertussis"), patient: 7, daysAgo: 4) }
+        let moves = patients.prefix(Self.patientsEach).compactMap(Self.namingDistrict)
+        let bundle =
+            #"{"resourceType":"Bundle","type":"transaction","entry":["#
+            + (moves + entries.map { String(decoding: $0.bytes, as: UTF8.self) })
+            .joined(separator: ",") + "]}"
+        try await client.send(.post, "/fhir", bundle.utf8, as: "application/fhir+json")
+    }
+
+    /// The entry that adds the district to a Patient's address; `nil` if it has one.
+    private static func namingDistrict(of patient: JSONView) -> String? {
+        let json = String(decoding: patient.rawBytes, as: UTF8.self)
+        guard let id = patient["id"]?.string, !json.contains(#""district""#) else { return nil }
+        let moved = json.replacing(#""city""#, with: #""district":"\#(district)","city""#)
+        return #"{"resource":\#(moved),"request":{"method":"PUT","url":"Patient/\#(id)"}}"#
+    }
+}
