@@ -180,7 +180,7 @@ let features = [
     Feature("Trials", uses: ["Cohorts", "Notifications"], [.tests]),
     Feature("PeerSupport", uses: ["MemberCalls", "Notifications"], [.tests]),
     Feature("Genomes", uses: ["ChildProcess", "Cohorts"], [.assets, .tests]),
-    Feature("PublicHealth", uses: ["Cohorts", "Notifications", "Sharing"], [.assets, .tests]),
+    Feature("PublicHealth", uses: ["MemberCalls", "Notifications"], [.assets, .tests]),
     Feature("Intake", uses: ["PatientIdentity"], [.tests]),
     Feature("Spreadsheets", uses: ["Intake"], [.parser, .tests]),
     Feature("HL7v2", uses: ["Intake", "Orders"], [.parser, .tests]),
