@@ -37,6 +37,7 @@ import Testing
         (#""compose":{"include":[{"system":"urn:s","filter":[{}]}]}"#, "filter"),
         (#""compose":{"include":[{"concept":[{"code":"1"}]}]}"#, "needs a system"),
         (#""expansion":{"total":2,"contains":[{"system":"urn:s","code":"1"}]}"#, "incomplete"),
+        (#""expansion":{"contains":[{"system":"\#(CodeList.icd10)","code":"b05"}]}"#, "malformed"),
         (#""status":"active""#, "no codes"), (",", "cannot be read"),
     ])
     func aListThatWouldMissCasesIsRefused(members: String, cause: String) {

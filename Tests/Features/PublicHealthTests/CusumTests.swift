@@ -33,7 +33,7 @@ import Testing
 
     /// An outbreak adds 3 + 7√level patients a day. It counts as found if one of its first two
     /// days has an alarm. Every alarm on the plain baseline is a false one.
-    @Test(arguments: [0.2, 1, 5, 20, 100])
+    @Test(arguments: [0.05, 0.2, 1, 5, 20, 100])
     func outbreaksAreFlaggedWithinTwoDaysAndFalseAlertsAreRare(mean: Double) {
         let years = Soak.times(10, long: 200)
         for (hasWeek, season) in [(false, 0), (true, 0), (true, 0.3)] {
@@ -56,9 +56,9 @@ import Testing
         }
     }
 
-    @Test func aSingleCaseAfterSilenceIsNoOutbreak() {
+    @Test func singleCasesAfterSilenceAreNoOutbreak() {
         let quiet = [Int](repeating: 0, count: Cusum.leadDays)
-        #expect(Cusum.chart(quiet + [1]).map(\.isAlarm) == [false])
+        #expect(Cusum.chart(quiet + [1, 1, 1]).map(\.isAlarm) == [false, false, false])
         #expect(Cusum.chart(quiet + [3]).map(\.isAlarm) == [true])
     }
 

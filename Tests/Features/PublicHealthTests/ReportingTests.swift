@@ -1,3 +1,5 @@
+import AccessAudit
+import AccessPolicy
 import CairnClient
 import FHIR
 import FHIRAPI
@@ -32,7 +34,9 @@ private struct ReportingStory {
     let privacy, officer, ada: TestPerson
 
     private let api = PublicHealthFeature.api
-    private let (measles, pertussis, diarrhoea) = ("14189004", "27836007", "62315008")
+    private let measles = "14189004"
+    private let pertussis = "27836007"
+    private let diarrhoea = "62315008"
 
     init(_ network: TestNetwork) async throws {
         self.network = network
@@ -67,7 +71,8 @@ private struct ReportingStory {
         try await hospital.put(
             "Observation", id,
             #","status":"final","code":\#(concept("48508-6", CodeList.loinc)),"#
-                + #""subject":{"reference":"Patient/ada"},"valueCodeableConcept":\#(concept(result))"#
+                + #""subject":{"reference":"Patient/ada"},"#
+                + #""valueCodeableConcept":\#(concept(result))"#
         )
     }
 
@@ -154,9 +159,9 @@ private struct ReportingStory {
             for path in paths { #expect(try await person.get(path).status == 403, "\(path)") }
             #expect(try await !person.page("/api/v1/inbox").contains("case-reported"))
         }
-        let auditor = try await office.enrol(.auditor)
-        let events = try await auditor.find("AuditEvent?_count=100")
-        #expect(events.contains { $0.at("purposeOfEvent.coding.code") == "PUBHLTH" })
+        let looks = try office.node.access.log.receipts(after: 0, limit: 1_000)
+            .filter { $0.purpose == "pubhlth" }
+        #expect(Set(looks.map { Identifier($0.person) }) == [officer.id])
     }
 
     func reportsWaitAndAreNotRepeated() async throws {
@@ -206,6 +211,9 @@ private struct ReportingStory {
         try await diagnose("cough", pertussis, of: "p2", at: clinic)
         try await diagnose("rash", measles, verified("refuted"))
         try await expect("refuted", "Observation/positive active", "Condition/cough active")
+        try await diagnose("typo", measles)
+        try await officer.wait(api + "/cases", for: "Condition/typo")
+        try await diagnose("typo", "44054006")
         try await clinic.erase(patient: "p2")
         #expect(try await officer.get(api + "/cases").shows("erased"))
         // After the duty's end nothing new is reported, and mistakes are still retracted.
@@ -216,7 +224,7 @@ private struct ReportingStory {
             "Observation", "positive",
             #","status":"entered-in-error","code":{"text":"x"},"#
                 + #""subject":{"reference":"Patient/ada"}"#)
-        let entries = try await expect("refuted", "entered-in-error", "erased")
+        let entries = try await expect("refuted", "recoded", "entered-in-error", "erased")
         #expect(entries.allSatisfy { $0.report == nil })
     }
 

@@ -58,12 +58,9 @@ extension DemoResearch {
 
     private func recordIllness(_ member: DemoMember) async throws {
         let client = try layout.client(member)
-        let cast = Set(SampleRole.allCases.map { SampleStory.patientID($0, at: member) })
         let patients = try await client.list("entry", at: "/fhir/Patient?_count=200")
-            .compactMap { $0["resource"] }.filter {
-                $0["meta"]?["source"] == nil && $0["deceasedDateTime"] == nil && $0["link"] == nil
-                    && !cast.contains($0["id"]?.string ?? "")
-            }.prefix(2 * Self.patientsEach)
+            .compactMap { $0["resource"] }.filter(Self.isExtra(at: member))
+            .prefix(2 * Self.patientsEach)
         let ids = patients.compactMap { $0["id"]?.string }
         guard !ids.isEmpty else { return }
         var entries: [JSONObject] = []
@@ -84,7 +81,7 @@ extension DemoResearch {
         for (number, daysAgo) in stride(from: member == .hospital ? 40 : 39, to: 2, by: -2)
             .enumerated()
         {
-            add(Self.everyday[number % 5], patient: number * 3 + number / 5, daysAgo: daysAgo)
+            add(Self.everyday[daysAgo * 2 % 5], patient: number * 3 + number / 5, daysAgo: daysAgo)
         }
         for patient in 0..<Self.patientsEach {
             add(Self.gastroenteritis, patient: patient, daysAgo: patient < 2 ? 2 : 1)
@@ -97,6 +94,16 @@ extension DemoResearch {
             + (moves + entries.map { String(decoding: $0.bytes, as: UTF8.self) })
             .joined(separator: ",") + "]}"
         try await client.send(.post, "/fhir", bundle.utf8, as: "application/fhir+json")
+    }
+
+    /// Tells a member's own living patients who have no part in the story.
+    private static func isExtra(at member: DemoMember) -> (JSONView) -> Bool {
+        let site: SampleMember = member == .hospital ? .hospital : .clinic
+        let cast = Set(SampleRole.allCases.map { SampleStory.patientID($0, at: site) })
+        return { patient in
+            let marks = [patient["meta"]?["source"], patient["deceasedDateTime"], patient["link"]]
+            return marks.allSatisfy { $0 == nil } && !cast.contains(patient["id"]?.string ?? "")
+        }
     }
 
     /// The entry that adds the district to a Patient's address; `nil` if it has one.

@@ -97,7 +97,15 @@ extension CodeList {
                 .unprocessable,
                 "each concept of the value set needs a system, and a code without blanks around it")
         }
-        return Code(system: system, code: code, display: concept["display"]?.string)
+        let entry = Code(system: system, code: code, display: concept["display"]?.string)
+        guard !system.contains(where: \.isWhitespace),
+            !entry.isICD10 || code.wholeMatch(of: /[A-Z][0-9][0-9A-Z](\.?[0-9A-Z]+)?/) != nil
+        else {
+            throw NodeError(
+                .unprocessable, "the value set has a malformed code: \(system)|\(code)",
+                hint: "write ICD-10 codes as B05 or U07.1, and systems without blanks")
+        }
+        return entry
     }
 
     /// The list as a FHIR ValueSet.

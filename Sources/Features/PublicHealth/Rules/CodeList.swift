@@ -7,7 +7,7 @@ struct CodeList: Codable, Sendable {
         let system, code: String
         var display: String?
 
-        fileprivate var isICD10: Bool {
+        var isICD10: Bool {
             system.hasPrefix(CodeList.icd10) || system.hasSuffix("/icd-10-gm")
         }
 

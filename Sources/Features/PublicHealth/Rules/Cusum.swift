@@ -17,16 +17,18 @@ enum Cusum {
     private static let (reference, interval) = (2.0, 2.5)
     /// Cases by which a weekday's factor is drawn towards 1, since few cases say little about it.
     private static let weekdayPrior = 5.0
+    /// Below this the transformation would make single cases add up to an alarm.
+    private static let expectedMin = 0.15
 
     /// Judges each day after the first `leadDays`. The sum starts anew after an alarm.
     static func chart(_ counts: [Int]) -> [Day] {
         var sum = 0.0
         return counts.indices.dropFirst(leadDays).map { day in
             let (expected, dispersion) = fit(counts, for: day)
-            let count = Double(counts[day])
+            let (count, mean) = (Double(counts[day]), max(expected, expectedMin))
             let score =
-                (count - 3 * expected + 2 * (count * expected).squareRoot())
-                / (2 * (expected * dispersion).squareRoot())
+                (count - 3 * mean + 2 * (count * mean).squareRoot())
+                / (2 * (mean * dispersion).squareRoot())
             sum = max(0, sum + score - reference)
             let isAlarm = sum >= interval
             if isAlarm { sum = 0 }

@@ -57,10 +57,11 @@ struct CaseFinder: Sendable {
             let resource = try await records.resource(found.row)
         else { return retracting("erased") }
         if let reason = CaseReport.objection(to: resource) { return retracting(reason) }
-        guard let conditions, found.row.lastUpdatedMs >= sinceMs else { return nil }
-        guard let condition = conditions.match(.init(concept: resource["code"])) else {
-            // A case stays when only the list has changed.
-            return found.row.version == held?.version ? nil : retracting("not-notifiable")
+        let codes = [CodeList.Code](concept: resource["code"])
+        guard found.row.lastUpdatedMs >= sinceMs, let condition = conditions?.match(codes) else {
+            // A case stays when only the list or the duty has changed.
+            let reported = CodeList(included: [held?.condition].compactMap { $0 })
+            return reported.match(codes) == nil ? retracting("recoded") : nil
         }
         if held == nil, CaseReport.isHistory(resource, beforeMs: sinceMs - Self.historyMs) {
             return nil

@@ -13,8 +13,8 @@ enum CaseMessage {
 
     /// Updates in one call. The authority writes a file for each before the call times out.
     static let updatesMax = 32
-    /// Entries in one answer, some 130 bytes each.
-    static let heldMax = 10_000
+    /// Entries in one answer, 600 bytes each at most.
+    static let heldMax = 5_000
 
     /// The state of one case. Sending it again changes nothing.
     struct Update: Codable, Sendable {
@@ -29,7 +29,7 @@ enum CaseMessage {
         var held: Held {
             get throws {
                 Held(
-                    record: record, version: version,
+                    record: record, version: version, condition: report?.condition,
                     digest: try report.map { "\(Digest.sha256(try encoded($0)))" })
             }
         }
@@ -43,6 +43,7 @@ enum CaseMessage {
     struct Held: Codable, Sendable {
         let record: String
         let version: UInt32
+        let condition: CodeList.Code?
         /// Of the report; `nil` if it is retracted.
         let digest: String?
     }

@@ -131,7 +131,10 @@ struct PublicHealthPages {
         }
         var list = CodeList.standard
         do {
-            if let file = values.file("conditions") { list = try CodeList(valueSet: file.bytes) }
+            // An empty file has a name and no value.
+            if values["conditions"] ?? values["conditions.name"] != nil {
+                list = try CodeList(valueSet: values.file("conditions")?.bytes ?? [])
+            }
         } catch let error as NodeError {
             throw FormError("conditions", "This file cannot be used: \(error.message).")
         }
