@@ -56,6 +56,12 @@ struct DemoResearch: DemoSetup {
             try await layout.run(["study", "consent", "in"], as: try .named("patient"))
         }
         try await catchUp(.institute, with: .hospital)
+        let parts: [@Sendable () async throws -> Void] = [
+            setUpExtracts, setUpTrials, setUpPublicHealth,
+        ]
+        try await concurrently(parts) { try await $0() }
+        // Last, so that the same fits are free until somebody writes.
+        try await setUpModels()
     }
 
     private func propose() async throws {
