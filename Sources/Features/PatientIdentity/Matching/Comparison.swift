@@ -86,7 +86,7 @@ struct Comparison: Sendable {
     var isPlausible: Bool { given != .different && birth != .different }
 
     /// The given name must be the same: Daniel and Daniela may be twins under one number.
-    private var hasMatchingDemographics: Bool {
+    var hasMatchingDemographics: Bool {
         given == .same && birth == .same && !mayBeTwins && national != .different
             && national != .close && (family == .same || family == .close && !isSwapped)
     }

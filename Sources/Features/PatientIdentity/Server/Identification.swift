@@ -1,0 +1,121 @@
+package import AccessPolicy
+package import FHIR
+import LedgerCore
+import NodeSupport
+package import RecordStore
+import SearchIndex
+
+/// Which of this member's Patients a description from another system means.
+package enum Identification: Sendable {
+    /// The Patient in use, after merges.
+    case known(FoundRecord)
+    /// Nobody here is likely to be this person.
+    case unknown
+    /// A person must decide. The reason is a sentence that names nobody.
+    case unclear(reason: String)
+}
+
+extension RecordReader {
+    /// More than a registration system sends.
+    private static let identifiersMax = 20
+    /// An identifier that more Patients have is a placeholder.
+    private static let holdersMax = 32
+
+    /// Finds a patient by identifier, else by a certain match. It looks at all of this member's
+    /// Patients, as a write does, and leaves no audit event: ask `knows` before showing the result.
+    ///
+    /// - Parameters:
+    ///   - patient: a Patient resource, which need not be stored or complete.
+    ///   - mayCorrect: whether the name or the birth date may differ from the stored one.
+    package func identify(_ patient: JSONView, mayCorrect: Bool = false) throws -> Identification {
+        let index = links.index
+        guard index.isComplete else {
+            throw NodeError(.unavailable, "the node is reindexing", hint: "try again later")
+        }
+        let described = Demographics(patient)
+        let identifiers = Self.identifiers(of: patient)
+        let holders = try holders(
+            identifiers.map { system, value in
+                system.map { .exact(system: $0, code: value) } ?? .noSystem(code: value)
+            })
+        guard !holders.isEmpty else { return try match(described, identifiers) }
+        let fitting = holders.filter {
+            Comparison(described, $0.registration.demographics).contradictions
+                <= (mayCorrect ? 1 : 0)
+        }
+        guard !fitting.isEmpty else {
+            return .unclear(
+                reason: "The identifier belongs to a patient with another name or birth date.")
+        }
+        return try only(fitting) ?? .unclear(reason: "The identifiers belong to several patients.")
+    }
+
+    private typealias Identifiers = [(system: String?, value: String)]
+
+    private static func identifiers(of patient: JSONView) -> Identifiers {
+        (patient["identifier"].map { Array($0.elements) } ?? []).prefix(identifiersMax)
+            .compactMap { one in one["value"]?.string.map { (one["system"]?.string, $0) } }
+    }
+
+    private func holders(_ matches: [TokenMatch]) throws -> [IndexedPatient] {
+        guard !matches.isEmpty else { return [] }
+        let query = IndexQuery(
+            type: "Patient", clauses: [.token(parameter: "identifier", anyOf: matches)],
+            limit: Self.holdersMax)
+        return try records.index.rows(query, in: .whole).filter { $0.data.share == nil }
+            .compactMap(links.index.patient)
+    }
+
+    /// The one Patient that goes on for all of these.
+    private func only(_ patients: [IndexedPatient]) throws -> Identification? {
+        let inUse = try patients.map { patient in
+            guard patient.isReplaced else { return patient }
+            return try links.person(of: patient.record).first { !$0.isCopy && !$0.isReplaced }
+                ?? patient
+        }
+        return Set(inUse.map(\.record)).count == 1 ? .known(inUse[0].found) : nil
+    }
+
+    private func match(_ described: Demographics, _ identifiers: Identifiers) throws
+        -> Identification
+    {
+        // Systems name one assigning authority differently, or not at all.
+        let sameValue = try holders(identifiers.map { .anySystem(code: $0.value) })
+        let own = IndexScope { [records] in try records.index.found($0).data.share == nil }
+        let candidates = try links.index.candidates(for: described, in: own)
+        let certain =
+            candidates.filter { $0.grade == .certain }.map(\.patient)
+            + sameValue.filter {
+                Comparison(described, $0.registration.demographics).hasMatchingDemographics
+            }
+        if !certain.isEmpty {
+            return try only(certain) ?? .unclear(reason: "Several patients match equally well.")
+        }
+        if !sameValue.isEmpty, described.names.isEmpty, described.birth == nil {
+            return .unclear(
+                reason: "A patient has this identifier in another identifier system, and there is "
+                    + "no name or birth date to confirm the match.")
+        }
+        // The sender tells them apart by its own numbers. The review queue shows such pairs.
+        let systems = Set(described.numbers.map(\.system))
+        let isLikely = candidates.contains { candidate in
+            candidate.grade == .probable
+                && (candidate.comparison.sharesNumber
+                    || !candidate.patient.registration.demographics.numbers.contains {
+                        systems.contains($0.system)
+                    })
+        }
+        guard isLikely else { return .unknown }
+        return .unclear(
+            reason: "A registered patient is probably the same person, but no identifier confirms "
+                + "it.")
+    }
+}
+
+extension Comparison {
+    /// In how many of name and birth date they plainly differ. Either part of a name may change.
+    fileprivate var contradictions: Int {
+        let isOtherName = given == .different && (family == .different || gender == .different)
+        return (isOtherName ? 1 : 0) + (birth == .different ? 1 : 0)
+    }
+}
