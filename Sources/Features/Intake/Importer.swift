@@ -92,6 +92,11 @@ package struct ImportItem: Sendable {
     package var authority = Authority.describes
     /// Inputs that share one of these names are stored one at a time, such as those of one study.
     package var locks: [String] = []
+    /// What was left out or assumed, for whoever sent it.
+    package var warnings: [String] = []
+    /// A step after the commit, such as a merge; it gets the patient's FHIR id. It runs again when
+    /// the input is resent, and may throw `Unmappable`.
+    package var finish: (@Sendable (_ patient: String, RecordReader) async throws -> Void)?
 
     /// What the sender may say about the patient.
     package enum Authority: Sendable {
@@ -110,7 +115,7 @@ package struct ImportItem: Sendable {
 
 /// What the entries of an input refer to.
 package struct ImportContext: Sendable {
-    /// The reference to the patient: `Patient/id`, or a `urn:uuid:` for a new one.
+    /// The reference to the patient, `Patient/id`.
     package let patient: String
     /// The newest version of a known patient; `nil` where this transaction creates the Patient.
     package let existing: VersionRow?
@@ -119,6 +124,9 @@ package struct ImportContext: Sendable {
     package let original: String
     /// The records as the caller sees them.
     package let reader: RecordReader
+
+    /// The patient's FHIR id.
+    package var patientID: String { String(patient.dropFirst("Patient/".count)) }
 }
 
 /// The input is well-formed, but a person has to look at it. It waits in the queue.
@@ -150,6 +158,7 @@ package struct ImportOutcome: Sendable {
     /// Resources written, with Patient, Binary and Provenance.
     package var created = 0
     package var updated = 0
+    package var warnings: [String] = []
     /// The id of the queue item, and why it waits.
     package var queued: (id: String, reason: String)?
 }

@@ -1,6 +1,13 @@
 package import FeatureKit
+import NodeSupport
 
-/// Imports files and messages of other systems.
+/// Files what other systems send with the right patient, and queues what needs a person.
 package enum IntakeFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {}
+    package static func open(_ context: NodeContext) {
+        context.services.add(IntakeService(context.access))
+    }
+}
+
+extension CairnNode {
+    var intake: IntakeService { services[IntakeService.self] }
 }

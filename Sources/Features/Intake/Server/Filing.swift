@@ -1,0 +1,229 @@
+import AccessAudit
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// One input on its way into the records, or into the queue.
+struct Filing {
+    let input: ImportInput
+    let importer: any Importer
+    let reader: RecordReader
+    let turns: KeyedMutex
+    var item: ImportItem?
+    /// The queue item that is replayed, or that the same input left earlier.
+    var waiting: QueueItem?
+    /// Whether staff decided that the patient is new.
+    var createsPatient = false
+    /// Whether nothing is written.
+    var isDryRun = false
+    /// The input as a stored file, once it is one.
+    var file: Original?
+
+    /// How often entries are made anew after another write came first.
+    private static let attemptsMax = 8
+    /// Refusals of a transaction that the content causes. The others are the sender's to retry.
+    private static let contentErrors: Set<NodeError.Code> = [
+        .badRequest, .unprocessable, .tooLarge, .notFound, .gone, .conflict, .preconditionFailed,
+    ]
+
+    var records: Records { reader.records }
+    var request: WriteRequest { WriteRequest(caller: reader.request.caller, reader: reader) }
+
+    init(_ input: ImportInput, _ importer: any Importer, _ reader: RecordReader, _ turns: KeyedMutex)
+    {
+        (self.input, self.importer, self.reader, self.turns) = (input, importer, reader, turns)
+    }
+
+    mutating func run() async throws -> ImportOutcome {
+        let chosen = try input.patient.map(chosenPatient)
+        var problem = ""
+        do {
+            if item == nil { item = try await importer.read(input) }
+        } catch let error as Unmappable { problem = error.reason }
+        let key = Self.name(
+            Array("\(importer.format.name) ".utf8) + (item?.key.map { Array($0.utf8) } ?? input.bytes)
+        )
+        let turn = await turns.take(["input \(key)"] + (item?.locks ?? []))
+        defer { turn.end() }
+        let isReplay = waiting != nil
+        if !isReplay {
+            waiting = try await QueueItem.find(key, reader)
+            if waiting?.state == .stored, let earlier = try waiting?.provenance.flatMap(stored) {
+                return try duplicate(of: earlier, chosen)
+            }
+            if waiting?.corrected == nil { file = waiting?.original }
+        }
+        guard let item else { return try await queue(key, because: problem) }
+        do {
+            var outcome = try await store(item, key, chosen, isConfirmed: isReplay)
+            outcome.warnings = item.warnings
+            return outcome
+        } catch let error as Unmappable {
+            return try await queue(key, because: error.reason)
+        } catch let error as NodeError where Self.contentErrors.contains(error.code) {
+            return try await queue(key, because: error.sentence)
+        } catch let error as Misfiled { throw error.refusal }
+    }
+
+    /// 128 bits of a hash, as a part of a FHIR id.
+    static func name(_ bytes: [UInt8]) -> String { String("\(Digest.sha256(bytes))".prefix(32)) }
+
+    private mutating func store(
+        _ item: ImportItem, _ key: String, _ chosen: FoundRecord?, isConfirmed: Bool
+    ) async throws -> ImportOutcome {
+        let provenance = "import-\(key)"
+        if let earlier = try stored(provenance) {
+            let outcome: ImportOutcome
+            do { outcome = try duplicate(of: earlier, chosen) } catch let error as NodeError {
+                throw Misfiled(refusal: error)
+            }
+            guard !isDryRun, let patient = try patient(of: earlier) else { return outcome }
+            try await item.finish?(patient.row.fhirID, reader)
+            if var waiting, waiting.state == .waiting {
+                waiting.complete(patient: patient.row.fhirID, provenance: provenance)
+                _ = try await commit([waiting.entry])
+            }
+            return outcome
+        }
+        let described = try JSONDocument(parsing: item.patient).root
+        var known = try find(described, item, chosen, isConfirmed: isConfirmed)
+        var creation: KeyedMutex.Turn?
+        defer { creation?.end() }
+        if known == nil {
+            creation = await turns.take(Self.locks(of: described))
+            known = try find(described, item, chosen, isConfirmed: isConfirmed)
+        }
+        var random = SystemRandomNumberGenerator()
+        let id = known?.row.fhirID ?? "\(Identifier(using: &random))"
+        var outcome = try await write(item, described, as: id, provenance: provenance)
+        if try known.map(reader.knows) ?? !isDryRun { outcome.patient = id }
+        if !isDryRun { try await item.finish?(id, reader) }
+        return outcome
+    }
+
+    private mutating func write(
+        _ item: ImportItem, _ described: JSONView, as id: String, provenance: String
+    ) async throws -> ImportOutcome {
+        let original = file ?? Original(input.bytes, importer.format, by: request.caller.person)
+        var attempt = 1
+        while true {
+            let context = ImportContext(
+                patient: "Patient/\(id)",
+                existing: try records.index.current(type: "Patient", fhirID: id),
+                original: original.reference, reader: reader)
+            do {
+                var transaction = try ImportTransaction(try await item.entries(context))
+                if context.existing == nil { transaction.create(described, id: id) }
+                if !original.isFile { transaction.add(original.entry(input.bytes)) }
+                transaction.addProvenance(provenance, of: self, original, context)
+                if var waiting {
+                    waiting.complete(patient: id, provenance: provenance)
+                    if original != waiting.original { waiting.corrected = original }
+                    transaction.add(waiting.entry)
+                }
+                var outcome = ImportOutcome(status: .stored)
+                outcome.createdPatient = context.existing == nil
+                if isDryRun { try transaction.validate() }
+                guard !isDryRun else { return outcome }
+                if original.isFile { try await keep(original) }
+                let written = try await commit(transaction.entries)
+                outcome.provenance = "Provenance/\(provenance)"
+                outcome.entries = Array(written.prefix(transaction.importedCount))
+                outcome.created = written.count { $0.effect == .created } + (original.isFile ? 1 : 0)
+                outcome.updated = written.count { [.updated, .deleted].contains($0.effect) }
+                return outcome
+            } catch let error as NodeError
+                where [.conflict, .preconditionFailed].contains(error.code)
+                && attempt < Self.attemptsMax
+            {
+                attempt += 1
+            }
+        }
+    }
+
+    func commit(_ entries: [JSONObject]) async throws -> [WriteOutcome] {
+        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
+        return try await records.bundle(bundle.bytes, request).entries.compactMap {
+            if case .written(let outcome) = $0 { outcome } else { nil }
+        }
+    }
+
+    /// Stores the input as a file, unless an earlier attempt did.
+    private mutating func keep(_ original: Original) async throws {
+        guard file == nil else { return }
+        try await original.upload(input.bytes, records, request)
+        file = original
+    }
+
+    private mutating func queue(_ key: String, because reason: String) async throws -> ImportOutcome
+    {
+        var outcome = ImportOutcome(status: .queued)
+        outcome.queued = (waiting?.id ?? key, reason)
+        guard !isDryRun else { return outcome }
+        let original =
+            file ?? Original(input.bytes, importer.format, by: request.caller.person, asFile: true)
+        try await keep(original)
+        var next =
+            waiting
+            ?? QueueItem(
+                id: key, input, format: importer.format.name, original: original,
+                receivedMs: Int64(clamping: records.clock()))
+        next.title = [importer.format.title, item?.title].compactMap { $0 }.joined(separator: ": ")
+        next.corrected = original == next.original ? nil : original
+        (next.state, next.reason, next.options) = (.waiting, reason, input.options)
+        guard next != waiting || next.version != (try QueueItem.version(of: next.id, records))
+        else { return outcome }
+        // A step after the commit may have failed, and that commit completed the item.
+        next.version = try QueueItem.version(of: next.id, records)
+        _ = try await commit([next.entry])
+        return outcome
+    }
+
+    private func stored(_ provenance: String) throws -> FoundRecord? {
+        try records.index.found(type: "Provenance", fhirID: provenance).flatMap {
+            $0.row.deleted ? nil : $0
+        }
+    }
+
+    private func patient(of provenance: FoundRecord) throws -> FoundRecord? {
+        try provenance.data.subject.flatMap {
+            try records.index.records(ofSubject: $0, type: "Patient").first { !$0.deleted }
+        }.flatMap { try records.index.found(record: $0.record) }
+    }
+
+    private func duplicate(of earlier: FoundRecord, _ chosen: FoundRecord?) throws -> ImportOutcome
+    {
+        if let chosen, chosen.data.subject != earlier.data.subject {
+            throw NodeError(
+                .conflict, "this was already imported for another patient",
+                hint: "correct those records, or merge the two patients")
+        }
+        var outcome = ImportOutcome(status: .duplicate)
+        guard try reader.knows(earlier) else { return outcome }
+        outcome.patient = try patient(of: earlier)?.row.fhirID
+        outcome.provenance = earlier.row.reference
+        return outcome
+    }
+}
+
+/// A refusal that must reach the caller, and not put the input into the queue.
+private struct Misfiled: Error {
+    let refusal: NodeError
+}
+
+extension NodeError {
+    /// More than staff correct in one go.
+    private static let issuesShownMax = 3
+
+    /// The message with what validation found.
+    var sentence: String {
+        let found = issues.filter(\.isError).prefix(Self.issuesShownMax).map(\.diagnostics)
+            .filter { $0 != message }
+        let text = found.isEmpty ? message : "\(message): \(found.joined(separator: "; "))"
+        return text.prefix(1).uppercased() + text.dropFirst() + (text.hasSuffix(".") ? "" : ".")
+    }
+}

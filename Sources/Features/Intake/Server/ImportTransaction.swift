@@ -1,0 +1,108 @@
+import AccessAudit
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// The entries that store one input: the importer's, then Patient, Binary and Provenance.
+struct ImportTransaction {
+    private(set) var entries: [JSONObject]
+    let importedCount: Int
+    /// How the Provenance refers to each of the importer's resources.
+    private var targets: [String] = []
+
+    private static let activities = "urn:cairn:import"
+    private static let originalExtension = "urn:cairn:extension:original"
+
+    init(_ imported: [JSONObject]) throws {
+        (entries, importedCount) = (imported, imported.count)
+        let parsed = try JSONDocument(parsing: JSONObject(["entry": imported]).bytes).root
+        for (index, entry) in parsed.items("entry").enumerated() where entry["resource"] != nil {
+            if let url = entry["request"]?["url"]?.string, case .relative = ReferenceTarget(url) {
+                targets.append(url)
+            } else if let url = entry["fullUrl"]?.string {
+                targets.append(url)
+            } else {
+                targets.append(Self.fullURL(index + 1))
+                entries[index].add("fullUrl", targets.last)
+            }
+        }
+    }
+
+    /// A name that holds within one transaction.
+    static func fullURL(_ number: Int) -> String {
+        "urn:uuid:1a7a4e00-0000-4000-8000-\(100_000_000_000 + number)"
+    }
+
+    mutating func add(_ entry: JSONObject) { entries.append(entry) }
+
+    /// Adds the new Patient, unless the importer writes it.
+    mutating func create(_ patient: JSONView, id: String) {
+        guard !targets.contains("Patient/\(id)") else { return }
+        var members = JSONObject([:])
+        for (key, value) in patient.members {
+            guard let name = key.string, name != "resourceType", name != "id" else { continue }
+            members.add(name, value)
+        }
+        add(.putting("Patient", id: id, members))
+    }
+
+    mutating func addProvenance(
+        _ id: String, of filing: Filing, _ original: Original, _ context: ImportContext
+    ) {
+        let (format, input) = (filing.importer.format, filing.input)
+        let source = [input.source, input.place].compactMap { $0 }.joined(separator: ", ")
+        var entities = [Self.entity(original, source)]
+        if let received = filing.waiting?.original, received != original {
+            entities.append(Self.entity(received, "As received, before it was corrected"))
+        }
+        let person = "\(filing.reader.request.caller.person)"
+        let who = JSONObject([
+            "identifier": JSONObject(["system": Records.personSystem, "value": person])
+        ])
+        let about = [context.patient] + targets.filter { $0 != context.patient }
+        add(
+            .putting(
+                "Provenance", id: id,
+                JSONObject([
+                    "target": about.map { JSONObject.reference($0) },
+                    "recorded": Instant.format(Int64(clamping: filing.records.clock())),
+                    "activity": JSONObject.concept(Self.activities, format.name, format.title),
+                    "agent": [JSONObject(["who": who])], "entity": entities,
+                ])))
+    }
+
+    private static func entity(_ original: Original, _ display: String) -> JSONObject {
+        let file = JSONObject(["url": originalExtension, "valueAttachment": original.attachment])
+        return JSONObject([
+            "extension": [file], "role": "source",
+            "what": JSONObject.reference(original.reference, display: display),
+        ])
+    }
+
+    /// Checks the resources as a write would.
+    func validate() throws {
+        let parsed = try JSONDocument(parsing: JSONObject(["entry": entries]).bytes).root
+        for resource in parsed.items("entry").compactMap({ $0["resource"] }) {
+            let type = resource["resourceType"]?.string ?? ""
+            let issues = ResourceValidator().validate(resource, expectedType: type)
+            guard issues.contains(where: \.isError) else { continue }
+            throw NodeError(.unprocessable, "this is not a valid FHIR R4 \(type)", issues: issues)
+        }
+    }
+}
+
+extension JSONObject {
+    /// A transaction entry that writes a resource under a given id.
+    static func putting(_ type: String, id: String, _ members: Self, etag: String? = nil) -> Self {
+        var resource = JSONObject(["resourceType": type, "id": id])
+        resource.add(contentsOf: members)
+        return JSONObject([
+            "resource": resource,
+            "request": JSONObject(["method": "PUT", "url": "\(type)/\(id)", "ifMatch": etag]),
+        ])
+    }
+}

@@ -1,0 +1,68 @@
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import LedgerCore
+import RecordStore
+import Vault
+
+/// The Binary that holds an input's bytes.
+struct Original: Equatable, Sendable {
+    /// `Binary/id` for a file, else the `fullUrl` of its entry in the transaction.
+    let reference: String
+    let mediaType: String
+    let sizeBytes: Int
+
+    /// Up to here, base64 in the transaction costs less than a second commit.
+    private static let inlineBytesMax = 256 * 1024
+    private static let prefix = "Binary/"
+
+    var isFile: Bool { reference.hasPrefix(Self.prefix) }
+    private var id: String { String(reference.dropFirst(Self.prefix.count)) }
+
+    /// A file's id follows from its bytes and its author, so a repeated attempt finds it.
+    init(_ bytes: [UInt8], _ format: ImportFormat, by author: Identifier, asFile: Bool = false) {
+        let isFile = asFile || format.keepsFile || bytes.count > Self.inlineBytesMax
+        reference =
+            isFile
+            ? "\(Self.prefix)import-\(Filing.name(Digest.sha256(bytes).bytes + author.bytes))"
+            : ImportTransaction.fullURL(0)
+        (mediaType, sizeBytes) = (format.mediaType, bytes.count)
+    }
+
+    init?(attachment: JSONView?) {
+        guard let url = attachment?["url"]?.string, url.hasPrefix(Self.prefix) else { return nil }
+        reference = url
+        mediaType = attachment?["contentType"]?.string ?? ""
+        sizeBytes = attachment?["size"]?.numberText.flatMap { Int($0) } ?? 0
+    }
+
+    /// A Binary is read and erased with the records that name it in an Attachment.
+    var attachment: JSONObject {
+        JSONObject(["contentType": mediaType, "url": reference, "size": sizeBytes])
+    }
+
+    func entry(_ bytes: [UInt8]) -> JSONObject {
+        .creating(
+            "Binary", JSONObject(["contentType": mediaType, "data": Base64.encode(bytes)]),
+            fullURL: reference)
+    }
+
+    func upload(_ bytes: [UInt8], _ records: Records, _ request: WriteRequest) async throws {
+        guard try records.index.current(type: "Binary", fhirID: id)?.deleted != false else { return }
+        let upload = try await records.beginFile(id: id, mediaType: mediaType, request)
+        do {
+            try await upload.append(bytes)
+        } catch {
+            await upload.abandon()
+            throw error
+        }
+        _ = try await upload.finish()
+    }
+
+    /// Reads the bytes, audited.
+    func read(_ reader: RecordReader) async throws -> [UInt8] {
+        let file = try await reader.file(id: id)
+        let bytes = try await reader.head(of: file, bytes: IntakeService.fileBytesMax)
+        return file.sidecar.form.isFile ? bytes : try BinaryResource.content(bytes).bytes
+    }
+}

@@ -1,0 +1,129 @@
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import NodeSupport
+import RecordStore
+
+/// An input that waits for staff, stored as a Task. It is about nobody until it is replayed; from
+/// then on it is the patient's, and is erased with them.
+struct QueueItem: Equatable, Sendable {
+    /// `Task.status`.
+    enum State: String, Sendable {
+        case waiting = "on-hold"
+        case stored = "completed"
+        case discarded = "cancelled"
+    }
+
+    let id: String
+    let format: String
+    let source: String
+    let place: String?
+    let receivedMs: Int64
+    let original: Original
+    var corrected: Original?
+    var options: [String: String]
+    var title = ""
+    var state = State.waiting
+    /// Why it waits, or was discarded.
+    var reason = ""
+    /// FHIR ids, once it is stored.
+    private(set) var patient: String?
+    private(set) var provenance: String?
+    /// The entity tag of the version that was read.
+    var version: String?
+
+    static let system = "urn:cairn:task"
+    static let code = "intake"
+    private static let prefix = "intake-"
+    private static let optionPrefix = "option "
+
+    /// What a replay reads.
+    var content: Original { corrected ?? original }
+    var origin: String { [source, place].compactMap { $0 }.joined(separator: ", ") }
+
+    init(id: String, _ input: ImportInput, format: String, original: Original, receivedMs: Int64) {
+        (self.id, self.format, self.original, self.receivedMs) = (id, format, original, receivedMs)
+        (source, place, options) = (input.source, input.place, input.options)
+    }
+
+    /// `nil` for a Task that is no queue item.
+    init?(_ stored: StoredVersion) throws {
+        let task = try JSONDocument(parsing: try stored.served()).root
+        let inputs = Dictionary(
+            task.items("input").map { ($0["type"]?["text"]?.string ?? "", $0) }
+        ) { first, _ in first }
+        let texts = inputs.compactMapValues { $0["valueString"]?.string }
+        guard stored.row.fhirID.hasPrefix(Self.prefix), let format = texts["format"],
+            let original = Original(attachment: inputs["original"]?["valueAttachment"]),
+            let state = task["status"]?.string.flatMap(State.init)
+        else { return nil }
+        id = String(stored.row.fhirID.dropFirst(Self.prefix.count))
+        (self.format, self.original, self.state) = (format, original, state)
+        (source, place) = (texts["source"] ?? "", texts["place"])
+        receivedMs = task["authoredOn"]?.string.flatMap(Instant.parse) ?? stored.row.lastUpdatedMs
+        corrected = Original(attachment: inputs["corrected"]?["valueAttachment"])
+        options = [:]
+        for (name, value) in texts where name.hasPrefix(Self.optionPrefix) {
+            options[String(name.dropFirst(Self.optionPrefix.count))] = value
+        }
+        title = task["description"]?.string ?? ""
+        reason = task["statusReason"]?["text"]?.string ?? ""
+        func target(_ name: String) -> String? {
+            task[name]?["reference"]?.string?.split(separator: "/").last.map(String.init)
+        }
+        (patient, provenance, version) = (target("for"), target("focus"), stored.row.etag)
+    }
+
+    /// The item of an input, for the intake's own use: nothing of it is shown.
+    static func find(_ id: String, _ reader: RecordReader) async throws -> QueueItem? {
+        guard let row = try reader.records.index.current(type: "Task", fhirID: prefix + id),
+            !row.deleted
+        else { return nil }
+        return try QueueItem(try await reader.records.open(row))
+    }
+
+    /// Reads an item for the caller, audited.
+    static func read(_ id: String, _ reader: RecordReader) async throws -> QueueItem {
+        let missing = NodeError(
+            .notFound, "the intake queue has no item with this id",
+            hint: "`cairn intake list` shows the ids")
+        do {
+            guard let item = try QueueItem(try await reader.read(type: "Task", id: prefix + id))
+            else { throw missing }
+            return item
+        } catch let error as NodeError where error.code == .notFound { throw missing }
+    }
+
+    static func version(of id: String, _ records: Records) throws -> String? {
+        try records.index.current(type: "Task", fhirID: prefix + id).flatMap {
+            $0.deleted ? nil : $0.etag
+        }
+    }
+
+    mutating func complete(patient: String, provenance: String) {
+        (state, reason, self.patient, self.provenance) = (.stored, "", patient, provenance)
+    }
+
+    /// The transaction entry that writes it. Through `focus` it is as sensitive as what it became.
+    var entry: JSONObject {
+        let texts =
+            [("format", format), ("source", source), ("place", place ?? "")]
+            + options.sorted { $0.key < $1.key }.map { (Self.optionPrefix + $0.key, $0.value) }
+        var inputs = texts.filter { !$0.1.isEmpty }.map {
+            JSONObject(["type": JSONObject(["text": $0.0]), "valueString": $0.1])
+        }
+        for case (let name, let file?) in [("original", original), ("corrected", corrected)] {
+            inputs.append(
+                JSONObject(["type": JSONObject(["text": name]), "valueAttachment": file.attachment]))
+        }
+        let task = JSONObject([
+            "status": state.rawValue, "statusReason": JSONObject(["text": reason]),
+            "intent": "order", "code": JSONObject.concept(Self.system, Self.code, "Import review"),
+            "description": title,
+            "focus": provenance.map { JSONObject.reference("Provenance/\($0)") },
+            "for": patient.map { JSONObject.reference("Patient/\($0)") },
+            "authoredOn": Instant.format(receivedMs), "input": inputs,
+        ])
+        return .putting("Task", id: Self.prefix + id, task, etag: version)
+    }
+}
