@@ -1,6 +1,26 @@
 package import FeatureKit
+import FoundationEssentials
 
-/// VCF files and Beacon queries.
+/// Patients' variants from VCF files, and a GA4GH Beacon that counts their carriers.
 package enum GenomesFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {}
+    package static func open(_ context: NodeContext) {
+        context.services.add(GenomeService())
+        context.services.add(BeaconService(context))
+    }
+}
+
+extension CairnNode {
+    var genomes: GenomeService { services[GenomeService.self] }
+    var beacon: BeaconService { services[BeaconService.self] }
+}
+
+extension Encodable {
+    /// JSON that is equal for equal values.
+    var jsonBytes: [UInt8] {
+        get throws {
+            let encoder = JSONEncoder()
+            encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+            return [UInt8](try encoder.encode(self))
+        }
+    }
 }

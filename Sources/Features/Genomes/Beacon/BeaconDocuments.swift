@@ -1,0 +1,159 @@
+import Contracts
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// Response bodies of the GA4GH Beacon v2 framework.
+struct BeaconDocuments {
+    /// The informational endpoints.
+    enum Kind: String, CaseIterable {
+        case root = "Root"
+        case info = "Info"
+        case serviceInfo = "ServiceInfo"
+        case configuration = "Configuration"
+        case entryTypes = "EntryTypes"
+        case map = "Map"
+        case filteringTerms = "FilteringTerms"
+
+        var path: String {
+            switch self {
+            case .root: ""
+            case .serviceInfo: "/service-info"
+            case .entryTypes: "/entry_types"
+            case .filteringTerms: "/filtering_terms"
+            case .info, .configuration, .map: "/" + rawValue.lowercased()
+            }
+        }
+    }
+
+    /// JSON that `JSONObject` cannot make, or would leave out.
+    private struct Raw: JSONWritable {
+        let bytes: [UInt8]
+        var isEmptyJSON: Bool { false }
+
+        func write(to writer: inout JSONWriter) { writer.raw(bytes) }
+    }
+
+    static let apiVersion = "v2.0.0"
+    private static let specification = "https://raw.githubusercontent.com/ga4gh-beacon/beacon-v2/main"
+    private static let entryType = "genomicVariant"
+    private static let schema = "ga4gh-beacon-variant-v2.0.0"
+    private static let none = Raw(bytes: Array("[]".utf8))
+
+    private let member: Identifier
+    private let memberName, origin, version: String
+
+    init(_ handlers: Handlers, _ call: Call) throws {
+        member = handlers.node.identity.member
+        memberName = try handlers.records.state.member(member)?.description_p.name ?? "\(member)"
+        (origin, version) = (call.origin, handlers.configuration.version)
+    }
+
+    private var id: String { "cairn.\(member)" }
+    private var name: String { "Beacon of \(memberName)" }
+
+    private func meta(schemas: any JSONWritable) -> JSONObject {
+        JSONObject(["beaconId": id, "apiVersion": Self.apiVersion, "returnedSchemas": schemas])
+    }
+
+    func information(_ kind: Kind) -> JSONObject {
+        let organization = JSONObject(["id": "\(member)", "name": memberName, "url": origin])
+        let schemas = Self.specification + "/framework/json/configuration/"
+        let response: JSONObject
+        switch kind {
+        case .serviceInfo:
+            let type = JSONObject(["group": "org.ga4gh", "artifact": "beacon", "version": "v2.0.0"])
+            return JSONObject([
+                "id": id, "name": name, "type": type, "organization": organization,
+                "version": version,
+            ])
+        case .root, .info:
+            response = JSONObject([
+                "id": id, "name": name, "apiVersion": Self.apiVersion, "environment": "prod",
+                "organization": organization, "version": version,
+                "description": "Counts carriers among a study's consenting patients, with noise.",
+            ])
+        case .configuration:
+            response = JSONObject([
+                "$schema": schemas + "beaconConfigurationSchema.json",
+                "maturityAttributes": JSONObject(["productionStatus": "PROD"]),
+                "securityAttributes": JSONObject([
+                    "defaultGranularity": "count", "securityLevels": ["CONTROLLED"],
+                ]), "entryTypes": entryTypes,
+            ])
+        case .entryTypes: response = JSONObject(["entryTypes": entryTypes])
+        case .map:
+            let variants = JSONObject([
+                "entryType": Self.entryType, "rootUrl": origin + GenomesFeature.variantsPath,
+            ])
+            response = JSONObject([
+                "$schema": schemas + "beaconMapSchema.json",
+                "endpointSets": JSONObject([Self.entryType: variants]),
+            ])
+        case .filteringTerms: response = JSONObject(["filteringTerms": Self.none])
+        }
+        return JSONObject(["meta": meta(schemas: Self.none), "response": response])
+    }
+
+    private var entryTypes: JSONObject {
+        let schema = JSONObject([
+            "id": Self.schema, "name": "Default schema for a genomic variation",
+            "referenceToSchemaDefinition": Self.specification
+                + "/models/json/beacon-v2-default-model/genomicVariations/defaultSchema.json",
+        ])
+        return JSONObject([
+            Self.entryType: JSONObject([
+                "id": Self.entryType, "name": "Genomic variants",
+                "ontologyTermForThisType": JSONObject([
+                    "id": "SO:0001060", "label": "sequence_variant",
+                ]), "partOfSpecification": "Beacon " + Self.apiVersion, "defaultSchema": schema,
+                "nonFilteredQueriesAllowed": false,
+            ])
+        ])
+    }
+
+    private func meta(requested: String, returned: String) -> JSONObject {
+        var meta = meta(schemas: [JSONObject(["entityType": Self.entryType, "schema": Self.schema])])
+        meta.add("returnedGranularity", returned)
+        meta.add(
+            "receivedRequestSummary",
+            JSONObject([
+                "apiVersion": Self.apiVersion, "requestedSchemas": Self.none,
+                "pagination": JSONObject(["skip": 0, "limit": 0]),
+                "requestedGranularity": requested,
+            ]))
+        return meta
+    }
+
+    /// `exists` follows from the noisy count alone: an exact one would give a carrier away.
+    func answer(_ count: CarrierCount, to request: BeaconRequest) throws -> JSONObject {
+        let isBoolean = request.granularity == "boolean"
+        var shown = count
+        if isBoolean { (shown.total, shown.interval) = (nil, nil) }
+        return JSONObject([
+            "meta": meta(requested: request.granularity, returned: isBoolean ? "boolean" : "count"),
+            "responseSummary": JSONObject([
+                "exists": count.total ?? 0 > 0, "numTotalResults": shown.total.map { Int($0) },
+            ]), "info": Raw(bytes: try shown.jsonBytes),
+        ])
+    }
+
+    /// With Beacon's members, and those of Cairn's other errors.
+    func failure(_ error: NodeError) -> JSONObject {
+        JSONObject([
+            "meta": meta(requested: "count", returned: "count"),
+            "error": JSONObject([
+                "errorCode": ProblemTable.status(error.code).code,
+                "errorMessage": error.message + (error.hint.map { ": " + $0 } ?? ""),
+                "code": error.code.rawValue, "message": error.message, "hint": error.hint,
+            ]),
+        ])
+    }
+}

@@ -1,0 +1,72 @@
+import Cohorts
+import FoundationEssentials
+import LedgerCore
+import NIOCore
+import NIOPosix
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Studies
+import Synchronization
+
+extension BeaconService: SummandSource {
+    /// Each holds a thread of the blocking pool while the vault reads with the others.
+    private static let runningMax = 8
+
+    var sumName: String { "beacon" }
+
+    /// A patient changes the count by one at most, however many genomes and variants they have.
+    /// Each member adds the whole noise.
+    func summand(_ question: SumQuestion, of study: Study, _ participants: Participants) throws
+        -> Summand
+    {
+        try Self.requireGenomes(in: study)
+        guard Self.milliEpsilons.contains(question.milliEpsilon),
+            let query = try? JSONDecoder().decode(VariantQuery.self, from: Data(question.body.utf8))
+        else { throw NodeError(.badRequest, "the query is not in the expected format") }
+        defer { running.subtract(1, ordering: .relaxed) }
+        guard running.add(1, ordering: .relaxed).newValue <= Self.runningMax else {
+            throw NodeError(.busy, "the member is answering other queries")
+        }
+        let genomes = try genomes(of: participants)
+        // This thread may block, and the vault is asynchronous.
+        let count = try MultiThreadedEventLoopGroup.singleton.any()
+            .makeFutureWithTask { try await self.carriers(query, among: genomes) }.wait()
+        var random = SystemRandomNumberGenerator()
+        let noise = DiscreteLaplace(sensitivity: 1, milliEpsilon: Int(question.milliEpsilon))
+        return Summand(
+            values: [Int64(count) + (addsNoise.withLock { $0 } ? noise.sample(using: &random) : 0)])
+    }
+
+    private func genomes(of participants: Participants) throws -> [FoundRecord] {
+        let clauses: [IndexClause] = [
+            .token(parameter: "status", anyOf: [.anySystem(code: "current")]),
+            .token(
+                parameter: "category",
+                anyOf: [.exact(system: GenomeRecord.system, code: GenomeRecord.category)]),
+        ]
+        let query = IndexQuery(type: "DocumentReference", clauses: clauses, limit: .max)
+        return try records.index.rows(query, in: .whole).filter { participants.admits($0.data) }
+    }
+
+    private func carriers(_ query: VariantQuery, among genomes: [FoundRecord]) async throws -> Int {
+        var carriers = Set<Identifier?>()
+        for found in genomes where !carriers.contains(found.data.subject) {
+            do {
+                let genome = try GenomeRecord(try await records.open(found.row))
+                guard query.assembly == nil || query.assembly == genome.assembly else { continue }
+                for block in genome.blocks(in: query.region) {
+                    let binary = try await records.read(type: "Binary", id: block.binary)
+                    guard try GenomeRecord.variants(in: binary, query.region).contains(where: query.matches)
+                    else { continue }
+                    carriers.insert(found.data.subject)
+                    break
+                }
+            } catch let error as NodeError where [.gone, .notFound, .conflict].contains(error.code) {
+                // Somebody erased or overwrote a part. A failure would tell of that patient.
+                continue
+            }
+        }
+        return carriers.count
+    }
+}

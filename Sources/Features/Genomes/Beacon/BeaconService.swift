@@ -1,0 +1,155 @@
+import Cohorts
+import Contracts
+import FeatureKit
+import FoundationEssentials
+import Identity
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Studies
+import Synchronization
+
+/// A noisy count of carriers. The interval holds the true count 19 times in 20, or more.
+struct CarrierCount: Codable, Sendable {
+    struct Interval: Codable, Sendable {
+        let low, high: Int64
+    }
+
+    struct Privacy: Codable, Sendable {
+        var mechanism = "discrete-laplace"
+        var confidence = 0.95
+        /// 0 if the query was answered before.
+        let epsilonSpent: Double
+        let epsilonLeft: Double
+        /// Whether enough members took part to hide each one's share.
+        let secureAggregation: Bool
+    }
+
+    let study: String
+    /// Both are left out of a boolean answer.
+    var total: Int64?
+    var interval: Interval?
+    /// The names of the members that are counted, and of those that are not.
+    let members, missing: [String]
+    let privacy: Privacy
+
+    var headline: String { "About \(total ?? 0) carrier\(total == 1 ? "" : "s")" }
+
+    var details: [String] {
+        [
+            interval.map { "95% interval: \($0.low) to \($0.high)" },
+            "Members: " + members.joined(separator: ", "),
+            missing.isEmpty ? nil : "Not counted: " + missing.joined(separator: ", "),
+            "Privacy budget: \(privacy.epsilonSpent) spent, \(privacy.epsilonLeft) left",
+        ].compactMap { $0 }
+    }
+}
+
+/// Counts carriers over a study's members, and computes this member's part of anybody's count.
+final class BeaconService: Sendable {
+    /// A sum as it is kept for repeated queries. It is a released result, and no patient's data.
+    private struct Answer: Codable {
+        let dataVersion: String
+        let milliEpsilon: UInt64
+        let sum: Int64
+    }
+
+    /// As for cohorts.
+    static let milliEpsilons: ClosedRange<UInt64> = 1...1_000
+    static let milliEpsilonDefault: UInt64 = 500
+    /// No population reaches it; a mask that did not cancel does.
+    private static let magnitudeMax: UInt64 = 1 << 40
+
+    /// Only tests change it. No request or setting does.
+    let addsNoise = Mutex(true)
+    /// Counts that this member is computing.
+    let running = Atomic(0)
+    let records: Records
+    private unowned let services: FeatureServices
+    private let kept: SealedFolder
+    /// So that a query sent twice at once is paid for once.
+    private let turns = KeyedMutex()
+
+    init(_ context: NodeContext) {
+        (records, services) = (context.records, context.services)
+        kept = SealedFolder(context.configuration.directory.path + "/beacon", context.identity)
+    }
+
+    static func requireGenomes(in study: Study) throws {
+        guard !study.coversGenomes else { return }
+        throw NodeError(
+            .forbidden, "the study is not approved for genomes",
+            hint: "it must name the class gdis (--sensitive gdis), and cover DocumentReference")
+    }
+
+    func count(_ request: BeaconRequest, by caller: Caller) async throws -> CarrierCount {
+        let (studies, sums) = (services[StudyService.self], services[SecureSums.self])
+        let study = try studies.study(for: caller, named: request.study)
+        try Self.requireGenomes(in: study)
+        let question = SumQuestion(
+            name: sumName, body: try request.query.jsonBytes[...].text,
+            milliEpsilon: request.milliEpsilon, length: 1)
+        let turn = await turns.take(["\(study.id)"])
+        defer { turn.end() }
+        var (absent, spent) = (Set<Identifier>(), UInt64(0))
+        while true {
+            let round = await sums.open(study, without: absent)
+            try Task.checkCancellation()
+            guard !round.members.isEmpty else {
+                throw NodeError(
+                    .unavailable,
+                    "no member answered: " + (try names(of: round.missing)).joined(separator: ", "),
+                    hint: "try again later")
+            }
+            let input = study.id.bytes + question.body.utf8 + round.members.flatMap(\.bytes)
+            let name = Identifier(Digest.sha256(input).bytes.prefix(Identifier.size)) ?? study.id
+            if let known = kept.read(name).flatMap({
+                try? JSONDecoder().decode(Answer.self, from: Data($0))
+            }), known.dataVersion == round.dataVersion, known.milliEpsilon >= question.milliEpsilon {
+                return try result(known, round, try studies.study(study.id), spent: spent)
+            }
+            do {
+                spent += question.milliEpsilon
+                let answer = try await ask(question, round)
+                try kept.write(try answer.jsonBytes, as: name)
+                return try result(answer, round, try studies.study(study.id), spent: spent)
+            } catch let dropout as SumDropout {
+                absent.formUnion(dropout.members)
+            }
+        }
+    }
+
+    private func ask(_ question: SumQuestion, _ round: SumRound) async throws -> Answer {
+        guard let sum = try await services[SecureSums.self].sum(question, in: round).values.first,
+            sum.magnitude < Self.magnitudeMax
+        else {
+            throw NodeError(
+                .unavailable, "the members' answers do not add up",
+                hint: "try again; if it persists, a member's node is faulty")
+        }
+        return Answer(dataVersion: round.dataVersion, milliEpsilon: question.milliEpsilon, sum: sum)
+    }
+
+    private func result(_ answer: Answer, _ round: SumRound, _ study: Study, spent: UInt64) throws
+        -> CarrierCount
+    {
+        let margin = DiscreteLaplace(sensitivity: 1, milliEpsilon: Int(answer.milliEpsilon))
+            .margin(draws: round.members.count)
+        return CarrierCount(
+            study: "\(study.id)", total: max(0, answer.sum),
+            interval: .init(low: max(0, answer.sum - margin), high: max(0, answer.sum) + margin),
+            members: try names(of: round.members), missing: try names(of: round.missing),
+            privacy: .init(
+                epsilonSpent: Double(spent) / 1_000, epsilonLeft: Double(study.remaining) / 1_000,
+                secureAggregation: round.members.count >= SumRound.hidingMembersMin))
+    }
+
+    private func names(of members: [Identifier]) throws -> [String] {
+        try members.map { try records.state.member($0)?.description_p.name ?? "\($0)" }.sorted()
+    }
+}
+
+extension Study {
+    var coversGenomes: Bool { classes.contains(.gdis) && covers(type: "DocumentReference") }
+}

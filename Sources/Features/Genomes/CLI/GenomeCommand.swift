@@ -1,0 +1,200 @@
+package import ArgumentParser
+package import CLIKit
+import CairnClient
+import FoundationEssentials
+import HTTPKit
+import NodeSupport
+
+extension GenomesFeature: CommandProvider {
+    package static let commands: [CommandAudience: [any ParsableCommand.Type]] = [
+        .clinicians: [GenomeCommand.self]
+    ]
+}
+
+/// `cairn genome`
+struct GenomeCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "genome", abstract: "Store VCF files, list variants and count carriers.",
+        discussion: CommandStatus.discussion(
+            examples: "  cairn genome add --patient example exome.vcf.gz"),
+        subcommands: [Add.self, Variants.self, Count.self])
+
+    struct Add: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Store one sample of a VCF file as a patient's genome.",
+            discussion: CommandStatus.discussion(
+                examples: """
+                      cairn genome add --patient example exome.vcf.gz
+                      cairn genome add --patient example --sample NA12878 trio.vcf
+                    """))
+
+        @Argument(help: "A VCF file: plain, gzip or bgzip.")
+        var file: String
+
+        @Option(help: "The patient's id.")
+        var patient: String
+
+        @Option(help: "The patient's sample, if the file has several. No other is stored.")
+        var sample: String?
+
+        @Option(help: "GRCh37 or GRCh38, if the file's header does not say.")
+        var assembly: String?
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            guard var bytes = try? FileSystem.read(file, limitBytes: GenomeLimits.textBytesMax)
+            else {
+                throw CommandFailure.usage(
+                    "cannot read \(file)",
+                    hint: "give a VCF file of at most \(GenomeLimits.textBytesMax >> 20) MiB")
+            }
+            if bytes.count > GenomeLimits.fileBytesMax, !VCFFile.isCompressed(bytes) {
+                bytes = try Gzip.compress(bytes)
+            }
+            guard bytes.count <= GenomeLimits.fileBytesMax else {
+                throw CommandFailure.usage(
+                    "\(file) has more than \(GenomeLimits.fileBytesMax >> 20) MiB when compressed",
+                    hint: "keep one sample and the regions of interest with `bcftools view`")
+            }
+            let request = ClientRequest(
+                .post, target(patient, "genomes", ["sample": sample, "assembly": assembly]),
+                headers: [(name: "Content-Type", value: "application/octet-stream")],
+                body: .bytes(bytes, digest: nil))
+            let answer = try await server.withClient { client, _ in
+                try await client.send(request).body
+            }
+            guard !output.json else { return Output.json(answer) }
+            let added: AddedGenome = try decoded(answer)
+            Output.line(
+                "\(added.created ? "stored" : "already stored") as DocumentReference/"
+                    + "\(added.genome.id): \(added.genome.words)")
+            if added.noCalls > 0 { Output.line(Counted.text(added.noCalls, "no-call") + " left out") }
+            for warning in added.warnings { Output.line("warning: " + warning) }
+        }
+    }
+
+    struct Variants: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List a patient's variants, or those of a region.",
+            discussion: CommandStatus.discussion(
+                examples: """
+                      cairn genome variants --patient example
+                      cairn genome variants --patient example chr17:43044295-43125483 --json
+                    """))
+
+        @Argument(help: "A chromosome, a position or a range; 1-based, with both ends.")
+        var region: String?
+
+        @Option(name: .customLong("region"), help: .hidden)
+        var regionOption: String?
+
+        @Option(help: "The patient's id.")
+        var patient: String
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            let found = try await server.withClient { client, _ in
+                func page(_ offset: Int) async throws -> VariantPage {
+                    let query = [
+                        "region": region ?? regionOption, "offset": "\(offset)",
+                        "count": "\(VariantPage.countMax)",
+                    ]
+                    let request = ClientRequest(.get, target(patient, "variants", query))
+                    return try decoded(try await client.send(request).body)
+                }
+                var found = try await page(0)
+                while let offset = found.next {
+                    let more = try await page(offset)
+                    found.variants += more.variants
+                    found.next = more.next
+                }
+                return found
+            }
+            guard !output.json else { return Output.json(try found.jsonBytes) }
+            guard !found.variants.isEmpty else {
+                return Output.line(found.genomes.isEmpty ? "no genome" : "no variants")
+            }
+            let rows = [VariantPage.Row.headings] + found.variants.map(\.cells)
+            let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
+            for row in rows where !Output.isUnread {
+                let cells = zip(row.dropLast(), widths).map {
+                    $0 + String(repeating: " ", count: $1 + 2 - $0.count)
+                }
+                Output.line(cells.joined() + (row.last ?? ""))
+            }
+        }
+    }
+
+    struct Count: AsyncParsableCommand {
+        private struct Answer: Decodable {
+            let info: CarrierCount
+        }
+
+        static let configuration = CommandConfiguration(
+            abstract: "Count a study's consenting patients who carry a variant.",
+            discussion: """
+                Each member counts its own patients and adds noise. A new query spends some of \
+                the study's privacy budget; repeating one on unchanged data is free. Positions \
+                are 1-based, as in a VCF file. See docs/guides/genomes.md.
+
+
+                """
+                    + CommandStatus.discussion(
+                        examples: """
+                              cairn genome count 19:44908684:T:C --assembly GRCh38
+                              cairn genome count 17:43044295-43125483 --assembly GRCh38 --json
+                            """))
+
+        @Argument(help: "CHROM:POS:REF:ALT, or a region in which any variant counts.")
+        var variant: String
+
+        @Option(help: "Count only genomes of GRCh37 or GRCh38. Default: all genomes.")
+        var assembly: String?
+
+        @Option(help: "Count only variants of this type, such as SNP, DEL or DUP.")
+        var type: String?
+
+        @Option(help: "The study, if you have more than one.")
+        var study: String?
+
+        @Option(help: "The privacy loss, 0.001 to 1. Default: 0.5.")
+        var epsilon: String?
+
+        @OptionGroup var server: ServerOptions
+        @OptionGroup var output: OutputOptions
+
+        func run() async throws {
+            var query = [
+                "assemblyId": assembly, "variantType": type, "study": study, "epsilon": epsilon,
+            ]
+            do {
+                for (name, value) in try CarrierSearch.parameters(of: variant) { query[name] = value }
+            } catch let error as NodeError {
+                throw CommandFailure.usage(error.message, hint: error.hint ?? "")
+            }
+            let request = ClientRequest(.get, GenomesFeature.variantsPath + queryString(query))
+            let bytes = try await server.withClient { client, _ in
+                try await client.send(request).body
+            }
+            let count = try (decoded(bytes) as Answer).info
+            guard !output.json else { return Output.json(try count.jsonBytes) }
+            for line in [count.headline] + count.details { Output.line(line) }
+        }
+    }
+}
+
+private func target(_ patient: String, _ last: String, _ query: [String: String?]) -> String {
+    "/api/v1/patients/\(percentEncoded(patient.trimmingPrefix("Patient/")))/\(last)"
+        + queryString(query)
+}
+
+private func decoded<Value: Decodable>(_ bytes: [UInt8]) throws -> Value {
+    guard let value = try? JSONDecoder().decode(Value.self, from: Data(bytes)) else {
+        throw ClientError.unexpected(what: "the answer is not in the expected format")
+    }
+    return value
+}

@@ -1,0 +1,165 @@
+import AccessPolicy
+package import ConsoleAssets
+package import ConsoleKit
+import FHIR
+import FeatureKit
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+package import Identity
+import NodeSupport
+import RecordStore
+
+extension GenomesFeature: PageContributor {
+    package static let assets = [
+        "genomes.css": Asset.File(PackageResources.genomes_css, "text/css; charset=utf-8")
+    ]
+
+    package static func navigation(for caller: Caller, _ handlers: Handlers) -> [PageLink] {
+        caller.holds(.researcher) ? [PageLink("Carriers", carriersPath)] : []
+    }
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        guard let caller = call.caller else { return nil }
+        let isTreating = !Permissions.treating.isDisjoint(with: caller.roles)
+        switch slot {
+        case .patientActions(let patient)
+        where patient.sidecar.origin == nil
+            && (caller.holds(.practitioner) || caller.holds(.laboratoryTechnician)):
+            return { $0.linkButton("Add genome", "/new-genome/\(patient.row.fhirID)") }
+        case .patient(let patient)
+        where isTreating || caller.holds(.patient) || caller.holds(.guardian):
+            let items = try await handlers.reader(call).genomes(of: patient.row).map {
+                WorkItem(
+                    "Genetic variants", path: "/patients/\(patient.row.fhirID)/variants",
+                    detail: $0.summary.words)
+            }
+            guard !items.isEmpty else { return nil }
+            return { $0.section("Genome", id: "genome") { $0.worklist(items, empty: "") } }
+        default: return nil
+        }
+    }
+}
+
+extension Handlers {
+    /// Rows of the table on one page.
+    private static let variantsShown = 100
+
+    /// GET and POST /new-genome/{id}
+    func genomeForm(_ call: Call) async throws -> Response {
+        let reader = try reader(call)
+        let patient = try await reader.genomeSubject(call.argument(0))
+        let path = "/patients/\(patient.row.fhirID)"
+        let fields = [
+            Field(
+                "file", "VCF file", .file, isRequired: true,
+                hint: "Plain or compressed, up to \(GenomeLimits.fileBytesMax >> 20) MiB."),
+            Field("sample", "Sample", hint: "If the file has several. No other sample is stored."),
+            Field(
+                "assembly", "Assembly", .select(Assembly.options),
+                hint: "If the file's header does not name it."),
+        ]
+        let form = Form(
+            "Add a genome", action: "/new-genome/\(patient.row.fhirID)", fields: fields,
+            button: "Upload", cancel: path, introduction: { $0.link(to: patient) })
+        return try await answer(call, form: form) { values in
+            guard let file = values.file("file") else { throw FormError("file", "Choose a file.") }
+            let added = try await node.genomes.add(
+                file.bytes, sample: values["sample"],
+                assembly: try values["assembly"].map(Assembly.init(named:)), to: patient.row, reader,
+                WriteRequest(caller: try call.requireCaller(), reader: reader))
+            guard !added.warnings.isEmpty else { return .saved(next: path + "/variants") }
+            return await page(call, title: "Genome stored") { html in
+                html.link(to: patient)
+                html.element("p", added.genome.words + ".")
+                for warning in added.warnings { html.element("p", [("class", "alert")], warning) }
+                html.element("p") { $0.linkButton("Show variants", path + "/variants") }
+            }
+        }
+    }
+
+    /// GET /patients/{id}/variants
+    func variantsPage(_ call: Call) async throws -> Response {
+        let values = try call.values(among: ["region", "offset"])
+        let reader = try reader(call)
+        let patient = try await reader.read(type: "Patient", id: call.argument(0))
+        let path = "/patients/\(patient.row.fhirID)"
+        let (text, offset) = (values["region"], try values.number("offset", in: 0...Int(Int32.max)))
+        let region = text.flatMap { try? Region($0) }
+        let found = try await reader.variants(
+            of: patient.row, in: region, offset: offset ?? 0, count: Self.variantsShown)
+        return await page(call, title: "Genetic variants") { html in
+            html.styleSheet("genomes.css")
+            html.link(to: patient)
+            for genome in found.genomes { html.element("p", [("class", "quiet")], genome.words) }
+            html.regionSearch(text ?? "", action: path + "/variants")
+            guard region != nil || text == nil else {
+                return html.element(
+                    "p", [("class", "alert"), ("role", "alert")],
+                    "Enter a chromosome, a position or a range, such as 17:43044295-43125483.")
+            }
+            html.variants(found)
+            html.element("p", [("class", "buttons")]) { html in
+                let before = offset.flatMap { $0 > 0 ? max(0, $0 - Self.variantsShown) : nil }
+                for case (let label, let start?) in [("Previous", before), ("Next", found.next)] {
+                    let query = queryString(["region": text, "offset": "\(start)"])
+                    html.linkButton(label, path + "/variants" + query)
+                }
+            }
+        }
+    }
+}
+
+extension Assembly {
+    static let options: [Field.Option] = allCases.map { ($0.rawValue, $0.rawValue) }
+}
+
+extension HTML {
+    fileprivate mutating func link(to patient: StoredVersion) {
+        let name = (try? JSONDocument(parsing: patient.content))?.root["name"]?.first?.humanName
+        element("p", [("class", "lead")]) {
+            $0.element("a", [("href", "/patients/\(patient.row.fhirID)")], name ?? "Patient")
+        }
+    }
+
+    fileprivate mutating func regionSearch(_ text: String, action: String) {
+        element("form", [("class", "variant-search"), ("action", action)]) { html in
+            html.element("label", [("for", "region")], "Position or range")
+            html.void(
+                "input",
+                [
+                    ("type", "text"), ("id", "region"), ("name", "region"), ("value", text),
+                    ("placeholder", "17:43044295-43125483"), ("autocomplete", "off"),
+                ])
+            html.element("button", [("class", "first")], "Search")
+        }
+    }
+
+    fileprivate mutating func variants(_ page: VariantPage) {
+        guard !page.variants.isEmpty else {
+            return element(
+                "p", [("class", "quiet")],
+                page.genomes.isEmpty
+                    ? "There is no genome that you may read."
+                    : "No variant is recorded here. The region may not have been sequenced.")
+        }
+        element("div", [("class", "variants"), ("tabindex", "0")]) { html in
+            html.element("table") { html in
+                html.element("thead") { html in
+                    html.element("tr") { html in
+                        for heading in VariantPage.Row.headings { html.element("th", heading) }
+                    }
+                }
+                html.element("tbody") { html in
+                    for row in page.variants {
+                        html.element("tr") { html in
+                            for cell in row.cells { html.element("td", cell == "." ? "" : cell) }
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
