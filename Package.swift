@@ -179,7 +179,7 @@ let features = [
     Feature("Extracts", uses: ["MemberCalls", "Studies", "Views"], [.tests]),
     Feature("Trials", uses: ["Cohorts", "Notifications"], [.tests]),
     Feature("PeerSupport", uses: ["MemberCalls", "Notifications"], [.tests]),
-    Feature("Genomes", uses: ["ChildProcess", "Cohorts"], [.assets, .tests]),
+    Feature("Genomes", uses: ["ChildProcess", "Cohorts", "Intake"], [.assets, .tests]),
     Feature("PublicHealth", uses: ["Cohorts", "Notifications", "Sharing"], [.assets, .tests]),
     Feature("Intake", uses: ["PatientIdentity"], [.tests]),
     Feature("Spreadsheets", uses: ["Intake"], [.parser, .tests]),
