@@ -118,7 +118,7 @@ extension Assembly {
 
 extension HTML {
     fileprivate mutating func link(to patient: StoredVersion) {
-        let name = (try? JSONDocument(parsing: patient.content))?.root["name"]?.first?.humanName
+        let name = (try? JSONDocument(parsing: patient.content))?.root["name"]?.humanName
         element("p", [("class", "lead")]) {
             $0.element("a", [("href", "/patients/\(patient.row.fhirID)")], name ?? "Patient")
         }
