@@ -1,5 +1,6 @@
 package import FeatureKit
 import FoundationEssentials
+import NodeSupport
 
 /// Patients' variants from VCF files, and a GA4GH Beacon that counts their carriers.
 package enum GenomesFeature: NodeFeature {

@@ -6,6 +6,7 @@ import HTTPKit
 import HTTPTypes
 import Hummingbird
 import Identity
+import LedgerCore
 import NodeSupport
 
 extension GenomesFeature {

@@ -97,7 +97,7 @@ struct Genome: Sendable {
     /// Nothing else of the file is kept: its header names relatives, and INFO, the other alleles and
     /// the other sites tell what they carry.
     private var ownFile: [UInt8] {
-        let header = [
+        let header: [String?] = [
             "##fileformat=VCFv4.2", assembly.map { "##reference=\($0.rawValue)" },
             #"##INFO=<ID=END,Number=1,Type=Integer,Description="End position">"#,
             #"##FORMAT=<ID=GT,Number=1,Type=String,Description="Genotype">"#,

@@ -5,6 +5,7 @@ package import HTTPKit
 import HTTPTypes
 import Hummingbird
 import Identity
+import LedgerCore
 import NodeSupport
 import RecordStore
 

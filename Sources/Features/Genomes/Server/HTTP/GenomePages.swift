@@ -7,6 +7,7 @@ package import HTTPKit
 import HTTPTypes
 import Hummingbird
 package import Identity
+import LedgerCore
 import NodeSupport
 import RecordStore
 
