@@ -9,13 +9,15 @@ import LedgerCore
 struct LoadCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "load",
-        abstract: "Load FHIR files and documents from files and folders.",
+        abstract: "Load FHIR, HL7 v2, DICOM, CSV and documents from files and folders.",
         discussion: """
             Reads FHIR JSON: bundles, single resources, arrays of resources and NDJSON, in any \
             order. Transaction and batch bundles are sent as they are, once: a later run counts \
             them as already there, even if their records have changed. Other resources are stored \
             under their id, or under a new one if they have none. A .json file that is not FHIR \
-            fails. Any other file is stored as a document, a Binary with a DocumentReference, \
+            fails. HL7 v2 messages, DICOM files and CSV registers are recognised by their content \
+            and filed with their patients; what cannot be matched or mapped waits in `cairn \
+            intake`. Any other file is stored as a document, a Binary with a DocumentReference, \
             unless it contains secret keys. Running a load again stores nothing twice.
 
             """
@@ -23,6 +25,7 @@ struct LoadCommand: AsyncParsableCommand {
                     examples: """
                           cairn load patients/
                           cairn load --patient 7f3a scan.dcm report.pdf
+                          cairn load --dry-run --date-format dmy register.csv
                           cairn load --json export.ndjson
                           cairn load --as-document --patient 7f3a readings.json
                         """))
@@ -30,15 +33,16 @@ struct LoadCommand: AsyncParsableCommand {
     @Argument(help: "Files and folders.")
     var paths: [String]
 
-    @Option(help: "FHIR id of the patient that the documents belong to.")
+    @Option(help: "FHIR id of the patient that documents and imported files belong to.")
     var patient: String?
 
-    @Flag(help: "Store every file as a document, without reading it as FHIR.")
+    @Flag(help: "Store every file as a document, without reading or importing it.")
     var asDocument = false
 
     @Option(help: "Number of concurrent requests, 1 to 64.")
     var concurrency = 4
 
+    @OptionGroup var importing: ImportOptions
     @OptionGroup package var server: ServerOptions
     @OptionGroup package var output: OutputOptions
 
@@ -52,6 +56,9 @@ struct LoadCommand: AsyncParsableCommand {
         if let patient, !ReferenceTarget.isID(patient) {
             throw ValidationError("--patient must be a FHIR id, without `Patient/`")
         }
+        if asDocument, importing.dryRun {
+            throw ValidationError("--dry-run checks imports, so it does not go with --as-document")
+        }
     }
 
     func run() async throws {
@@ -61,13 +68,19 @@ struct LoadCommand: AsyncParsableCommand {
             throw first ?? .usage("there is nothing to load", hint: "name files or folders")
         }
         let display = ProgressDisplay(isSilent: output.json)
-        let summary = try await server.withClient { client, wallet in
+        let report = try await server.withClient { client, wallet in
             let network = try await client.discover()
             guard network.network == wallet.network else {
                 throw CommandFailure.usage(
                     "the wallet belongs to a different network than the server",
                     hint: "choose another --wallet or --server")
             }
+            let start = ContinuousClock.now
+            let imports = FileImports(
+                client: client, options: importing, patient: patient, isSilent: output.json)
+            let files = asDocument ? [] : try await imports.recognise(plan)
+            var report = LoadReport(isDryRun: importing.dryRun)
+            let rest = rest(of: plan, without: Set(files.map(\.path)))
             let contracts = try? await client.contracts(channel: network.channel)
             var loader = Loader(
                 client: client,
@@ -77,66 +90,21 @@ struct LoadCommand: AsyncParsableCommand {
                     nowMs: await client.stampClock(network.channel)))
             loader.options.concurrency = concurrency
             loader.options.patient = patient
-            return try await loader.run(plan) { display.show($0) }
+            report.loaded = try await loader.run(rest) { display.show($0) }
+            display.clear()
+            // Last, for they may be about patients of the same load.
+            if report.loaded.stopped == nil { report.imported = try await imports.send(files) }
+            report.skipped = plan.fileCount - files.count - rest.fileCount
+            report.seconds = (ContinuousClock.now - start) / .seconds(1)
+            return report
         }
-        display.clear()
-        try LoadCommand.end(summary, asJSON: output.json)
+        try report.end(asJSON: output.json)
     }
 
-    private static func end(_ summary: LoadSummary, asJSON: Bool) throws {
-        if asJSON {
-            Output.json(json(summary))
-        } else {
-            Output.line(
-                "\(summary.created) created, \(summary.updated) updated, "
-                    + "\(summary.existing) already there, \(summary.failed) failed; "
-                    + "\(tenths(summary.seconds)) s, "
-                    + "\(Int(summary.perSecond.rounded())) resources/s; "
-                    + "\(Counted.text(summary.documents, "file")) stored as documents")
-        }
-        if let stopped = summary.stopped {
-            var failure = CommandFailure(stopped)
-            failure = CommandFailure(
-                failure.exit, failure.code, "stopped: \(failure.message)",
-                hint: "fix the cause and run the load again; nothing is stored twice")
-            throw failure
-        }
-        if summary.hasServerFailure { throw QuietExit(status: .server) }
-        if summary.failed > 0 { throw QuietExit(status: .refused) }
-    }
-
-    static func json(_ summary: LoadSummary) -> [UInt8] {
-        var writer = JSONWriter()
-        writer.beginObject()
-        for (name, value) in [
-            ("created", summary.created), ("updated", summary.updated),
-            ("existing", summary.existing), ("failed", summary.failed),
-            ("documents", summary.documents),
-        ] {
-            writer.key(name)
-            writer.integer(value)
-        }
-        writer.key("seconds")
-        writer.raw(tenths(summary.seconds).utf8)
-        writer.key("perSecond")
-        writer.raw(tenths(summary.perSecond).utf8)
-        writer.key("failures")
-        writer.beginArray()
-        for failure in summary.failures {
-            writer.beginObject()
-            writer.member("place", failure.place.description)
-            writer.member("code", failure.code)
-            writer.member("message", failure.message)
-            writer.endObject()
-        }
-        writer.endArray()
-        writer.endObject()
-        return writer.bytes
-    }
-
-    /// One digit behind the point, in JSON's form.
-    private static func tenths(_ value: Double) -> String {
-        let scaled = Int((min(value, 1e12) * 10).rounded())
-        return "\(scaled / 10).\(scaled % 10)"
+    /// What the loader sends. In a dry run it only reports the files that cannot be read.
+    private func rest(of plan: LoadPlan, without imported: Set<String>) -> LoadPlan {
+        guard importing.dryRun || !imported.isEmpty else { return plan }
+        let files = importing.dryRun ? [] : plan.phases.values.joined().map(\.path)
+        return LoadPlan(paths: files.filter { !imported.contains($0) } + plan.unreadable.map(\.path))
     }
 }

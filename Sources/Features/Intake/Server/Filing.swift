@@ -26,12 +26,12 @@ struct Filing {
     /// How often entries are made anew after another write came first.
     private static let attemptsMax = 8
     /// Refusals of a transaction that the content causes. The others are the sender's to retry.
-    private static let contentErrors: Set<NodeError.Code> = [
+    static let contentErrors: Set<NodeError.Code> = [
         .badRequest, .unprocessable, .tooLarge, .notFound, .gone, .conflict, .preconditionFailed,
     ]
 
     var records: Records { reader.records }
-    var request: WriteRequest { WriteRequest(caller: reader.request.caller, reader: reader) }
+    var author: Identifier { reader.request.caller.person }
 
     init(_ input: ImportInput, _ importer: any Importer, _ reader: RecordReader, _ turns: KeyedMutex)
     {
@@ -55,7 +55,11 @@ struct Filing {
             if waiting?.state == .stored, let earlier = try waiting?.provenance.flatMap(stored) {
                 return try duplicate(of: earlier, chosen)
             }
-            if waiting?.corrected == nil { file = waiting?.original }
+            // A resend must not undo what staff have corrected so far.
+            if let waiting, waiting.state == .waiting, waiting.corrected != nil {
+                return ImportOutcome(status: .queued, queued: (waiting.id, waiting.reason))
+            }
+            file = waiting?.original
         }
         guard let item else { return try await queue(key, because: problem) }
         do {
@@ -85,7 +89,7 @@ struct Filing {
             try await item.finish?(patient.row.fhirID, reader)
             if var waiting, waiting.state == .waiting {
                 waiting.complete(patient: patient.row.fhirID, provenance: provenance)
-                _ = try await commit([waiting.entry])
+                _ = try await reader.commit([waiting.entry])
             }
             return outcome
         }
@@ -108,7 +112,7 @@ struct Filing {
     private mutating func write(
         _ item: ImportItem, _ described: JSONView, as id: String, provenance: String
     ) async throws -> ImportOutcome {
-        let original = file ?? Original(input.bytes, importer.format, by: request.caller.person)
+        let original = file ?? Original(input.bytes, importer.format, by: author)
         var attempt = 1
         while true {
             let context = ImportContext(
@@ -122,18 +126,19 @@ struct Filing {
                 transaction.addProvenance(provenance, of: self, original, context)
                 if var waiting {
                     waiting.complete(patient: id, provenance: provenance)
-                    if original != waiting.original { waiting.corrected = original }
+                    waiting.corrected = original == waiting.original ? nil : original
                     transaction.add(waiting.entry)
                 }
                 var outcome = ImportOutcome(status: .stored)
                 outcome.createdPatient = context.existing == nil
                 if isDryRun { try transaction.validate() }
                 guard !isDryRun else { return outcome }
+                let files = original.isFile && file == nil ? 1 : 0
                 if original.isFile { try await keep(original) }
-                let written = try await commit(transaction.entries)
+                let written = try await reader.commit(transaction.entries)
                 outcome.provenance = "Provenance/\(provenance)"
                 outcome.entries = Array(written.prefix(transaction.importedCount))
-                outcome.created = written.count { $0.effect == .created } + (original.isFile ? 1 : 0)
+                outcome.created = written.count { $0.effect == .created } + files
                 outcome.updated = written.count { [.updated, .deleted].contains($0.effect) }
                 return outcome
             } catch let error as NodeError
@@ -145,17 +150,10 @@ struct Filing {
         }
     }
 
-    func commit(_ entries: [JSONObject]) async throws -> [WriteOutcome] {
-        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
-        return try await records.bundle(bundle.bytes, request).entries.compactMap {
-            if case .written(let outcome) = $0 { outcome } else { nil }
-        }
-    }
-
     /// Stores the input as a file, unless an earlier attempt did.
     private mutating func keep(_ original: Original) async throws {
         guard file == nil else { return }
-        try await original.upload(input.bytes, records, request)
+        try await original.upload(input.bytes, records, reader.writeRequest)
         file = original
     }
 
@@ -165,7 +163,7 @@ struct Filing {
         outcome.queued = (waiting?.id ?? key, reason)
         guard !isDryRun else { return outcome }
         let original =
-            file ?? Original(input.bytes, importer.format, by: request.caller.person, asFile: true)
+            file ?? Original(input.bytes, importer.format, by: author, asFile: true)
         try await keep(original)
         var next =
             waiting
@@ -179,7 +177,7 @@ struct Filing {
         else { return outcome }
         // A step after the commit may have failed, and that commit completed the item.
         next.version = try QueueItem.version(of: next.id, records)
-        _ = try await commit([next.entry])
+        _ = try await reader.commit([next.entry])
         return outcome
     }
 

@@ -1,8 +1,5 @@
-import AccessAudit
-import AccessPolicy
 import FHIR
 import FHIRAPI
-import Identity
 import LedgerCore
 import NodeSupport
 import RecordStore
@@ -59,7 +56,7 @@ struct ImportTransaction {
         if let received = filing.waiting?.original, received != original {
             entities.append(Self.entity(received, "As received, before it was corrected"))
         }
-        let person = "\(filing.reader.request.caller.person)"
+        let person = "\(filing.author)"
         let who = JSONObject([
             "identifier": JSONObject(["system": Records.personSystem, "value": person])
         ])

@@ -1,0 +1,145 @@
+import CLIKit
+import CairnClient
+import FHIR
+import LedgerCore
+
+/// The files of a load for which the node has an importer, such as HL7 v2, DICOM and CSV.
+///
+/// The node says which those are, so this client knows no format.
+struct FileImports: Sendable {
+    let client: CairnHTTPClient
+    let options: ImportOptions
+    let patient: String?
+    let isSilent: Bool
+
+    /// What the node gets to recognise a file by.
+    private static let headBytes = 8 * 1024
+
+    /// What the imports of a load came to.
+    struct Summary: Sendable {
+        var files = 0
+        var (stored, duplicates, queued, patients) = (0, 0, 0, 0)
+        var (created, updated, failed) = (0, 0, 0)
+        /// The first ones.
+        var failures: [Remark] = []
+        var waiting: [Remark] = []
+        var stopped: ClientError?
+        var hasServerFailure = false
+    }
+
+    /// A part that failed, with the error's code, or that waits, with its id in the queue.
+    struct Remark: Sendable {
+        let place: String
+        let key: String
+        let message: String
+    }
+
+    /// The paths and formats of those among a plan's documents that the node imports.
+    func recognise(_ plan: LoadPlan) async throws -> [(path: String, format: String)] {
+        var found: [(String, String)] = []
+        for file in plan.phases[.documents] ?? [] {
+            // The loader reports a file that cannot be read.
+            guard let head = try? OpenFile(file.path).read(max: Self.headBytes) else { continue }
+            let answer: JSONView
+            do {
+                answer = try await post("/api/v1/imports/format", head)
+            } catch ClientError.notFound, ClientError.refused {
+                // An earlier release has no importers; a refusal is reported for each document.
+                return []
+            }
+            guard let format = answer["format"]?.string ?? options.format(of: file.path) else {
+                continue
+            }
+            if file.sizeBytes <= Self.number(answer, "bytes_max") || format == ImportOptions.csv {
+                found.append((file.path, format))
+            } else {
+                tell("note", file.path, "too large to import, so it counts as a document")
+            }
+        }
+        return found
+    }
+
+    /// Sends the files in order: a message may need the one before it.
+    func send(_ files: [(path: String, format: String)]) async throws -> Summary {
+        var summary = Summary()
+        for (path, format) in files where summary.stopped == nil {
+            do {
+                let bytes = try OpenFile(path).readAll(max: Loader.jsonBytesMax)
+                let report = try await post(
+                    "/api/v1/imports?" + options.query(format: format, patient: patient), bytes,
+                    headers: [("Cairn-Source", ImportOptions.encoded(LoadPlan.name(path)))])
+                add(report, of: path, to: &summary)
+            } catch let error as ClientError {
+                fail(error, of: path, in: &summary)
+            }
+        }
+        return summary
+    }
+
+    private func post(_ target: String, _ bytes: [UInt8], headers: [(String, String)] = [])
+        async throws -> JSONView
+    {
+        // The key lets the client retry. The node tells repeats by their content.
+        let digest = Digest.sha256(bytes)
+        let common = [("Content-Type", "application/octet-stream"), ("Idempotency-Key", "\(digest)")]
+        let request = ClientRequest(
+            .post, target, headers: common + headers, body: .bytes(bytes, digest: digest))
+        return try JSONDocument(parsing: try await client.send(request).body).root
+    }
+
+    private func add(_ report: JSONView, of path: String, to summary: inout Summary) {
+        summary.files += 1
+        summary.stored += Self.number(report, "stored")
+        summary.duplicates += Self.number(report, "duplicates")
+        summary.queued += Self.number(report, "queued")
+        summary.patients += Self.number(report, "patients_created")
+        summary.created += Self.number(report, "created")
+        summary.updated += Self.number(report, "updated")
+        var warned: Set<String> = []
+        for item in report["items"].map({ Array($0.elements) }) ?? [] {
+            let place = [path, item["place"]?.string].compactMap { $0 }.joined(separator: ": ")
+            let reason = item["reason"]?.string ?? ""
+            for warning in item["warnings"]?.elements.compactMap(\.string) ?? []
+            where warned.insert(warning).inserted {
+                tell("note", path, warning)
+            }
+            if let id = item["queue_id"]?.string {
+                tell(options.dryRun ? "would wait" : "queued", place, reason)
+                guard summary.waiting.count < LoadSummary.failuresKeptMax else { continue }
+                summary.waiting.append(Remark(place: place, key: id, message: reason))
+            } else if item["status"]?.string == "failed" {
+                fail(Remark(place: place, key: "unprocessable", message: reason), in: &summary)
+            }
+        }
+    }
+
+    private func fail(_ error: ClientError, of path: String, in summary: inout Summary) {
+        var message = error.message
+        switch error {
+        case .unreachable: (summary.stopped, summary.hasServerFailure) = (error, true)
+        case .server(let status, _):
+            summary.hasServerFailure = true
+            if status == 503 || status == 507 { summary.stopped = error }
+        case .refused(let status, let answer):
+            if status == 401 { summary.stopped = error }
+            if !answer.hint.isEmpty { message += "; \(answer.hint)" }
+        case .file(_, let cause): message = cause
+        case .notFound, .follows, .unexpected: break
+        }
+        fail(Remark(place: path, key: error.code, message: message), in: &summary)
+    }
+
+    private func fail(_ failure: Remark, in summary: inout Summary) {
+        tell("failed", failure.place, failure.message)
+        summary.failed += 1
+        if summary.failures.count < LoadSummary.failuresKeptMax { summary.failures.append(failure) }
+    }
+
+    private func tell(_ kind: String, _ place: String, _ message: String) {
+        if !isSilent { Output.error(TerminalText.escaped("\(kind): \(place): \(message)") + "\n") }
+    }
+
+    private static func number(_ object: JSONView, _ name: String) -> Int {
+        object[name]?.numberText.flatMap { Int($0) } ?? 0
+    }
+}

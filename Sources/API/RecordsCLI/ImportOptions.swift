@@ -1,0 +1,64 @@
+import ArgumentParser
+
+/// The options of `cairn load` for imported files.
+struct ImportOptions: ParsableArguments {
+    static let csv = "csv"
+
+    @Flag(help: "Check HL7, DICOM and CSV files and say what would happen; store nothing.")
+    var dryRun = false
+
+    @Option(
+        name: .customLong("column"),
+        help: ArgumentHelp(
+            "What a CSV column holds, such as 'Geb.=birth-date'. May be repeated.",
+            valueName: "header=field"))
+    var columns: [String] = []
+
+    @Option(help: "The order of day, month and year in a CSV file: dmy, mdy or ymd.")
+    var dateFormat: String?
+
+    @Option(help: "The decimal mark in a CSV file: point or comma.")
+    var decimal: String?
+
+    @Option(help: "The time zone of a CSV file's times, such as Europe/Berlin or +01:00.")
+    var timeZone: String?
+
+    @Option(help: "The URI of the system of a CSV file's patient numbers.")
+    var identifierSystem: String?
+
+    func validate() throws {
+        guard columns.allSatisfy({ $0.dropFirst().dropLast().contains("=") }) else {
+            throw ValidationError("--column must be HEADER=FIELD, such as 'Geb.=birth-date'")
+        }
+    }
+
+    /// A mapping makes a table a register, though the node does not know its headers.
+    func format(of path: String) -> String? {
+        let isTable = [".csv", ".tsv", ".tab", ".txt"].contains(where: path.lowercased().hasSuffix)
+        return isTable && !columns.isEmpty ? Self.csv : nil
+    }
+
+    /// The query of `POST /api/v1/imports`.
+    func query(format: String, patient: String?) -> String {
+        var pairs = [("format", format), ("patient", patient), ("dry_run", dryRun ? "true" : nil)]
+        if format == Self.csv {
+            let settings = [
+                ("date-format", dateFormat), ("decimal", decimal), ("time-zone", timeZone),
+                ("identifier-system", identifierSystem),
+            ]
+            pairs += settings.map { name, value in ("option", value.map { "\(name)=\($0)" }) }
+            pairs += columns.map { ("option", "column:\($0)") }
+        }
+        return pairs.compactMap { name, value in value.map { "\(name)=\(Self.encoded($0))" } }
+            .joined(separator: "&")
+    }
+
+    /// Percent-encodes all but letters and digits.
+    static func encoded(_ text: String) -> String {
+        text.utf8.map { byte in
+            let character = Character(Unicode.Scalar(byte))
+            if byte < 0x80, character.isLetter || character.isNumber { return String(character) }
+            return (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+        }.joined()
+    }
+}

@@ -1,0 +1,92 @@
+import AccessAudit
+import AccessPolicy
+import FHIRAPI
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+/// What staff change before an input is read again.
+struct Correction: Sendable {
+    /// The FHIR id of the patient.
+    var patient: String?
+    var createsPatient = false
+    var content: [UInt8]?
+}
+
+/// The queue.
+extension IntakeService {
+    /// Those of the waiting items that the caller may see, the oldest first. Not audited.
+    func waiting(for reader: RecordReader, atMost limit: Int) throws -> [FoundRecord] {
+        let code = TokenMatch.exact(system: QueueItem.system, code: QueueItem.code)
+        let status = TokenMatch.anySystem(code: QueueItem.State.waiting.rawValue)
+        let clauses: [IndexClause] = [
+            .token(parameter: "code", anyOf: [code]), .token(parameter: "status", anyOf: [status]),
+        ]
+        return try reader.records.index.rows(
+            IndexQuery(type: "Task", clauses: clauses, limit: limit), in: reader.scope)
+    }
+
+    /// Audits and opens items.
+    func open(_ found: some Sequence<FoundRecord>, _ reader: RecordReader) async throws
+        -> [QueueItem]
+    {
+        var items: [QueueItem] = []
+        try await reader.scan(Array(found)) { stored in
+            if let item = try QueueItem(stored) { items.append(item) }
+            return true
+        }
+        return items
+    }
+
+    /// Imports an item again. If it still cannot be stored, it keeps the corrected content.
+    func replay(_ id: String, _ correction: Correction, as reader: RecordReader) async throws
+        -> ImportOutcome
+    {
+        guard correction.patient == nil || !correction.createsPatient else {
+            throw NodeError(.unprocessable, "choose a patient or register a new one, not both")
+        }
+        let turn = await turns.take(["item \(id)"])
+        defer { turn.end() }
+        let item = try await QueueItem.read(id, reader)
+        guard item.state != .stored else { throw Self.isStored }
+        guard let importer = importer(named: item.format) else {
+            throw NodeError(.unprocessable, "this node has no importer for the item's format")
+        }
+        let stored = try await item.content.read(reader)
+        let input = ImportInput(
+            correction.content ?? stored, source: item.source, place: item.place,
+            patient: correction.patient, options: item.options)
+        var filing = Filing(input, importer, reader, turns)
+        (filing.waiting, filing.createsPatient) = (item, correction.createsPatient)
+        if input.bytes == stored { filing.file = item.content }
+        return try await filing.run()
+    }
+
+    /// Takes an item out of the queue. It stays on record with the reason, and can be replayed.
+    func discard(_ id: String, because reason: String, as reader: RecordReader) async throws
+        -> QueueItem
+    {
+        let turn = await turns.take(["item \(id)"])
+        defer { turn.end() }
+        var item = try await QueueItem.read(id, reader)
+        guard item.state != .stored else { throw Self.isStored }
+        guard item.state == .waiting else { return item }
+        (item.state, item.reason) = (.discarded, reason)
+        _ = try await reader.commit([item.entry])
+        return item
+    }
+
+    private static let isStored = NodeError(.conflict, "this item was already stored")
+}
+
+extension RecordReader {
+    var writeRequest: WriteRequest { WriteRequest(caller: request.caller, reader: self) }
+
+    /// Writes the entries of a transaction as the caller.
+    func commit(_ entries: [JSONObject]) async throws -> [WriteOutcome] {
+        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
+        return try await records.bundle(bundle.bytes, writeRequest).entries.compactMap {
+            if case .written(let outcome) = $0 { outcome } else { nil }
+        }
+    }
+}
