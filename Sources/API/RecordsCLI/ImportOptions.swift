@@ -20,7 +20,7 @@ struct ImportOptions: ParsableArguments {
     @Option(help: "The decimal mark in a CSV file: point or comma.")
     var decimal: String?
 
-    @Option(help: "The time zone of a CSV file's times, such as Europe/Berlin or +01:00.")
+    @Option(help: "The UTC offset of a CSV file's times, such as +01:00 (default: the node's).")
     var timeZone: String?
 
     @Option(help: "The URI of the system of a CSV file's patient numbers.")

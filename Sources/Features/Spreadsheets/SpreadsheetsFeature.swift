@@ -1,6 +1,9 @@
 package import FeatureKit
+import NodeSupport
 
-/// Patients and observations from CSV.
+/// Imports CSV registers of patients and observations.
 package enum SpreadsheetsFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {}
+    package static func open(_ context: NodeContext) {
+        context.services.add(RegisterImporter(clock: context.clock))
+    }
 }

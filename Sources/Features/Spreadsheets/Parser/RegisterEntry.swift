@@ -1,0 +1,178 @@
+/// What one row says.
+package struct RegisterEntry: Sendable, Equatable {
+    /// The filled cells about the patient. Dates and the sex are in FHIR's form.
+    package var patient: [RegisterField: String] = [:]
+    /// When the results were observed, as a FHIR date.
+    package var date: String?
+    package var time: ClockTime?
+    package var note: String?
+    package var results: [Result] = []
+
+    /// One observation.
+    package struct Result: Sendable, Equatable {
+        package var system: String?
+        package var code: String?
+        package var name: String?
+        package var isVitalSign = false
+        /// A JSON number if `isNumber`, else text.
+        package var value = ""
+        package var isNumber = false
+        package var comparator: String?
+        package var unit: String?
+    }
+}
+
+extension Register {
+    /// Reads one of its rows.
+    ///
+    /// - Parameters:
+    ///   - number: what errors call the row, if not its own number.
+    ///   - today: as a FHIR date. No date may be later, and it decides the century of a short year.
+    package func entry(_ row: Row, number: Int? = nil, today: String) throws(RegisterError)
+        -> RegisterEntry
+    {
+        try RowReader(register: self, row: row, number: number ?? row.number, today: today).entry()
+    }
+}
+
+private struct RowReader {
+    let register: Register
+    let row: Row
+    let number: Int
+    let today: String
+
+    private var columns: Columns { register.columns }
+
+    private static let loinc = "http://loinc.org"
+    private static let systems = [
+        "loinc": loinc, "ln": loinc, "snomed": "http://snomed.info/sct",
+        "snomedct": "http://snomed.info/sct", "sct": "http://snomed.info/sct",
+    ]
+    private static let sexes = [
+        "male": "m male man männlich masculin masculino homme",
+        "female": "f w female woman weiblich féminin femenino femme",
+        "other": "o x d other diverse divers nonbinary", "unknown": "u unk unknown unbekannt",
+    ]
+    private static let texts: [RegisterField] = [
+        .identifier, .name, .family, .given, .phone, .email, .address, .city, .state, .postalCode,
+        .country,
+    ]
+    /// Somebody born in a year that two digits leave open may be this old.
+    private static let ageMax = 110
+
+    func entry() throws(RegisterError) -> RegisterEntry {
+        let filled = (row.cells.lastIndex { !$0.isEmpty } ?? 0) + 1
+        guard filled <= columns.headers.count, row.cells.count > columns.lastRead else {
+            throw RegisterError(
+                "row \(number) has \(row.cells.count) of the header's \(columns.headers.count) "
+                    + "columns", hint: "check its separators and quotation marks")
+        }
+        var entry = RegisterEntry()
+        for field in Self.texts { entry.patient[field] = cell(field) }
+        if let number = cell(.identifier), number.uppercased().contains("E+"), Double(number) != nil {
+            throw problem(columns.fields[.identifier], "is a number that a spreadsheet has rounded")
+        }
+        entry.patient[.sex] = try sex()
+        entry.patient[.birthDate] = try date(.birthDate)?.day
+        entry.patient[.deathDate] = try date(.deathDate)?.day
+        if let (day, time) = try date(.date) { (entry.date, entry.time) = (day, time) }
+        if let text = cell(.time), entry.time == nil {
+            entry.time = ClockTime(text)
+            guard entry.time != nil, entry.date?.utf8.count == today.utf8.count else {
+                throw problem(columns.fields[.time], "is not a time such as 14:30 on a given day")
+            }
+        }
+        entry.note = cell(.note)
+        if let column = columns.fields[.value] { entry.results = [try result(in: column)] }
+        for (column, measure) in columns.measures where !SheetText.isMissing(row.cells[column]) {
+            var result = RegisterEntry.Result(
+                system: Self.loinc, code: measure.loinc, name: measure.name,
+                isVitalSign: measure.isVitalSign, unit: measure.unit)
+            try readValue(in: column, into: &result)
+            entry.results.append(result)
+        }
+        return entry
+    }
+
+    private func cell(_ field: RegisterField) -> String? {
+        columns.fields[field].map { row.cells[$0] }.flatMap { SheetText.isMissing($0) ? nil : $0 }
+    }
+
+    private func problem(_ column: Int?, _ words: String) -> RegisterError {
+        let text = row.cells[column ?? 0]
+        return RegisterError(
+            "\(register.place(row: number, column: column ?? 0)): "
+                + (text.isEmpty ? "the empty cell" : "\"\(text.prefix(40))\"") + " \(words)")
+    }
+
+    private func sex() throws(RegisterError) -> String? {
+        guard let text = cell(.sex).map({ SheetText.folded($0) }) else { return nil }
+        let found = Self.sexes.first { $0.value.split(separator: " ").contains(text[...]) }
+        guard let found else {
+            throw problem(columns.fields[.sex], "is not male, female, other or unknown")
+        }
+        return found.key
+    }
+
+    private func date(_ field: RegisterField) throws(RegisterError) -> (day: String, time: ClockTime?)? {
+        guard let text = cell(field) else { return nil }
+        let (column, order) = (columns.fields[field], register.options.dateOrder)
+        guard let date = SheetDate(text) else { throw problem(column, "is not a date") }
+        guard var day = date.day(in: order) else {
+            throw problem(column, "is not a date in the file's order, \(order?.rawValue ?? "dmy")")
+        }
+        if day.year < 100 {
+            let year = Int(today.prefix(4)) ?? 0
+            day.year += year / 100 * 100
+            if day.text > today { day.year -= 100 }
+            guard day.exists, field != .birthDate || year - day.year + 100 > Self.ageMax else {
+                throw problem(column, "needs a year of four digits")
+            }
+        }
+        guard day.text <= today else { throw problem(column, "is in the future") }
+        // Databases export a day as its midnight.
+        let isDay = day.day == nil || date.time?.text == "00:00:00" && date.time?.zone == nil
+        return (day.text, isDay ? nil : date.time)
+    }
+
+    private func result(in column: Int) throws(RegisterError) -> RegisterEntry.Result {
+        var result = RegisterEntry.Result(code: cell(.code), name: cell(.test))
+        guard result.code != nil || result.name != nil else {
+            throw problem(columns.fields[.code] ?? columns.fields[.test], "names no test")
+        }
+        if let system = cell(.codeSystem) {
+            result.system = Self.systems[SheetText.folded(system)] ?? system
+        } else if let parts = result.code?.split(separator: "|"), parts.count == 2 {
+            (result.system, result.code) = (String(parts[0]), String(parts[1]))
+        } else if result.code.map(Measure.isLOINC) == true {
+            result.system = Self.loinc
+        } else if result.code == nil, let measure = result.name.flatMap(Measure.named) {
+            (result.system, result.code) = (Self.loinc, measure.loinc)
+        }
+        if result.system == Self.loinc, let measure = result.code.flatMap(Measure.coded) {
+            (result.name, result.isVitalSign) = (result.name ?? measure.name, true)
+        }
+        result.unit = cell(.unit) ?? Columns.split(columns.headers[column]).unit
+        try readValue(in: column, into: &result)
+        return result
+    }
+
+    private func readValue(in column: Int, into result: inout RegisterEntry.Result)
+        throws(RegisterError)
+    {
+        let text = row.cells[column]
+        let number = SheetNumber(text)
+        if let decimal = number?.decimal(usual: register.options.decimalMark ?? SheetNumber.point) {
+            (result.value, result.isNumber, result.comparator) = (decimal, true, number?.comparator)
+            return
+        }
+        guard !SheetText.isMissing(text), !text.hasPrefix("#"), text.lowercased() != "nan" else {
+            throw problem(column, "is not a result")
+        }
+        // A unit in braces is a remark, such as {nominal}.
+        guard !result.isVitalSign, result.unit?.hasPrefix("{") != false else {
+            throw problem(column, "is not a number")
+        }
+        (result.value, result.unit) = (text, nil)
+    }
+}

@@ -1,0 +1,77 @@
+/// A number as people write it, before its decimal mark is known.
+struct SheetNumber {
+    /// `<`, `<=`, `>=` or `>`.
+    private(set) var comparator: String?
+    private var isNegative = false
+    /// Digits, points and commas.
+    private let body: [UInt8]
+    private var exponent = 0
+
+    static let (point, comma) = (UInt8(ascii: "."), UInt8(ascii: ","))
+    /// More than any instrument measures.
+    private static let (bytesMax, exponentMax) = (40, 30)
+    private static let comparators = [
+        ("<=", "<="), (">=", ">="), ("≤", "<="), ("≥", ">="), ("<", "<"), (">", ">"),
+    ]
+
+    /// `nil` for other text.
+    init?(_ cell: String) {
+        guard cell.utf8.count <= Self.bytesMax else { return nil }
+        var text = cell[...]
+        if let (sign, name) = Self.comparators.first(where: { text.hasPrefix($0.0) }) {
+            (text, comparator) = (text.dropFirst(sign.count).drop { $0 == " " }, name)
+        }
+        if let sign = text.first, "+-−–".contains(sign) {
+            (text, isNegative) = (text.dropFirst(), sign != "+")
+        }
+        if let mark = text.firstIndex(where: { "eE".contains($0) }) {
+            guard let power = Int(text[mark...].dropFirst()), power.magnitude <= Self.exponentMax
+            else { return nil }
+            (text, exponent) = (text[..<mark], power)
+        }
+        // Spaces and apostrophes group thousands, and nothing else.
+        let groups = text.split(omittingEmptySubsequences: false) { " '’".contains($0) }
+        guard groups.count == 1 || (1...3).contains(groups[0].utf8.count),
+            groups.dropFirst().allSatisfy({ $0.utf8.prefix(while: \.isDigit).count == 3 })
+        else { return nil }
+        body = Array(groups.joined().utf8)
+        guard body.last?.isDigit == true,
+            body.allSatisfy({ $0.isDigit || $0 == Self.point || $0 == Self.comma })
+        else { return nil }
+    }
+
+    private var marks: [UInt8] { body.filter { !$0.isDigit } }
+
+    /// Whether its one mark may as well group thousands, as in 1,234.
+    var isAmbiguous: Bool {
+        marks.count == 1 && (5...7).contains(body.count) && !body[body.count - 4].isDigit
+            && body[0] != UInt8(ascii: "0") && exponent == 0
+    }
+
+    /// The decimal mark that it shows to be in use.
+    var decimalMark: UInt8? {
+        guard let last = marks.last, !isAmbiguous else { return nil }
+        let groupsOnly = marks.count > 1 && marks.allSatisfy { $0 == last }
+        return groupsOnly ? (last == Self.point ? Self.comma : Self.point) : last
+    }
+
+    /// As a JSON number with the same digits; `nil` where the marks make no number.
+    ///
+    /// - Parameter usual: the file's decimal mark.
+    func decimal(usual: UInt8) -> String? {
+        let parts = body.split(separator: decimalMark ?? usual, omittingEmptySubsequences: false)
+        let groups = parts[0].split(omittingEmptySubsequences: false) { !$0.isDigit }
+        var fraction = parts.count > 1 ? Array(parts[1]) : []
+        guard parts.count <= 2, fraction.allSatisfy(\.isDigit),
+            groups.count == 1 || (1...3).contains(groups[0].count),
+            groups.dropFirst().allSatisfy({ $0.count == 3 })
+        else { return nil }
+        var whole = Array(groups.joined())
+        let zero = UInt8(ascii: "0")
+        for _ in 0..<max(exponent, 0) { whole.append(fraction.isEmpty ? zero : fraction.removeFirst()) }
+        for _ in 0..<max(-exponent, 0) { fraction.insert(whole.popLast() ?? zero, at: 0) }
+        whole = Array(whole.drop { $0 == zero })
+        let digits = (whole.isEmpty ? [zero] : whole) + (fraction.isEmpty ? [] : [Self.point] + fraction)
+        return (isNegative ? "-" : "") + String(decoding: digits, as: UTF8.self)
+    }
+}

@@ -1,0 +1,108 @@
+import FHIR
+import FHIRAPI
+import Intake
+import NodeSupport
+import SpreadsheetsParser
+
+/// Cuts a register into rows. Each row's original is the header with that row, so that it is read
+/// and erased with its own patient.
+struct RegisterImporter: Importer {
+    let clock: @Sendable () -> UInt64
+    let format = ImportFormat(
+        name: "csv", title: "Spreadsheet row", mediaType: "text/csv; charset=utf-8", isText: true,
+        isOrdered: false)
+
+    /// Where the day begins first, it is this much later than in UTC.
+    private static let earliestZoneMs: UInt64 = 14 * 3_600_000
+
+    private var today: String {
+        String(Instant.format(Int64(clamping: clock() + Self.earliestZoneMs)).prefix(10))
+    }
+
+    func recognises(_ head: [UInt8]) -> Bool { Register.recognises(head) }
+
+    func parts(of file: ImportInput) throws -> [ImportInput] {
+        var settings = try RegisterSettings(file.options)
+        let register: Register
+        do { register = try Register(file.bytes, settings.reading) } catch {
+            throw NodeError(.unprocessable, error.message, hint: error.hint)
+        }
+        try checkPatients(register, isChosen: file.patient != nil)
+        settings.reading = register.options
+        var seen: [[String]: Int] = [:]
+        return register.rows.map { row in
+            (settings.row, settings.repeats) = (row.number, seen[row.cells, default: 0])
+            seen[row.cells, default: 0] += 1
+            return ImportInput(
+                register.header.text + [0x0a] + row.text + [0x0a], source: file.source,
+                place: "row \(row.number)", patient: file.patient, options: settings.options)
+        }
+    }
+
+    private func checkPatients(_ register: Register, isChosen: Bool) throws {
+        guard register.namesPatient || isChosen else {
+            throw NodeError(
+                .unprocessable, "no column says which patient a row is about",
+                hint: "map one with --column HEADER=identifier, or give --patient")
+        }
+        guard isChosen else { return }
+        let today = today
+        let patients = register.rows.compactMap { try? register.entry($0, today: today).patient }
+        guard Set(patients).count <= 1 else {
+            throw NodeError(
+                .unprocessable, "the file is about several patients", hint: "omit --patient")
+        }
+    }
+
+    func read(_ input: ImportInput) throws -> ImportItem {
+        let settings = try RegisterSettings(input.options)
+        let (register, entry): (Register, RegisterEntry)
+        do throws(RegisterError) {
+            register = try Register(input.bytes, settings.reading)
+        } catch { throw NodeError(.unprocessable, error.message, hint: error.hint) }
+        guard register.rows.count == 1 else {
+            throw NodeError(.unprocessable, "expected the header and one row")
+        }
+        do throws(RegisterError) {
+            entry = try register.entry(register.rows[0], number: settings.row, today: today)
+        } catch {
+            let text = [error.message, error.hint].compactMap { $0 }.joined(separator: "; ")
+            throw Unmappable("R\(text.dropFirst()).")
+        }
+        let resources = RowResources(entry: entry, settings: settings)
+        var item = ImportItem(
+            patient: resources.patient.bytes,
+            title: register.hasObservations ? "observations" : "patient"
+        ) { context in
+            resources.observations(of: context.patient).map { .creating("Observation", $0) }
+        }
+        // By what the row means, so that a file saved in another way is not stored again.
+        let about = entry.patient.isEmpty ? input.patient ?? input.source : ""
+        let content = JSONObject([
+            "patient": resources.patient, "results": resources.observations(of: about),
+            "about": about, "repeats": entry.results.isEmpty ? 0 : settings.repeats,
+        ])
+        item.key = String(decoding: content.bytes, as: UTF8.self)
+        let hasName = [.name, .family].contains { entry.patient[$0] != nil }
+        let isKnownEnough = !register.hasObservations || entry.patient[.birthDate] != nil
+        item.authority = hasName && isKnownEnough ? .describes : .refers
+        item.warnings = warnings(register, entry, settings)
+        return item
+    }
+
+    private func warnings(_ register: Register, _ entry: RegisterEntry, _ settings: RegisterSettings)
+        -> [String]
+    {
+        var warnings: [String] = []
+        if !register.unreadColumns.isEmpty {
+            warnings.append(
+                "these columns are kept only in the original: "
+                    + register.unreadColumns.joined(separator: ", "))
+        }
+        if let time = entry.time, time.zone == nil, settings.zone == nil {
+            warnings.append("times are read in the node's time zone; --time-zone sets another")
+        }
+        if entry.date == nil, !entry.results.isEmpty { warnings.append("some results have no date") }
+        return warnings
+    }
+}

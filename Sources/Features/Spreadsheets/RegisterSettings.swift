@@ -1,0 +1,63 @@
+import NodeSupport
+import SpreadsheetsParser
+
+/// The options of an import, as the API takes them and as a queued row keeps them.
+struct RegisterSettings: Sendable {
+    var reading = RegisterOptions()
+    private(set) var identifierSystem: String?
+    /// `Z` or `±hh:mm`.
+    private(set) var zone: String?
+    /// The row's number in its file.
+    var row: Int?
+    /// How many equal rows stand above it. Two equal measurements are two.
+    var repeats = 0
+
+    private static let column = "column:"
+    private static let marks: [String: UInt8] = [
+        "point": 0x2e, "comma": 0x2c, "semicolon": 0x3b, "tab": 0x09, "bar": 0x7c,
+    ]
+
+    init(_ options: [String: String]) throws {
+        for (name, value) in options.sorted(by: <) {
+            func require<Value>(_ read: Value?, _ expected: String) throws -> Value {
+                guard let read else {
+                    throw NodeError(.unprocessable, "\(name) must be \(expected)")
+                }
+                return read
+            }
+            switch name {
+            case "date-format":
+                reading.dateOrder = try require(DateOrder(pattern: value), "dmy, mdy or ymd")
+            case "decimal":
+                let mark = ["point", "comma"].contains(value) ? Self.marks[value] : nil
+                reading.decimalMark = try require(mark, "point or comma")
+            case "separator":
+                let own = value.utf8.count == 1 ? value.utf8.first : nil
+                reading.separator = try require(Self.marks[value] ?? own, "one character, or tab")
+            case "time-zone": zone = try require(ClockTime.zone(value), "UTC or such as +01:00")
+            case "identifier-system":
+                let isURI = value.contains(":") && !value.contains(where: \.isWhitespace)
+                identifierSystem = try require(isURI ? value : nil, "a URI, such as urn:oid:1.2.3")
+            case "row": row = try require(Int(value), "a number")
+            case "repeats": repeats = try require(Int(value), "a number")
+            case _ where name.hasPrefix(Self.column):
+                reading.columns[String(name.dropFirst(Self.column.count))] = value
+            default: throw NodeError(.unprocessable, "CSV has no option \"\(name)\"")
+            }
+        }
+    }
+
+    var options: [String: String] {
+        func name(_ byte: UInt8) -> String {
+            Self.marks.first { $0.value == byte }?.key ?? String(Unicode.Scalar(byte))
+        }
+        var options = [
+            "date-format": reading.dateOrder?.rawValue, "decimal": reading.decimalMark.map(name),
+            "separator": reading.separator.map(name), "time-zone": zone,
+            "identifier-system": identifierSystem, "row": row.map { "\($0)" },
+            "repeats": "\(repeats)",
+        ].compactMapValues { $0 }
+        for (header, field) in reading.columns { options[Self.column + header] = field }
+        return options
+    }
+}

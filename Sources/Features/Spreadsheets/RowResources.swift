@@ -1,0 +1,109 @@
+import FHIR
+import FHIRAPI
+import FHIRPath
+import Glibc
+import SpreadsheetsParser
+
+/// The FHIR resources of one row.
+struct RowResources: Sendable {
+    let entry: RegisterEntry
+    let settings: RegisterSettings
+
+    /// Common spellings, in lower case, that UCUM lacks or reads as something else.
+    private static let units = [
+        "mmhg": "mm[Hg]", "°c": "Cel", "c": "Cel", "℃": "Cel", "°f": "[degF]", "f": "[degF]",
+        "bpm": "/min", "lb": "[lb_av]", "lbs": "[lb_av]", "in": "[in_i]", "ft": "[ft_i]",
+        "kg": "kg", "cm": "cm", "kg/m²": "kg/m2", "iu/l": "[IU]/L",
+    ]
+    /// Cell counts. To UCUM they are gauss and tesla.
+    private static let counts = ["G/l": "10*9/L", "G/L": "10*9/L", "T/l": "10*12/L", "T/L": "10*12/L"]
+
+    var patient: JSONObject {
+        let cells = entry.patient
+        let telecom = [RegisterField.phone, .email].compactMap { field in
+            cells[field].map { JSONObject(["system": field.rawValue, "value": $0]) }
+        }
+        let address = JSONObject([
+            "line": cells[.address].map { [$0] }, "city": cells[.city], "state": cells[.state],
+            "postalCode": cells[.postalCode], "country": cells[.country],
+        ])
+        return JSONObject([
+            "resourceType": "Patient", "identifier": cells[.identifier].map { [identifier($0)] },
+            "name": [name].filter { !$0.isEmptyJSON }, "telecom": telecom, "gender": cells[.sex],
+            "birthDate": cells[.birthDate], "deceasedDateTime": cells[.deathDate],
+            "address": [address].filter { !$0.isEmptyJSON },
+        ])
+    }
+
+    private func identifier(_ text: String) -> JSONObject {
+        let parts = text.split(separator: "|").map(String.init)
+        guard parts.count == 2, parts[0].contains(":") else {
+            return JSONObject(["system": settings.identifierSystem, "value": text])
+        }
+        return JSONObject(["system": parts[0], "value": parts[1]])
+    }
+
+    /// A whole name is split only at a comma: which word is the family name differs by country.
+    private var name: JSONObject {
+        var (family, given, text) = (entry.patient[.family], entry.patient[.given], entry.patient[.name])
+        if family != nil {
+            text = nil
+        } else if given != nil {
+            // Beside a column of first names, "Name" is the family name.
+            (family, text) = (text, nil)
+        } else if let parts = text?.split(separator: ","), parts.count == 2 {
+            (family, given, text) = (String(parts[0]), String(parts[1]), nil)
+        }
+        return JSONObject([
+            "text": text, "family": family, "given": given?.split(separator: " ").map(String.init),
+        ])
+    }
+
+    /// The members of each Observation.
+    func observations(of subject: String) -> [JSONObject] {
+        let categories = "http://terminology.hl7.org/CodeSystem/observation-category"
+        return entry.results.map { result in
+            let coding = result.code.map { [JSONObject(["system": result.system, "code": $0])] }
+            return JSONObject([
+                "status": "final",
+                "category": result.isVitalSign ? [JSONObject.concept(categories, "vital-signs")] : [],
+                "code": JSONObject(["coding": coding, "text": result.name]),
+                "subject": JSONObject.reference(subject), "effectiveDateTime": effective,
+                "valueQuantity": result.isNumber ? Self.quantity(result) : nil,
+                "valueString": result.isNumber ? nil : result.value,
+                "note": entry.note.map { [JSONObject(["text": $0])] },
+            ])
+        }
+    }
+
+    private static func quantity(_ result: RegisterEntry.Result) -> JSONObject {
+        let code = result.unit.flatMap { unit in
+            let code =
+                units[unit.lowercased()] ?? counts[unit]
+                ?? String(unit.map { "µμ".contains($0) ? "u" : $0 })
+            return UCUM.canonical(ExactDecimal(1), unit: code) == nil ? nil : code
+        }
+        return JSONObject([
+            "value": try? JSONDocument(parsing: Array(result.value.utf8)).root,
+            "comparator": result.comparator, "unit": result.unit,
+            "system": code.map { _ in UCUM.system }, "code": code,
+        ])
+    }
+
+    private var effective: String? {
+        guard let date = entry.date, let time = entry.time else { return entry.date }
+        return "\(date)T\(time.text)\(time.zone ?? settings.zone ?? Self.localZone(date, time))"
+    }
+
+    /// The offset of the node's time zone at a local time.
+    private static func localZone(_ date: String, _ time: ClockTime) -> String {
+        let day = date.split(separator: "-").map { Int32($0) ?? 1 } + [1, 1]
+        var local = tm()
+        (local.tm_year, local.tm_mon, local.tm_mday) = (day[0] - 1900, day[1] - 1, day[2])
+        (local.tm_hour, local.tm_min, local.tm_isdst) = (Int32(time.hour), Int32(time.minute), -1)
+        _ = mktime(&local)
+        let minutes = abs(local.tm_gmtoff) / 60
+        let digits = "\(10_000 + minutes / 60 * 100 + minutes % 60)".dropFirst()
+        return ClockTime.zone((local.tm_gmtoff < 0 ? "-" : "+") + digits) ?? "Z"
+    }
+}
