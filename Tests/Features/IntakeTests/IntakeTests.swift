@@ -1,1 +1,205 @@
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import FeatureKit
+@testable import Intake
+import LedgerCore
+@testable import NodeTestSupport
+import RecordStore
+import SearchIndex
 import Testing
+
+extension TestPerson {
+    /// Imports rows of weights; gives the report's items.
+    fileprivate func weigh(_ rows: String..., query: String = "") async throws -> [JSONView] {
+        let file = (["mrn,name,dob,date,weight_kg"] + rows).map { $0 + "\n" }.joined()
+        let reply = try await send(
+            "POST", "/api/v1/imports?option=identifier-system%3Durn:mrn" + query,
+            body: Array(file.utf8), type: "text/csv", headers: ["Cairn-Source": "%3Cimg%20src=x.csv"])
+        try #require(reply.status == 200, "\(reply.text)")
+        return try reply.json.items("items")
+    }
+
+    fileprivate func queue(_ row: String) async throws -> (id: String, reason: String) {
+        let item = try await weigh(row)[0]
+        return (try #require(item.at("queue_id"), "\(row)"), item.at("reason") ?? "")
+    }
+
+    fileprivate func waiting() async throws -> [String] {
+        try await get("/api/v1/intake").json.items("items").compactMap { $0.at("id") }
+    }
+
+    fileprivate func weights(of patient: String) async throws -> [String] {
+        try await find("Observation?patient=\(patient)").compactMap { $0.at("valueQuantity.value") }
+            .sorted()
+    }
+
+    /// The originals that a Provenance names.
+    fileprivate func originals(_ provenance: String?) async throws -> [String] {
+        var texts: [String] = []
+        for entity in try await get("/fhir/\(provenance ?? "")").json.items("entity") {
+            let path = "/fhir/\(entity.at("what.reference") ?? "")"
+            texts.append(try await get(path, headers: ["Accept": "text/csv"]).text)
+        }
+        return texts
+    }
+}
+
+/// The steps share one node, and use the CSV importer.
+@Suite struct IntakeTests {
+    private static let ada = "A-1,\"Okafor, Ada\",1980-02-14"
+
+    private func register(_ id: String, _ number: String, _ more: String = "", at member: TestMember)
+        async throws
+    {
+        try await member.put(
+            "Patient", id,
+            #","identifier":[{"system":"urn:mrn","value":"\#(number)"}],"birthDate":"1980-02-14","#
+                + #""name":[{"family":"Okafor","given":["Ada"]}]\#(more)"#)
+    }
+
+    @Test func inputsLandOnTheirPatientOrWait() async throws {
+        try await TestNetwork.with(["North"]) { network in
+            let member = network[0]
+            let nurse = try await member.enrol(.nurse)
+            try await register("ada", "A-1", at: member)
+            try await storesOnceWithTheOriginal(nurse)
+            try await createsAndFollowsMerges(nurse)
+            try await neverGuesses(nurse)
+            try await refusesWhatIsMalformed(nurse)
+            let stale = try await nurse.queue("\(Self.ada),2024-03-09,heavy").id
+            try await network.restart(member)
+            #expect(try await nurse.waiting() == [stale])
+            try await correctsInTheConsole(nurse, stale)
+            try await discards(nurse)
+            try await othersSeeNothing(member, nurse)
+            try await member.erase(patient: "ada")
+            #expect(try await nurse.get("/api/v1/intake/\(stale)").status >= 404)
+            for binary in try member.node.records.index.rows(.init(type: "Binary"), in: .whole) {
+                let text = try await nurse.get("/fhir/\(binary.row.reference)", headers: ["Accept": "text/csv"]).text
+                #expect(!text.contains(Self.ada), "\(text)")
+            }
+        }
+    }
+
+    private func storesOnceWithTheOriginal(_ nurse: TestPerson) async throws {
+        let row = "\(Self.ada),2024-03-01,61.5"
+        #expect(try await nurse.weigh(row, query: "&dry_run=true")[0].at("status") == "stored")
+        #expect(try await nurse.weights(of: "ada").isEmpty)
+        async let (one, other) = (nurse.weigh(row), nurse.weigh(row))
+        let both = try await one + other
+        #expect(Set(both.map { $0.at("status") }) == ["stored", "duplicate"])
+        #expect(both.allSatisfy { $0.at("patient") == "ada" && $0["created_patient"] == nil })
+        #expect(try await nurse.weights(of: "ada") == ["61.5"])
+        #expect(
+            try await nurse.originals(both[0].at("provenance"))
+                == ["mrn,name,dob,date,weight_kg\n\(row)\n"])
+        let weight = try #require(try await nurse.find("Observation?patient=ada").first?.at("id"))
+        let provenance = try await nurse.find("Provenance?target=Observation/\(weight)")
+        #expect(provenance.map { $0.at("agent.who.identifier.value") } == ["\(nurse.id)"])
+        let index = nurse.member.node.records.index
+        let written = [("Observation", weight), ("Provenance", provenance[0].at("id") ?? "")]
+        let transactions = try written.map { type, id in
+            try index.current(type: type, fhirID: id).flatMap(index.transaction)
+        }
+        #expect(transactions[0] != nil && transactions[0] == transactions[1])
+    }
+
+    private func createsAndFollowsMerges(_ nurse: TestPerson) async throws {
+        let new = "B-2,\"Lind, Bo\",1975-06-30"
+        let items = try await nurse.weigh("\(new),2024-03-01,80", "\(new),2024-03-02,81")
+        #expect(items.count { $0.at("created_patient") == "true" } == 1)
+        #expect(try await nurse.weights(of: items[0].at("patient") ?? "") == ["80", "81"])
+        let link = #","link":[{"type":"replaced-by","other":{"reference":"Patient/ada"}}]"#
+        try await register("old", "A-0", link, at: nurse.member)
+        #expect(try await nurse.weigh("A-0,,,2024-03-03,62")[0].at("patient") == "ada")
+        // The same number under another system counts where name and birth date agree.
+        #expect(try await nurse.weigh("urn:lab|\(Self.ada),2024-03-04,63")[0].at("patient") == "ada")
+    }
+
+    private func neverGuesses(_ nurse: TestPerson) async throws {
+        let stranger = try await nurse.queue("A-1,\"Berg, Tom\",1950-01-20,2024-03-05,90")
+        #expect(stranger.reason.contains("another name or birth date"))
+        let likely = try await nurse.queue(",\"Okafor, Ada\",1980-02-14,2024-03-06,64")
+        #expect(likely.reason.contains("probably the same person"))
+        let unknown = try await nurse.queue("C-3,,,2024-03-07,70")
+        #expect(try await nurse.queue("C-3,,,2024-03-07,70").id == unknown.id)
+        #expect(try await nurse.waiting() == [stranger.id, likely.id, unknown.id])
+        #expect(try await nurse.weights(of: "ada") == ["61.5", "62", "63"])
+        #expect(try await nurse.page("/home").contains("3 imports need review"))
+
+        let replay = "/api/v1/intake/\(stranger.id)/replay"
+        #expect(try await nurse.post(replay, json: "{}").json.at("status") == "queued")
+        #expect(try await nurse.post(replay, json: #"{"patient":"nobody"}"#).status == 422)
+        let tom = try await nurse.post(replay, json: #"{"new_patient":true}"#).json
+        #expect(try await nurse.weights(of: tom.at("patient") ?? "") == ["90"])
+        #expect(try await nurse.post(replay, json: "{}").status == 409)
+
+        #expect(try await nurse.page("/intake/\(likely.id)").contains(#"value="ada""#))
+        try await nurse.save("/intake/\(likely.id)", ["patient": "ada"])
+        #expect(try await nurse.weights(of: "ada").last == "64")
+
+        // Once the patient is registered, a resend resolves the item.
+        try await nurse.member.put("Patient", "c", #","identifier":[{"system":"urn:mrn","value":"C-3"}]"#)
+        #expect(try await nurse.weigh("C-3,,,2024-03-07,70")[0].at("patient") == "c")
+        #expect(try await nurse.waiting().isEmpty)
+    }
+
+    private func refusesWhatIsMalformed(_ nurse: TestPerson) async throws {
+        for (file, query, status, words) in [
+            ("item,price\nbread,2\n", "", 415, "no importer"), ("", "", 422, "empty"),
+            ("mrn,name,dob\nA-1,\"Okafor,1980-02-14\n", "", 422, "row 2, column 2"),
+            ("mrn,name,dob\nD-4,Dee,01/02/1990\n", "", 422, "--date-format dmy or mdy"),
+            ("mrn,weight\nA-1,1\nB-2,2\n", "?patient=ada", 422, "several patients"),
+            ("mrn,name,dob,date,weight_kg\nurn:mrn|\(Self.ada),2024-03-01,61.5\n", "?patient=c", 409, "another patient"),
+        ] {
+            let reply = try await nurse.send("POST", "/api/v1/imports" + query, body: Array(file.utf8))
+            #expect(reply.status == status && reply.shows(words), "\(reply.text)")
+        }
+        #expect(try await nurse.waiting().isEmpty)
+    }
+
+    private func correctsInTheConsole(_ nurse: TestPerson, _ id: String) async throws {
+        #expect(try await nurse.page("/intake").contains("Row 2, column 5 (weight_kg)"))
+        let received = try await nurse.get("/api/v1/intake/\(id)/content").text
+        let wrong = try await nurse.post("/intake/\(id)", form: ["text": received.replacing("heavy", with: "light")])
+        #expect(wrong.status == 422 && wrong.shows("light&quot; is not a number"))
+        #expect(try await nurse.queue("\(Self.ada),2024-03-09,heavy").id == id)
+        #expect(try await nurse.get("/api/v1/intake/\(id)/content").shows("light"))
+        let corrected = received.replacing("heavy", with: "65")
+        try await nurse.save("/intake/\(id)", ["text": corrected])
+        #expect(try await nurse.page("/intake/\(id)").contains("/patients/ada"))
+        let resent = try await nurse.weigh("\(Self.ada),2024-03-09,heavy")[0]
+        #expect(resent.at("status") == "duplicate")
+        #expect(try await nurse.originals(resent.at("provenance")) == [corrected, received])
+        #expect(try await nurse.weights(of: "ada") == ["61.5", "62", "63", "64", "65"])
+    }
+
+    private func discards(_ nurse: TestPerson) async throws {
+        let id = try await nurse.queue("Total,,,,400").id
+        #expect(try await nurse.post("/api/v1/intake/\(id)/discard", json: "{}").status == 422)
+        try await nurse.save("/intake/\(id)/discard", ["reason": "A total"])
+        #expect(try await nurse.waiting().isEmpty)
+        #expect(try await nurse.get("/api/v1/intake/\(id)").shows("discarded", "A total"))
+    }
+
+    private func othersSeeNothing(_ member: TestMember, _ nurse: TestPerson) async throws {
+        let id = try await nurse.queue("Z-9,,,2024-03-10,50").id
+        let patient = try await member.enrolPatient("someone")
+        #expect(try await patient.get("/api/v1/intake").status == 403)
+        #expect(try await patient.get("/fhir/Task/intake-\(id)").status == 404)
+        let task = try await nurse.get("/fhir/Task/intake-\(id)").json
+        let file = try #require(task.items("input").last?.at("valueAttachment.url"))
+        #expect(try await patient.get("/fhir/\(file)").status == 404)
+        #expect(throws: (any Error).self) {
+            try member.node.intake.reader(for: patient.caller, workstation: "test")
+        }
+    }
+
+    @Test func aCorrectionKeepsEncodingAndLineEnds() throws {
+        let text = try #require(EditableText([0x4d, 0xfc, 0x0d, 0x50, 0x0d]))
+        #expect(text.text == "Mü\nP\n" && text.equals("Mü\nP"))
+        #expect(text.bytes(of: "Mö\nP") == [0x4d, 0xf6, 0x0d, 0x50, 0x0d])
+        #expect(text.bytes(of: "M€") == nil && EditableText([0, 1]) == nil)
+    }
+}

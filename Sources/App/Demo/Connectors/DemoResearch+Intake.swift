@@ -1,0 +1,27 @@
+import CairnClient
+import FHIR
+import FHIRAPI
+import SampleData
+
+extension DemoResearch {
+    /// Leaves a row of a ward's register in the intake queue. It has the main patient's name and
+    /// birth date, but not her number.
+    func setUpIntake() async throws {
+        let id = SampleStory.patientID(.main, at: .hospital)
+        guard let patient = try await layout.client(.hospital).get("/fhir/Patient/\(id)"),
+            let name = patient.items("name").first
+        else { return }
+        let row = [
+            name["family"]?.string, name.items("given").first?.string, patient["birthDate"]?.string,
+            day(-2), "36,8", "72",
+        ]
+        let file =
+            "Last name;First name;Date of birth;Date;Temperature (°C);Pulse\n"
+            + row.map { $0 ?? "" }.joined(separator: ";") + "\n"
+        let request = ClientRequest(
+            .post, "/api/v1/imports",
+            headers: [("content-type", "text/csv"), ("cairn-source", "ward-round.csv")],
+            body: .bytes(Array(file.utf8), digest: nil))
+        _ = try await layout.client(.hospital).with { try await $0.send(request) }
+    }
+}
