@@ -49,6 +49,7 @@ let package = Package(
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
     ],
     targets: [
+        shared("SpreadsheetsParser", ["FHIR"], path: "Features/Spreadsheets/Parser"),
         shared("LedgerCore", [crypto, protobuf]),
         shared("Contracts", ["LedgerCore", protobuf]),
         shared(
@@ -85,11 +86,13 @@ let package = Package(
         .target(
             name: "FuzzEntries",
             dependencies: [
+                "SpreadsheetsParser",
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
                 protobuf,
             ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
+        fuzzer("csv"),
         fuzzer("transaction"),
         fuzzer("block"),
         fuzzer("proof"),

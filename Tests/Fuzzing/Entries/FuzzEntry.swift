@@ -3,6 +3,7 @@
 /// Whatever the bytes are, a decoder takes them or throws its own error. What it takes it writes
 /// again as the same bytes. Anything else is a `BrokenPromise`, or a trap of the process.
 package enum FuzzEntry: String, CaseIterable, Sendable {
+    case csv
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
     case reads, application
 
@@ -15,6 +16,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
     /// - Throws: `BrokenPromise`.
     package func run(_ bytes: [UInt8]) throws -> Bool {
         switch self {
+        case .csv: try CSVEntry.run(bytes)
         case .transaction: try TransactionEntry.run(bytes)
         case .block: try BlockEntry.run(bytes)
         case .proof: try ProofEntry.run(bytes)
