@@ -132,7 +132,7 @@ struct RealDataLoadTests {
         let files = try RealData.files(name).filter { $0.pathExtension != "json" }
         let report = try LoadReport(
             try await bench.server.run(
-                ["load", "--json", "--patient", patient] + files.map(\.path)))
+                ["load", "--json", "--as-document", "--patient", patient] + files.map(\.path)))
         #expect(report.failed == 0 && report.created == 2 * files.count, "\(report)")
         let documents = try await bench.all("DocumentReference?patient=\(patient)", page: 50)
         #expect(documents.count == files.count)
