@@ -173,11 +173,9 @@ struct Filing {
         next.title = [importer.format.title, item?.title].compactMap { $0 }.joined(separator: ": ")
         next.corrected = original == next.original ? nil : original
         (next.state, next.reason, next.options) = (.waiting, reason, input.options)
-        guard next != waiting || next.version != (try QueueItem.version(of: next.id, records))
-        else { return outcome }
         // A step after the commit may have failed, and that commit completed the item.
         next.version = try QueueItem.version(of: next.id, records)
-        _ = try await reader.commit([next.entry])
+        if next != waiting { _ = try await reader.commit([next.entry]) }
         return outcome
     }
 

@@ -62,7 +62,7 @@ struct Original: Equatable, Sendable {
     /// Reads the bytes, audited.
     func read(_ reader: RecordReader) async throws -> [UInt8] {
         let file = try await reader.file(id: id)
-        let bytes = try await reader.head(of: file, bytes: IntakeService.fileBytesMax)
+        let bytes = try await reader.head(of: file, bytes: file.sizeBytes)
         return file.sidecar.form.isFile ? bytes : try BinaryResource.content(bytes).bytes
     }
 }

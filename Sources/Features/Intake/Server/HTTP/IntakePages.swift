@@ -5,6 +5,7 @@ import FeatureKit
 package import HTTPKit
 import Hummingbird
 package import Identity
+import LedgerCore
 import NodeSupport
 
 extension IntakeFeature: PageContributor {

@@ -76,7 +76,7 @@ extension Handlers {
     /// Name, birth date and identifiers in one line.
     private func words(about patient: JSONView) -> String {
         let born = patient["birthDate"]?.string.map { "born \(FHIRTime.words($0))" }
-        let numbers = Person.shownIdentifiers(patient).prefix(2).map { $0["value"]?.string }
+        let numbers = FindPage.shownIdentifiers(patient).prefix(2).map { $0["value"]?.string }
         return ([patient["name"]?.humanName ?? "No name", born] + numbers).compactMap { $0 }
             .joined(separator: ", ")
     }
