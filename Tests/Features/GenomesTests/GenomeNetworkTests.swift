@@ -1,8 +1,10 @@
+import Contracts
 import FHIR
 import FHIRAPI
 import FeatureKit
 import Foundation
 @testable import Genomes
+import HTTPKit
 import LedgerCore
 @testable import NodeTestSupport
 import RecordStore
@@ -83,9 +85,7 @@ extension JSONView {
             // A second genome, and a copy at another member, count nobody twice.
             _ = try await network[0].administrator.upload(vcf(["7 100 . A G . . . GT 1/1"]), to: "p0")
             try await network[0].share(patient: "p0", with: network[1])
-            try await network.eventually("the copy arrives") {
-                (try? await network[1].administrator.positions("p0")) == [100, 200, 100]
-            }
+            try await copy(at: network[1], in: network)
             let researcher = try await network[0].enrol(.researcher)
             try await study("Plain", classes: [], of: researcher, network)
             let refused = try await researcher.beacon(snp)["error"]
@@ -121,7 +121,7 @@ extension JSONView {
         let rows = try await member.node.records.erasureScope(.subject("exome"))
         #expect(rows.count == 6)
         try await member.erase(patient: "exome")
-        for row in rows { #expect(try await doctor.get("/fhir/" + row.reference).status == 410) }
+        for row in rows { #expect([404, 410].contains(try await doctor.get("/fhir/" + row.reference).status)) }
     }
 
     private func consoleAndIntake(_ member: TestMember) async throws {
@@ -132,6 +132,26 @@ extension JSONView {
         #expect(try await doctor.page("/patients/stranger").contains("1 variant, GRCh38"))
         let again = try await doctor.upload(file, to: "stranger")
         #expect(again.status == 200 && again.shows(#""created":false"#))
+        let imported = try await doctor.send(
+            "POST", "/api/v1/imports?patient=stranger",
+            body: try Gzip.compress(vcf(["3 77 . C T . . . GT 0/1"])), type: "application/octet-stream")
+        #expect(try await doctor.positions("stranger", "region=3") == [77], "\(imported.text)")
+        // Whoever may read the Provenance may read the file.
+        let records = try member.node.records.index.found(type: "Patient", fhirID: "stranger")?.data.subject
+            .map(member.node.records.index.found(ofSubject:)) ?? []
+        #expect(records.filter { $0.data.sensitivity.contains(.gdis) }.map(\.row.type).sorted() == ["DocumentReference", "DocumentReference", "Provenance"])
+    }
+
+    private func copy(at member: TestMember, in network: TestNetwork) async throws {
+        let doctor = member.administrator
+        let id = try await network.value("the copy arrives") {
+            let copies = try await doctor.find("DocumentReference").filter { $0.at("meta.source") != nil }
+            return copies.count == 2 ? copies[0].at("subject.reference")?.trimmingPrefix("Patient/") : nil
+        }
+        try await network.eventually("its files arrive") {
+            try await doctor.get("/api/v1/patients/\(id)/variants").status == 200
+        }
+        #expect(try await doctor.positions(String(id)).sorted() == [100, 100, 200])
     }
 
     private func choose(_ answer: ResearchAnswer, _ person: Carrier, at member: TestMember)

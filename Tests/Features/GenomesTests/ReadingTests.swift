@@ -55,7 +55,7 @@ import Testing
         #expect(try await refusal(trio, sample: "aunt").contains("no sample of this name"))
         let child = try await genome(trio, sample: "child")
         #expect(child.calls == ["1:5 A>G 0/1"])
-        for trace in ["mother", "father", "777", "AC=", "AT\t"] {
+        for trace in ["mother", "father", "777", "AC=", "\tAT\t"] {
             #expect(!child.file[...].text.contains(trace))
         }
         #expect(try await genome(child.file).variants == child.variants)

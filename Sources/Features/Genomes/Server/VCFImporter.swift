@@ -1,3 +1,4 @@
+import CZlib
 import FHIR
 import FHIRAPI
 import Intake
@@ -10,11 +11,31 @@ extension GenomeService: Importer {
     static let sampleSystem = "urn:cairn:sample"
 
     var format: ImportFormat {
-        ImportFormat(name: "vcf", title: "VCF file", mediaType: "text/plain", isText: false)
+        ImportFormat(name: "vcf", title: "VCF file", mediaType: "application/octet-stream", isText: false)
     }
 
     func recognises(_ head: [UInt8]) -> Bool {
-        head.trimmingPrefix([0xef, 0xbb, 0xbf]).starts(with: "##fileformat=VCF".utf8)
+        (VCFFile.isCompressed(head) ? Self.start(ofGzip: head) : head)
+            .trimmingPrefix([0xef, 0xbb, 0xbf]).starts(with: "##fileformat=VCF".utf8)
+    }
+
+    /// The first bytes of a stream that is cut off, which `Gzip` refuses.
+    private static func start(ofGzip head: [UInt8]) -> [UInt8] {
+        var (stream, input, output) = (z_stream(), head, [UInt8](repeating: 0, count: 32))
+        withUnsafeMutablePointer(to: &stream) { stream in
+            guard cairn_gunzip_begin(stream) == Z_OK else { return }
+            defer { inflateEnd(stream) }
+            input.withUnsafeMutableBufferPointer { input in
+                output.withUnsafeMutableBufferPointer { output in
+                    stream.pointee.next_in = input.baseAddress
+                    stream.pointee.avail_in = uInt(input.count)
+                    stream.pointee.next_out = output.baseAddress
+                    stream.pointee.avail_out = uInt(output.count)
+                    _ = inflate(stream, Z_NO_FLUSH)
+                }
+            }
+        }
+        return output
     }
 
     /// The intake keeps the file as it came, so `Genome.read` must refuse several samples.
