@@ -1,3 +1,6 @@
+import AccessPolicy
+import CairnClient
+import Consent
 import Contracts
 import FHIR
 import FHIRAPI
@@ -6,6 +9,7 @@ import Foundation
 @testable import Genomes
 import HTTPKit
 import LedgerCore
+import NodeSupport
 @testable import NodeTestSupport
 import RecordStore
 import Studies
@@ -84,7 +88,6 @@ extension JSONView {
             }
             // A second genome, and a copy at another member, count nobody twice.
             _ = try await network[0].administrator.upload(vcf(["7 100 . A G . . . GT 1/1"]), to: "p0")
-            try await network[0].share(patient: "p0", with: network[1])
             try await copy(at: network[1], in: network)
             let researcher = try await network[0].enrol(.researcher)
             try await study("Plain", classes: [], of: researcher, network)
@@ -143,7 +146,11 @@ extension JSONView {
     }
 
     private func copy(at member: TestMember, in network: TestNetwork) async throws {
-        let doctor = member.administrator
+        let (doctor, patient) = (member.administrator, try await network[0].enrolPatient("p0"))
+        var consent = ConsentDraft()
+        (consent.grantee, consent.provision.sensitivity) = (member.id, ["gdis"])
+        let prepared = try await network[0].node.access.consents.prepare(consent, of: "p0", by: patient.id)
+        try await patient.stamp("basis", ConsentAct.open(prepared.command).bytes)
         let id = try await network.value("the copy arrives") {
             let copies = try await doctor.find("DocumentReference").filter { $0.at("meta.source") != nil }
             return copies.count == 2 ? copies[0].at("subject.reference")?.trimmingPrefix("Patient/") : nil
