@@ -79,7 +79,6 @@ struct LoadCommand: AsyncParsableCommand {
             let imports = FileImports(
                 client: client, options: importing, patient: patient, isSilent: output.json)
             let files = asDocument ? [] : try await imports.recognise(plan)
-            var report = LoadReport(isDryRun: importing.dryRun)
             let rest = rest(of: plan, without: Set(files.map(\.path)))
             let contracts = try? await client.contracts(channel: network.channel)
             var loader = Loader(
@@ -90,7 +89,8 @@ struct LoadCommand: AsyncParsableCommand {
                     nowMs: await client.stampClock(network.channel)))
             loader.options.concurrency = concurrency
             loader.options.patient = patient
-            report.loaded = try await loader.run(rest) { display.show($0) }
+            let loaded = try await loader.run(rest) { display.show($0) }
+            var report = LoadReport(isDryRun: importing.dryRun, loaded: loaded)
             display.clear()
             // Last, for they may be about patients of the same load.
             if report.loaded.stopped == nil { report.imported = try await imports.send(files) }

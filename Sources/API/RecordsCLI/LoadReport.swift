@@ -5,7 +5,7 @@ import FHIR
 /// The summary of `cairn load`: resources and documents, and imported files.
 struct LoadReport: Sendable {
     let isDryRun: Bool
-    var loaded = LoadSummary()
+    let loaded: LoadSummary
     var imported = FileImports.Summary()
     /// Files that a dry run does not check.
     var skipped = 0
