@@ -81,7 +81,9 @@ struct FileImports: Sendable {
     {
         // The key lets the client retry. The node tells repeats by their content.
         let digest = Digest.sha256(bytes)
-        let common = [("Content-Type", "application/octet-stream"), ("Idempotency-Key", "\(digest)")]
+        let common = [
+            ("Content-Type", "application/octet-stream"), ("Idempotency-Key", "\(digest)"),
+        ]
         let request = ClientRequest(
             .post, target, headers: common + headers, body: .bytes(bytes, digest: digest))
         return try JSONDocument(parsing: try await client.send(request).body).root

@@ -105,6 +105,7 @@ struct LoadCommand: AsyncParsableCommand {
     private func rest(of plan: LoadPlan, without imported: Set<String>) -> LoadPlan {
         guard importing.dryRun || !imported.isEmpty else { return plan }
         let files = importing.dryRun ? [] : plan.phases.values.joined().map(\.path)
-        return LoadPlan(paths: files.filter { !imported.contains($0) } + plan.unreadable.map(\.path))
+        return LoadPlan(
+            paths: files.filter { !imported.contains($0) } + plan.unreadable.map(\.path))
     }
 }

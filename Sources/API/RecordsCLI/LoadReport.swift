@@ -51,7 +51,8 @@ struct LoadReport: Sendable {
         return [
             total,
             "\(files) imported: \(Counted.text(records, "record")) stored, \(patients)"
-                + (imported.queued > 0 ? ", \(imported.queued) waiting in `cairn intake list`" : ""),
+                + (imported.queued > 0
+                    ? ", \(imported.queued) waiting in `cairn intake list`" : ""),
         ]
     }
 

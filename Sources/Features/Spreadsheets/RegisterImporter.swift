@@ -90,7 +90,9 @@ struct RegisterImporter: Importer {
         return item
     }
 
-    private func warnings(_ register: Register, _ entry: RegisterEntry, _ settings: RegisterSettings)
+    private func warnings(
+        _ register: Register, _ entry: RegisterEntry, _ settings: RegisterSettings
+    )
         -> [String]
     {
         var warnings: [String] = []
@@ -102,7 +104,9 @@ struct RegisterImporter: Importer {
         if let time = entry.time, time.zone == nil, settings.zone == nil {
             warnings.append("times are read in the node's time zone; --time-zone sets another")
         }
-        if entry.date == nil, !entry.results.isEmpty { warnings.append("some results have no date") }
+        if entry.date == nil, !entry.results.isEmpty {
+            warnings.append("some results have no date")
+        }
         return warnings
     }
 }

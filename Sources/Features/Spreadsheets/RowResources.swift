@@ -16,7 +16,9 @@ struct RowResources: Sendable {
         "kg": "kg", "cm": "cm", "kg/m²": "kg/m2", "iu/l": "[IU]/L",
     ]
     /// Cell counts. To UCUM they are gauss and tesla.
-    private static let counts = ["G/l": "10*9/L", "G/L": "10*9/L", "T/l": "10*12/L", "T/L": "10*12/L"]
+    private static let counts = [
+        "G/l": "10*9/L", "G/L": "10*9/L", "T/l": "10*12/L", "T/L": "10*12/L",
+    ]
 
     var patient: JSONObject {
         let cells = entry.patient
@@ -45,7 +47,9 @@ struct RowResources: Sendable {
 
     /// A whole name is split only at a comma: which word is the family name differs by country.
     private var name: JSONObject {
-        var (family, given, text) = (entry.patient[.family], entry.patient[.given], entry.patient[.name])
+        var (family, given, text) = (
+            entry.patient[.family], entry.patient[.given], entry.patient[.name]
+        )
         if family != nil {
             text = nil
         } else if given != nil {
@@ -66,7 +70,8 @@ struct RowResources: Sendable {
             let coding = result.code.map { [JSONObject(["system": result.system, "code": $0])] }
             return JSONObject([
                 "status": "final",
-                "category": result.isVitalSign ? [JSONObject.concept(categories, "vital-signs")] : [],
+                "category": result.isVitalSign
+                    ? [JSONObject.concept(categories, "vital-signs")] : [],
                 "code": JSONObject(["coding": coding, "text": result.name]),
                 "subject": JSONObject.reference(subject), "effectiveDateTime": effective,
                 "valueQuantity": result.isNumber ? Self.quantity(result) : nil,

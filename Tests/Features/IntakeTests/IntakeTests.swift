@@ -15,7 +15,8 @@ extension TestPerson {
         let file = (["mrn,name,dob,date,weight_kg"] + rows).map { $0 + "\n" }.joined()
         let reply = try await send(
             "POST", "/api/v1/imports?option=identifier-system%3Durn:mrn" + query,
-            body: Array(file.utf8), type: "text/csv", headers: ["Cairn-Source": "%3Cimg%20src=x.csv"])
+            body: Array(file.utf8), type: "text/csv",
+            headers: ["Cairn-Source": "%3Cimg%20src=x.csv"])
         try #require(reply.status == 200, "\(reply.text)")
         return try reply.json.items("items")
     }
@@ -49,7 +50,9 @@ extension TestPerson {
 @Suite struct IntakeTests {
     private static let ada = "A-1,\"Okafor, Ada\",1980-02-14"
 
-    private func register(_ id: String, _ number: String, _ more: String = "", at member: TestMember)
+    private func register(
+        _ id: String, _ number: String, _ more: String = "", at member: TestMember
+    )
         async throws
     {
         try await member.put(
@@ -76,7 +79,9 @@ extension TestPerson {
             try await member.erase(patient: "ada")
             #expect(try await nurse.get("/api/v1/intake/\(stale)").status >= 404)
             for binary in try member.node.records.index.rows(.init(type: "Binary"), in: .whole) {
-                let text = try await nurse.get("/fhir/\(binary.row.reference)", headers: ["Accept": "text/csv"]).text
+                let text = try await nurse.get(
+                    "/fhir/\(binary.row.reference)", headers: ["Accept": "text/csv"]
+                ).text
                 #expect(!text.contains(Self.ada), "\(text)")
             }
         }
@@ -114,7 +119,8 @@ extension TestPerson {
         try await register("old", "A-0", link, at: nurse.member)
         #expect(try await nurse.weigh("A-0,,,2024-03-03,62")[0].at("patient") == "ada")
         // The same number under another system counts where name and birth date agree.
-        #expect(try await nurse.weigh("urn:lab|\(Self.ada),2024-03-04,63")[0].at("patient") == "ada")
+        #expect(
+            try await nurse.weigh("urn:lab|\(Self.ada),2024-03-04,63")[0].at("patient") == "ada")
     }
 
     private func neverGuesses(_ nurse: TestPerson) async throws {
@@ -140,7 +146,8 @@ extension TestPerson {
         #expect(try await nurse.weights(of: "ada").last == "64")
 
         // Once the patient is registered, a resend resolves the item.
-        try await nurse.member.put("Patient", "c", #","identifier":[{"system":"urn:mrn","value":"C-3"}]"#)
+        try await nurse.member.put(
+            "Patient", "c", #","identifier":[{"system":"urn:mrn","value":"C-3"}]"#)
         #expect(try await nurse.weigh("C-3,,,2024-03-07,70")[0].at("patient") == "c")
         #expect(try await nurse.waiting().isEmpty)
     }
@@ -151,9 +158,13 @@ extension TestPerson {
             ("mrn,name,dob\nA-1,\"Okafor,1980-02-14\n", "", 422, "row 2, column 2"),
             ("mrn,name,dob\nD-4,Dee,01/02/1990\n", "", 422, "--date-format dmy or mdy"),
             ("mrn,weight\nA-1,1\nB-2,2\n", "?patient=ada", 422, "several patients"),
-            ("mrn,name,dob,date,weight_kg\nurn:mrn|\(Self.ada),2024-03-01,61.5\n", "?patient=c", 409, "another patient"),
+            (
+                "mrn,name,dob,date,weight_kg\nurn:mrn|\(Self.ada),2024-03-01,61.5\n", "?patient=c",
+                409, "another patient"
+            ),
         ] {
-            let reply = try await nurse.send("POST", "/api/v1/imports" + query, body: Array(file.utf8))
+            let reply = try await nurse.send(
+                "POST", "/api/v1/imports" + query, body: Array(file.utf8))
             #expect(reply.status == status && reply.shows(words), "\(reply.text)")
         }
         #expect(try await nurse.waiting().isEmpty)
@@ -162,7 +173,8 @@ extension TestPerson {
     private func correctsInTheConsole(_ nurse: TestPerson, _ id: String) async throws {
         #expect(try await nurse.page("/intake").contains("Row 2, column 5 (weight_kg)"))
         let received = try await nurse.get("/api/v1/intake/\(id)/content").text
-        let wrong = try await nurse.post("/intake/\(id)", form: ["text": received.replacing("heavy", with: "light")])
+        let wrong = try await nurse.post(
+            "/intake/\(id)", form: ["text": received.replacing("heavy", with: "light")])
         #expect(wrong.status == 422 && wrong.shows("light&quot; is not a number"))
         #expect(try await nurse.queue("\(Self.ada),2024-03-09,heavy").id == id)
         #expect(try await nurse.get("/api/v1/intake/\(id)/content").shows("light"))

@@ -54,8 +54,8 @@ private func problem(_ file: String, _ options: RegisterOptions = RegisterOption
             ="A-1", Müller, Jürgen, 4/23/1961, M., "Mar 5, 2024", 8.15E+01,
             A-2, O’Neil, Ann, 11/5/1988 0:00, F, 45293, 60.25,
             """
-        let files = [
-            Array(Self.german.utf8), windows, [0xef, 0xbb, 0xbf] + Self.plain.utf8,
+        let files: [[UInt8]] = [
+            Array(Self.german.utf8), windows, Array(("\u{feff}" + Self.plain).utf8),
             [0xff, 0xfe] + tabs.flatMap { [UInt8($0 & 0xff), UInt8($0 >> 8)] },
             tabs.flatMap { [UInt8($0 >> 8), UInt8($0 & 0xff)] }, Array(american.utf8),
             Array(Self.plain.replacing("\n", with: "\r").replacing(",", with: "|").utf8),
@@ -67,7 +67,8 @@ private func problem(_ file: String, _ options: RegisterOptions = RegisterOption
     }
 
     @Test(arguments: [
-        "id,name,phone\n1,Ann,555", "time,temperature\n1,20", "id,code,value\n1,a,2", "Dear Ann,", "",
+        "id,name,phone\n1,Ann,555", "time,temperature\n1,20", "id,code,value\n1,a,2", "Dear Ann,",
+        "",
     ])
     func otherTablesAreNoRegisters(_ file: String) {
         #expect(!Register.recognises(Array(file.utf8)))
@@ -125,7 +126,8 @@ private func problem(_ file: String, _ options: RegisterOptions = RegisterOption
         var options = RegisterOptions()
         options.columns = ["Nr.": "identifier", "hb": "loinc:718-7:g/dL", "Weight": "ignore"]
         let file = "Nr.,Hb,Weight,Ward\n7,12.5,60,B"
-        #expect(try entries(file, options)[0].results.map { [$0.code, $0.unit] } == [["718-7", "g/dL"]])
+        #expect(
+            try entries(file, options)[0].results.map { [$0.code, $0.unit] } == [["718-7", "g/dL"]])
         #expect(try Register(Array(file.utf8), options).unreadColumns == ["Ward"])
         options.columns["Born"] = "birth-date"
         #expect(problem(file, options).contains("no column \"Born\""))

@@ -32,14 +32,21 @@ import Testing
             #expect(report.at("items.warnings")?.hasSuffix("original: ward") == true)
             let first = try #require(try await clerk.find("Patient?identifier=1").first)
             #expect(
-                ["name.family", "name.given", "birthDate", "gender", "telecom.value", "address.city"]
-                    .map(first.at) == ["Müller", "Jürgen", "1961-04-23", "male", "555 0101", "Köln"])
+                [
+                    "name.family", "name.given", "birthDate", "gender", "telecom.value",
+                    "address.city",
+                ]
+                .map(first.at) == ["Müller", "Jürgen", "1961-04-23", "male", "555 0101", "Köln"])
 
             #expect(try await load(results, as: clerk).at("stored") == "4")
-            let pressure = try #require(try await clerk.find("Observation?patient.identifier=1").first)
+            let pressure = try #require(
+                try await clerk.find("Observation?patient.identifier=1").first)
             #expect(
-                ["code.coding.system", "effectiveDateTime", "valueQuantity.value", "valueQuantity.code"]
-                    .map(pressure.at)
+                [
+                    "code.coding.system", "effectiveDateTime", "valueQuantity.value",
+                    "valueQuantity.code",
+                ]
+                .map(pressure.at)
                     == ["http://loinc.org", "2024-03-25T08:15:00+01:00", "121.0", "mm[Hg]"])
             let others = try await clerk.find("Observation?patient.identifier=2")
             #expect(others.compactMap { $0.at("valueString") } == ["negative"])

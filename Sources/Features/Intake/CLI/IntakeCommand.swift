@@ -107,7 +107,8 @@ struct IntakeCommand: ParsableCommand {
 
         func run() async throws {
             let content = try file.map {
-                Base64.encode(try FileWriting.read($0, bytesMax: IntakeService.fileBytesMax / 4 * 3))
+                Base64.encode(
+                    try FileWriting.read($0, bytesMax: IntakeService.fileBytesMax / 4 * 3))
             }
             guard content?.isEmpty != true else {
                 throw CommandFailure.usage("the file is empty", hint: "check --file")

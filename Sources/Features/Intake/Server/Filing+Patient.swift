@@ -38,8 +38,9 @@ extension Filing {
         case (.unclear(let reason), nil): throw Unmappable(reason)
         case (.unknown, nil):
             let hasIdentifier = described.items("identifier").contains { $0["value"] != nil }
-            guard hasIdentifier || described["name"] != nil && described["birthDate"] != nil
-                || createsPatient && described["name"] != nil
+            guard
+                hasIdentifier || described["name"] != nil && described["birthDate"] != nil
+                    || createsPatient && described["name"] != nil
             else {
                 throw Unmappable("The patient has no identifier, and no name with a birth date.")
             }

@@ -33,8 +33,9 @@ struct Filing {
     var records: Records { reader.records }
     var author: Identifier { reader.request.caller.person }
 
-    init(_ input: ImportInput, _ importer: any Importer, _ reader: RecordReader, _ turns: KeyedMutex)
-    {
+    init(
+        _ input: ImportInput, _ importer: any Importer, _ reader: RecordReader, _ turns: KeyedMutex
+    ) {
         (self.input, self.importer, self.reader, self.turns) = (input, importer, reader, turns)
     }
 
@@ -45,7 +46,8 @@ struct Filing {
             if item == nil { item = try await importer.read(input) }
         } catch let error as Unmappable { problem = error.reason }
         let key = Self.name(
-            Array("\(importer.format.name) ".utf8) + (item?.key.map { Array($0.utf8) } ?? input.bytes)
+            Array("\(importer.format.name) ".utf8)
+                + (item?.key.map { Array($0.utf8) } ?? input.bytes)
         )
         let turn = await turns.take(["input \(key)"] + (item?.locks ?? []))
         defer { turn.end() }

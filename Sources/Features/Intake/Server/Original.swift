@@ -48,7 +48,9 @@ struct Original: Equatable, Sendable {
     }
 
     func upload(_ bytes: [UInt8], _ records: Records, _ request: WriteRequest) async throws {
-        guard try records.index.current(type: "Binary", fhirID: id)?.deleted != false else { return }
+        guard try records.index.current(type: "Binary", fhirID: id)?.deleted != false else {
+            return
+        }
         let upload = try await records.beginFile(id: id, mediaType: mediaType, request)
         do {
             try await upload.append(bytes)

@@ -114,7 +114,8 @@ struct QueueItem: Equatable, Sendable {
         }
         for case (let name, let file?) in [("original", original), ("corrected", corrected)] {
             inputs.append(
-                JSONObject(["type": JSONObject(["text": name]), "valueAttachment": file.attachment]))
+                JSONObject(["type": JSONObject(["text": name]), "valueAttachment": file.attachment])
+            )
         }
         let task = JSONObject([
             "status": state.rawValue, "statusReason": JSONObject(["text": reason]),

@@ -14,7 +14,8 @@ package enum RegisterField: String, CaseIterable, Sendable {
             "mrn medicalrecordnumber patientid patientidentifier patientnumber patientno "
                 + "hospitalnumber pid patientennummer patientennr patient id"
         case .name: "patientname fullname"
-        case .family: "familyname lastname surname last nachname familienname nom apellido apellidos"
+        case .family:
+            "familyname lastname surname last nachname familienname nom apellido apellidos"
         case .given: "givenname givennames firstname forename forenames first vorname prénom"
         case .sex: "gender geschlecht sexe sexo"
         case .phone: "telephone phonenumber tel mobile telefon"
@@ -42,7 +43,8 @@ package enum RegisterField: String, CaseIterable, Sendable {
 
     fileprivate static let byHeader: [String: (field: RegisterField, rank: Int)] = Dictionary(
         allCases.flatMap { field in
-            "\(SheetText.folded(field.rawValue)) \(field.headers)".split(separator: " ").enumerated()
+            "\(SheetText.folded(field.rawValue)) \(field.headers)".split(separator: " ")
+                .enumerated()
                 .map { (String($1), (field, $0)) }
         }
     ) { first, _ in first }
@@ -139,7 +141,9 @@ struct Columns: Sendable {
     /// Drops what is too vague in this table, and lists what is not read.
     private mutating func settle(_ mapping: [String: String]) {
         let isMapped = headers.map { mapping[SheetText.folded($0)] != nil }
-        if fields[.date] == nil, let time = fields.removeValue(forKey: .time) { fields[.date] = time }
+        if fields[.date] == nil, let time = fields.removeValue(forKey: .time) {
+            fields[.date] = time
+        }
         // In a list of results, "id" may as well number the rows.
         if let column = fields[.identifier], SheetText.folded(headers[column]) == "id",
             !isMapped[column], hasResults || fields[.birthDate] == nil

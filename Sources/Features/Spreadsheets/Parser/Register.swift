@@ -96,7 +96,9 @@ package struct Register: Sendable {
         if let column = columns.fields[.identifier], options.foldedColumns["patient"] == nil,
             SheetText.folded(header.cells[column]) == "patient"
         {
-            let isName = !columns.hasName && !cells(in: [column]).contains { $0.text.contains(where: \.isNumber) }
+            let isName =
+                !columns.hasName
+                && !cells(in: [column]).contains { $0.text.contains(where: \.isNumber) }
             options.columns[header.cells[column]] = isName ? "name" : "identifier"
             columns = try Columns(header.cells, options.foldedColumns)
         }
@@ -139,7 +141,9 @@ package struct Register: Sendable {
         if shown.count == 1 { return shown.first }
         // Programs that separate cells by commas write decimal points.
         let isPlain = shown.isEmpty && options.separator == SheetNumber.comma
-        let open = numbers.first { $0.number.isAmbiguous && (!isPlain || $0.cell.text.contains(",")) }
+        let open = numbers.first {
+            $0.number.isAmbiguous && (!isPlain || $0.cell.text.contains(","))
+        }
         guard let open else { return nil }
         throw RegisterError(
             "\(place(row: open.cell.row, column: open.cell.column)): the number \(open.cell.text) "

@@ -69,7 +69,8 @@ private struct RowReader {
         }
         var entry = RegisterEntry()
         for field in Self.texts { entry.patient[field] = cell(field) }
-        if let number = cell(.identifier), number.uppercased().contains("E+"), Double(number) != nil {
+        if let number = cell(.identifier), number.uppercased().contains("E+"), Double(number) != nil
+        {
             throw problem(columns.fields[.identifier], "is a number that a spreadsheet has rounded")
         }
         entry.patient[.sex] = try sex()
@@ -114,7 +115,9 @@ private struct RowReader {
         return found.key
     }
 
-    private func date(_ field: RegisterField) throws(RegisterError) -> (day: String, time: ClockTime?)? {
+    private func date(_ field: RegisterField) throws(RegisterError) -> (
+        day: String, time: ClockTime?
+    )? {
         guard let text = cell(field) else { return nil }
         let (column, order) = (columns.fields[field], register.options.dateOrder)
         guard let date = SheetDate(text) else { throw problem(column, "is not a date") }

@@ -27,7 +27,9 @@ package struct ClockTime: Sendable, Equatable {
     init?(_ cell: some StringProtocol) {
         var text = cell.lowercased().filter { $0 != " " }[...]
         let digits = text.prefix { $0.isASCII && ($0.isNumber || $0 == ":") }
-        let parts = digits.split(separator: ":", omittingEmptySubsequences: false).map { Int($0) ?? 99 }
+        let parts = digits.split(separator: ":", omittingEmptySubsequences: false).map {
+            Int($0) ?? 99
+        }
         text = text.dropFirst(digits.count)
         if text.first == "." { text = text.dropFirst().drop(while: \.isNumber) }
         guard (2...3).contains(parts.count), parts[0] < 24, parts.allSatisfy({ $0 < 60 }) else {
@@ -40,7 +42,9 @@ package struct ClockTime: Sendable, Equatable {
         }
         let zone = Self.zone(String(text))
         guard text.isEmpty || zone != nil else { return nil }
-        (self.hour, minute, second, self.zone) = (hour, parts[1], parts.dropFirst(2).first ?? 0, zone)
+        (self.hour, minute, second, self.zone) = (
+            hour, parts[1], parts.dropFirst(2).first ?? 0, zone
+        )
     }
 
     /// `Z` or `±hh:mm` from UTC, Z, +01, +0100 or +01:00.
@@ -143,7 +147,8 @@ struct SheetDate {
     /// 31 Jan 2024, January 31st, 2024, 31-Jan-24, Jan 2024.
     private mutating func read(_ words: [Substring], month: Int) {
         let numbers = words.compactMap { word in
-            Self.number(["st", "nd", "rd", "th"].contains(word.suffix(2)) ? word.dropLast(2) : word)
+            Self.number(
+                ["st", "nd", "rd", "th"].contains(word.suffix(2)) ? word.dropLast(2) : word)
         }
         guard numbers.count == words.count, let first = numbers.first else { return }
         if numbers.count == 1, first > 999 { add(nil, first, month, nil) }

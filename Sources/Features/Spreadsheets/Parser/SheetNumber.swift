@@ -68,10 +68,13 @@ struct SheetNumber {
         else { return nil }
         var whole = Array(groups.joined())
         let zero = UInt8(ascii: "0")
-        for _ in 0..<max(exponent, 0) { whole.append(fraction.isEmpty ? zero : fraction.removeFirst()) }
+        for _ in 0..<max(exponent, 0) {
+            whole.append(fraction.isEmpty ? zero : fraction.removeFirst())
+        }
         for _ in 0..<max(-exponent, 0) { fraction.insert(whole.popLast() ?? zero, at: 0) }
         whole = Array(whole.drop { $0 == zero })
-        let digits = (whole.isEmpty ? [zero] : whole) + (fraction.isEmpty ? [] : [Self.point] + fraction)
+        let digits =
+            (whole.isEmpty ? [zero] : whole) + (fraction.isEmpty ? [] : [Self.point] + fraction)
         return (isNegative ? "-" : "") + String(decoding: digits, as: UTF8.self)
     }
 }

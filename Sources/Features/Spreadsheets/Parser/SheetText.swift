@@ -1,7 +1,8 @@
 /// Text as spreadsheet programs save it.
 enum SheetText {
     /// Windows-1252 from 0x80 to 0x9F; the rest is Latin-1.
-    private static let windows = Array("€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ".unicodeScalars)
+    private static let windows = Array(
+        "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ".unicodeScalars)
 
     /// The file as UTF-8: from UTF-8, UTF-16, or else Windows-1252.
     ///

@@ -18,7 +18,9 @@ extension Handlers {
         guard let isDryRun = Bool(parameters.value("dry_run") ?? "false") else {
             throw NodeError(.badRequest, "dry_run must be true or false")
         }
-        let source = call.header(.own("Cairn-Source")).map { (try? QueryString.decode($0[...].utf8)) ?? $0 }
+        let source = call.header(.own("Cairn-Source")).map {
+            (try? QueryString.decode($0[...].utf8)) ?? $0
+        }
         var input = ImportInput(
             [], source: Self.plain(source ?? "") ?? "upload", patient: parameters.value("patient"),
             options: try Self.options(in: parameters))
@@ -27,7 +29,9 @@ extension Handlers {
             input.bytes = $0
             guard !$0.isEmpty else { throw NodeError(.unprocessable, "the file is empty") }
             let named = parameters.value("format")
-            guard let importer = named.map(intake.importer(named:)) ?? intake.importer(recognising: $0)
+            guard
+                let importer = named.map(intake.importer(named:))
+                    ?? intake.importer(recognising: $0)
             else {
                 throw NodeError(
                     .unsupportedMediaType, "no importer reads this file",

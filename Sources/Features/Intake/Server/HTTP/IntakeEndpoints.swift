@@ -74,9 +74,17 @@ extension APIOperation {
 
     private static let report = APISchema.object(
         [("format", APISchema.string), ("dry_run", APISchema.flag)]
-            + ["stored", "duplicates", "queued", "failed", "created", "updated", "patients_created"]
+            + [
+                "stored", "duplicates", "queued", "failed", "created", "updated",
+                "patients_created",
+            ]
             .map { ($0, APISchema.integer) }
-            + [("items", APISchema.list(APISchema.object([("place?", APISchema.string)] + outcome)))]
+            + [
+                (
+                    "items",
+                    APISchema.list(APISchema.object([("place?", APISchema.string)] + outcome))
+                )
+            ]
     )
 
     fileprivate static let importFile = APIOperation(

@@ -22,11 +22,13 @@ extension IntakeFeature: PageContributor {
             caller.roles.contains(where: Permissions.authors.contains)
         else { return nil }
         let limit = Handlers.intakeItemsUsual
-        let count = try handlers.node.intake.waiting(for: handlers.reader(call), atMost: limit).count
+        let count = try handlers.node.intake.waiting(for: handlers.reader(call), atMost: limit)
+            .count
         guard count > 0 else { return nil }
         let title =
             count == 1
-            ? "1 import needs review" : "\(count)\(count == limit ? " or more" : "") imports need review"
+            ? "1 import needs review"
+            : "\(count)\(count == limit ? " or more" : "") imports need review"
         let item = WorkItem(title, path: "/intake", detail: "Not yet in a patient's record")
         return { $0.section("Intake queue", id: "intake") { $0.worklist([item], empty: "") } }
     }
