@@ -5,7 +5,7 @@ import FHIR
 /// The summary of `cairn load`: resources and documents, and imported files.
 struct LoadReport: Sendable {
     let isDryRun: Bool
-    var loaded = LoadSummary()
+    let loaded: LoadSummary
     var imported = FileImports.Summary()
     /// Files that a dry run does not check.
     var skipped = 0
@@ -51,7 +51,8 @@ struct LoadReport: Sendable {
         return [
             total,
             "\(files) imported: \(Counted.text(records, "record")) stored, \(patients)"
-                + (imported.queued > 0 ? ", \(imported.queued) waiting in `cairn intake list`" : ""),
+                + (imported.queued > 0
+                    ? ", \(imported.queued) waiting in `cairn intake list`" : ""),
         ]
     }
 
