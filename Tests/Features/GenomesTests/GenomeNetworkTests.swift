@@ -87,7 +87,8 @@ extension JSONView {
                 if person.consents { try await choose(.yes, person, at: member) }
             }
             // A second genome, and a copy at another member, count nobody twice.
-            _ = try await network[0].administrator.upload(vcf(["7 100 . A G . . . GT 1/1"]), to: "p0")
+            _ = try await network[0].administrator.upload(
+                vcf(["7 100 . A G . . . GT 1/1"]), to: "p0")
             try await copy(at: network[1], in: network)
             let researcher = try await network[0].enrol(.researcher)
             try await study("Plain", classes: [], of: researcher, network)
@@ -107,12 +108,17 @@ extension JSONView {
 
     private func record(_ member: TestMember) async throws {
         let (doctor, patient) = (member.administrator, try await member.enrolPatient("exome"))
-        let records = (1...4_100).map { "\($0 <= 3_000 ? "chr1" : "chr2") \($0 * 10) . A G . . . GT 0/1" }
+        let records = (1...4_100).map {
+            "\($0 <= 3_000 ? "chr1" : "chr2") \($0 * 10) . A G . . . GT 0/1"
+        }
         let file = vcf(records, version: "4.2")
         #expect(try await doctor.upload(file.dropLast(8), to: "exome").status == 422)
         let added = try await doctor.upload(file, to: "exome")
         try #require(added.status == 201, "\(added.text)")
-        #expect(try await doctor.positions("exome", "region=chr1:19,990-20010") == [19_990, 20_000, 20_010])
+        #expect(
+            try await doctor.positions("exome", "region=chr1:19,990-20010") == [
+                19_990, 20_000, 20_010,
+            ])
         #expect(try await patient.positions("exome", "region=2:41000") == [41_000])
         #expect(try await doctor.positions("exome", "region=2:10-30000").isEmpty)
         #expect(try await doctor.positions("exome", "offset=1999&count=2") == [20_000, 20_010])
@@ -124,12 +130,16 @@ extension JSONView {
         let rows = try await member.node.records.erasureScope(.subject("exome"))
         #expect(rows.count == 6)
         try await member.erase(patient: "exome")
-        for row in rows { #expect([404, 410].contains(try await doctor.get("/fhir/" + row.reference).status)) }
+        for row in rows {
+            #expect([404, 410].contains(try await doctor.get("/fhir/" + row.reference).status))
+        }
     }
 
     private func consoleAndIntake(_ member: TestMember) async throws {
         let doctor = member.administrator
-        let file = vcf(["X 5 \(TestPerson.markup.filter { $0 != " " && $0 != ";" }) C T . . . GT 0/1"])
+        let file = vcf([
+            "X 5 \(TestPerson.markup.filter { $0 != " " && $0 != ";" }) C T . . . GT 0/1"
+        ])
         let next = try await doctor.save("/new-genome/stranger", ["file": Base64.encodeURL(file)])
         #expect(try await doctor.get(next + "?region=chrX").shows("X:5", "heterozygous"))
         #expect(try await doctor.page("/patients/stranger").contains("1 variant, GRCh38"))
@@ -137,23 +147,32 @@ extension JSONView {
         #expect(again.status == 200 && again.shows(#""created":false"#))
         let imported = try await doctor.send(
             "POST", "/api/v1/imports?patient=stranger",
-            body: try Gzip.compress(vcf(["3 77 . C T . . . GT 0/1"])), type: "application/octet-stream")
+            body: try Gzip.compress(vcf(["3 77 . C T . . . GT 0/1"])),
+            type: "application/octet-stream")
         #expect(try await doctor.positions("stranger", "region=3") == [77], "\(imported.text)")
         // Whoever may read the Provenance may read the file.
-        let records = try member.node.records.index.found(type: "Patient", fhirID: "stranger")?.data.subject
+        let records =
+            try member.node.records.index.found(type: "Patient", fhirID: "stranger")?.data.subject
             .map(member.node.records.index.found(ofSubject:)) ?? []
-        #expect(records.filter { $0.data.sensitivity.contains(.gdis) }.map(\.row.type).sorted() == ["DocumentReference", "DocumentReference", "Provenance"])
+        #expect(
+            records.filter { $0.data.sensitivity.contains(.gdis) }.map(\.row.type).sorted() == [
+                "DocumentReference", "DocumentReference", "Provenance",
+            ])
     }
 
     private func copy(at member: TestMember, in network: TestNetwork) async throws {
         let (doctor, patient) = (member.administrator, try await network[0].enrolPatient("p0"))
         var consent = ConsentDraft()
         (consent.grantee, consent.provision.sensitivity) = (member.id, ["gdis"])
-        let prepared = try await network[0].node.access.consents.prepare(consent, of: "p0", by: patient.id)
+        let prepared = try await network[0].node.access.consents.prepare(
+            consent, of: "p0", by: patient.id)
         try await patient.stamp("basis", ConsentAct.open(prepared.command).bytes)
         let id = try await network.value("the copy arrives") {
-            let copies = try await doctor.find("DocumentReference").filter { $0.at("meta.source") != nil }
-            return copies.count == 2 ? copies[0].at("subject.reference")?.trimmingPrefix("Patient/") : nil
+            let copies = try await doctor.find("DocumentReference").filter {
+                $0.at("meta.source") != nil
+            }
+            return copies.count == 2
+                ? copies[0].at("subject.reference")?.trimmingPrefix("Patient/") : nil
         }
         try await network.eventually("its files arrive") {
             try await doctor.get("/api/v1/patients/\(id)/variants").status == 200
@@ -181,7 +200,8 @@ extension JSONView {
         let id = try #require(StudyContract.id(proposedIn: proposal))
         try await network.agree()
         for member in network.members {
-            try await member.administrator.stamp("studies", StudyAct.decide(id, approves: true).bytes)
+            try await member.administrator.stamp(
+                "studies", StudyAct.decide(id, approves: true).bytes)
         }
         try await network.agree()
     }
@@ -194,9 +214,11 @@ extension JSONView {
             let count = try #require(answer.carriers)
             #expect(answer.exists == (count > 0) && answer.spent == "0.001")
             guard count > 0 else { continue }
-            let again = try await researcher.beacon(query.replacing("=9&start", with: "=chr9&start"))
+            let again = try await researcher.beacon(
+                query.replacing("=9&start", with: "=chr9&start"))
             #expect(again.carriers == count && again.spent == "0")
-            #expect(try await researcher.beacon(query + "&requestedGranularity=boolean").exists == true)
+            #expect(
+                try await researcher.beacon(query + "&requestedGranularity=boolean").exists == true)
             return
         }
         Issue.record("absent variants were always counted as absent")
@@ -229,19 +251,30 @@ extension JSONView {
         ).json
         #expect(respelt.carriers == expected(\.hasDeletion) && respelt.spent == "0")
         let page = try await researcher.post(
-            "/carriers", form: ["study": respelt.at("info.study") ?? "", "variant": "chr7:100A>G", "assemblyId": "GRCh38"])
+            "/carriers",
+            form: [
+                "study": respelt.at("info.study") ?? "", "variant": "chr7:100A>G",
+                "assemblyId": "GRCh38",
+            ])
         #expect(page.shows("About \(expected(\.hasSNP)) carriers", "0.0 spent"))
     }
 
     private func protocolDetails(_ researcher: TestPerson) async throws {
         let boolean = try await researcher.beacon(snp + "&requestedGranularity=boolean")
-        #expect(boolean.exists == true && boolean.carriers == nil && boolean["info"]?["total"] == nil)
-        for bad in ["referenceName=7&start=5", snp + "&geneId=CFTR", snp + "&end=1,2", snp + "&epsilon=2"] {
+        #expect(
+            boolean.exists == true && boolean.carriers == nil && boolean["info"]?["total"] == nil)
+        for bad in [
+            "referenceName=7&start=5", snp + "&geneId=CFTR", snp + "&end=1,2", snp + "&epsilon=2",
+        ] {
             #expect(try await researcher.beacon(bad)["error"]?["errorCode"]?.numberText == "400")
         }
         let map = try await researcher.get("/api/v1/beacon/map").json
-        #expect(map.at("response.endpointSets.genomicVariant.rootUrl")?.hasSuffix("/beacon/g_variants") == true)
-        #expect(try await researcher.get("/api/v1/beacon/service-info").json.at("type.artifact") == "beacon")
+        #expect(
+            map.at("response.endpointSets.genomicVariant.rootUrl")?.hasSuffix("/beacon/g_variants")
+                == true)
+        #expect(
+            try await researcher.get("/api/v1/beacon/service-info").json.at("type.artifact")
+                == "beacon")
     }
 
     private func logsWithdrawalAndSilence(_ researcher: TestPerson, _ network: TestNetwork)
@@ -250,7 +283,9 @@ extension JSONView {
         let officer = try await network[1].enrol(.privacyOfficer)
         for person in [people[1], people[4]] {
             let events = try await officer.find("AuditEvent?patient=\(person.id)")
-            #expect(events.contains { $0.at("purposeOfEvent.coding.code") == "HRESCH" } == person.consents)
+            #expect(
+                events.contains { $0.at("purposeOfEvent.coding.code") == "HRESCH" }
+                    == person.consents)
         }
         try await choose(.no, people[10], at: network[1])
         try await network.stop(network[2])

@@ -28,7 +28,8 @@ import Testing
         #expect(read.variants.map(\.depth) == [nil, nil, "7", nil, nil, nil, nil])
         #expect(
             read.variants.dropFirst().map(\.zygosity) == [
-                "heterozygous", "homozygous", "unknown", "heterozygous", "hemizygous", "homoplasmic",
+                "heterozygous", "homozygous", "unknown", "heterozygous", "hemizygous",
+                "homoplasmic",
             ])
         #expect(read.noCalls == 1 && read.assembly == .grch38 && read.warnings.isEmpty)
     }
@@ -41,7 +42,9 @@ import Testing
             // As bgzip writes it: in several members.
             try Gzip.compress(Array(plain[..<70])) + Gzip.compress(Array(plain[70...])),
         ]
-        for form in forms { #expect(try await genome(form).calls == ["1:5 A>G 0/1", "1:9 A>T 1/1"]) }
+        for form in forms {
+            #expect(try await genome(form).calls == ["1:5 A>G 0/1", "1:9 A>T 1/1"])
+        }
         #expect(try await refusal(Gzip.compress(plain).dropLast(9)).contains("cut off"))
         #expect(try await refusal(plain.dropLast(8)).contains("line 5: expected 10 columns"))
         #expect(try await refusal([]).contains("line 1: expected ##fileformat"))
@@ -73,7 +76,9 @@ import Testing
     }
 
     @Test func olderVersionsLoseOnlyWhatCannotBeRead() async throws {
-        let records = ["1 9 . A G -1 . DP=-1 GT 0/1", "1 5 . A,T G . . . GT 0/1", "1 2 . A C . . . GT 1"]
+        let records = [
+            "1 9 . A G -1 . DP=-1 GT 0/1", "1 5 . A,T G . . . GT 0/1", "1 2 . A C . . . GT 1",
+        ]
         let read = try await genome(vcf(records, version: "4.1"))
         #expect(read.calls == ["1:2 A>C 1", "1:9 A>G 0/1"])
         #expect(read.warnings.count == 1 && read.warnings[0].hasPrefix("Line 5 was left out"))
@@ -84,7 +89,8 @@ import Testing
 
     @Test func theAssemblyComesFromTheHeader() async throws {
         let cases: [([String], Assembly?)] = [
-            (["##reference=file:///ref/human_g1k_v37.fasta"], .grch37), (["##reference=hg38"], .grch38),
+            (["##reference=file:///ref/human_g1k_v37.fasta"], .grch37),
+            (["##reference=hg38"], .grch38),
             (["##reference=hg19", "##contig=<ID=chr20,length=64444167>"], .grch38), ([], nil),
         ]
         for (meta, assembly) in cases {
@@ -97,8 +103,10 @@ import Testing
 
     private func files(_ folder: String) throws -> [(name: String, bytes: [UInt8])] {
         let url = try #require(SharedData.root).appendingPathComponent(folder)
-        let found = try FileManager.default.contentsOfDirectory(at: url, includingPropertiesForKeys: nil)
-            .filter { $0.pathExtension == "vcf" }
+        let found = try FileManager.default.contentsOfDirectory(
+            at: url, includingPropertiesForKeys: nil
+        )
+        .filter { $0.pathExtension == "vcf" }
         try #require(!found.isEmpty)
         return try found.map { ($0.lastPathComponent, try SharedData.bytes($0)) }
     }
@@ -124,7 +132,8 @@ import Testing
             .flatMap { $0.items("component") }
             .filter { $0["code"]?.items("coding").first?["code"]?.string == "48004-6" }
             .compactMap { $0["valueCodeableConcept"]?.items("coding").first?["code"]?.string }
-        let read = try await genome(SharedData.bytes(folder.appendingPathComponent("vcf_example3.vcf")))
+        let read = try await genome(
+            SharedData.bytes(folder.appendingPathComponent("vcf_example3.vcf")))
         let regions = try ["X:55001-60600", "M:50001-60020"].map { try Region($0) }
         let found = read.variants.filter { regions.contains(where: $0.region.overlaps) }
         // SPDI is 0-based.

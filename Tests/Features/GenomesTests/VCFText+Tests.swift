@@ -36,6 +36,8 @@ func refusal(_ bytes: [UInt8], sample: String? = nil) async throws -> String {
 
 extension Genome {
     var calls: [String] {
-        variants.map { "\($0.chromosome):\($0.position) \($0.reference)>\($0.alternate) \($0.genotype)" }
+        variants.map {
+            "\($0.chromosome):\($0.position) \($0.reference)>\($0.alternate) \($0.genotype)"
+        }
     }
 }

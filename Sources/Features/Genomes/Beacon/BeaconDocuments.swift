@@ -42,7 +42,8 @@ struct BeaconDocuments {
     }
 
     static let apiVersion = "v2.0.0"
-    private static let specification = "https://raw.githubusercontent.com/ga4gh-beacon/beacon-v2/main"
+    private static let specification =
+        "https://raw.githubusercontent.com/ga4gh-beacon/beacon-v2/main"
     private static let entryType = "genomicVariant"
     private static let schema = "ga4gh-beacon-variant-v2.0.0"
     private static let none = Raw(bytes: Array("[]".utf8))
@@ -120,7 +121,9 @@ struct BeaconDocuments {
     }
 
     private func meta(requested: String, returned: String) -> JSONObject {
-        var meta = meta(schemas: [JSONObject(["entityType": Self.entryType, "schema": Self.schema])])
+        var meta = meta(schemas: [
+            JSONObject(["entityType": Self.entryType, "schema": Self.schema])
+        ])
         meta.add("returnedGranularity", returned)
         meta.add(
             "receivedRequestSummary",

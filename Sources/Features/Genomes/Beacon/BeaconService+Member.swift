@@ -57,12 +57,15 @@ extension BeaconService: SummandSource {
                 guard query.assembly == nil || query.assembly == genome.assembly else { continue }
                 for block in genome.blocks(in: query.region) {
                     let binary = try await records.read(type: "Binary", id: block.binary)
-                    guard try GenomeRecord.variants(in: binary, query.region).contains(where: query.matches)
+                    guard
+                        try GenomeRecord.variants(in: binary, query.region).contains(
+                            where: query.matches)
                     else { continue }
                     carriers.insert(found.data.subject)
                     break
                 }
-            } catch let error as NodeError where [.gone, .notFound, .conflict].contains(error.code) {
+            } catch let error as NodeError where [.gone, .notFound, .conflict].contains(error.code)
+            {
                 // Somebody erased or overwrote a part. A failure would tell of that patient.
                 continue
             }

@@ -106,7 +106,8 @@ final class BeaconService: Sendable {
             let name = Identifier(Digest.sha256(input).bytes.prefix(Identifier.size)) ?? study.id
             if let known = kept.read(name).flatMap({
                 try? JSONDecoder().decode(Answer.self, from: Data($0))
-            }), known.dataVersion == round.dataVersion, known.milliEpsilon >= question.milliEpsilon {
+            }), known.dataVersion == round.dataVersion, known.milliEpsilon >= question.milliEpsilon
+            {
                 return try result(known, round, try studies.study(study.id), spent: spent)
             }
             do {

@@ -38,8 +38,10 @@ struct VariantQuery: Codable, Equatable, Sendable {
         }
         reference = try Self.bases("referenceBases", values)
         alternate = try Self.bases("alternateBases", values)
-        type = values["variantType"].map { $0.uppercased().prefix(40).replacing("SNV", with: "SNP") }
-            .map { String($0) }
+        type = values["variantType"].map {
+            $0.uppercased().prefix(40).replacing("SNV", with: "SNP")
+        }
+        .map { String($0) }
         if let reference, alternate != nil, end == start + reference.count { end = nil }
         guard end.map({ $0 > start }) ?? (alternate != nil) else {
             throw Self.invalid("give alternateBases, or an end that is greater than start")

@@ -70,7 +70,9 @@ struct GenomeCommand: AsyncParsableCommand {
             Output.line(
                 "\(added.created ? "stored" : "already stored") as DocumentReference/"
                     + "\(added.genome.id): \(added.genome.words)")
-            if added.noCalls > 0 { Output.line(Counted.text(added.noCalls, "no-call") + " left out") }
+            if added.noCalls > 0 {
+                Output.line(Counted.text(added.noCalls, "no-call") + " left out")
+            }
             for warning in added.warnings { Output.line("warning: " + warning) }
         }
     }
@@ -172,7 +174,9 @@ struct GenomeCommand: AsyncParsableCommand {
                 "assemblyId": assembly, "variantType": type, "study": study, "epsilon": epsilon,
             ]
             do {
-                for (name, value) in try CarrierSearch.parameters(of: variant) { query[name] = value }
+                for (name, value) in try CarrierSearch.parameters(of: variant) {
+                    query[name] = value
+                }
             } catch let error as NodeError {
                 throw CommandFailure.usage(error.message, hint: error.hint ?? "")
             }

@@ -125,7 +125,8 @@ struct GenomeRecord: Sendable {
                 "meta": JSONObject(["security": [label]]), "extension": extensions,
                 "identifier": [JSONObject(["system": system, "value": "\(genome.digest)"])],
                 "status": "current",
-                "type": JSONObject.concept("http://loinc.org", "51969-4", "Genetic analysis report"),
+                "type": JSONObject.concept(
+                    "http://loinc.org", "51969-4", "Genetic analysis report"),
                 "category": [JSONObject.concept(system, category, "Genetic variants")],
                 "subject": JSONObject.reference(patient), "description": "Genetic variants (VCF)",
                 "content": [JSONObject(["attachment": file])],

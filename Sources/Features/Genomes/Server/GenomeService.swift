@@ -71,8 +71,10 @@ final class GenomeService: Sendable {
         if known == nil {
             let bundle = try await BlockingPool.run {
                 let entries = try GenomeRecord.entries(of: genome, patient: patient.reference)
-                return JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
-                    .bytes
+                return JSONObject([
+                    "resourceType": "Bundle", "type": "transaction", "entry": entries,
+                ])
+                .bytes
             }
             let written = try await reader.records.bundle(bundle, request).entries.last
             if case .written(let outcome) = written { id = outcome.row?.fhirID }

@@ -11,7 +11,8 @@ extension GenomeService: Importer {
     static let sampleSystem = "urn:cairn:sample"
 
     var format: ImportFormat {
-        ImportFormat(name: "vcf", title: "VCF file", mediaType: "application/octet-stream", isText: false)
+        ImportFormat(
+            name: "vcf", title: "VCF file", mediaType: "application/octet-stream", isText: false)
     }
 
     func recognises(_ head: [UInt8]) -> Bool {

@@ -125,7 +125,8 @@ struct MetaLine {
 
     private func checkStart(_ names: [String]) throws(VCFProblem) {
         guard !attributes.map(\.name).starts(with: names) else { return }
-        throw VCFProblem("##\(key) must start with <" + names.map { $0 + "=…" }.joined(separator: ","))
+        throw VCFProblem(
+            "##\(key) must start with <" + names.map { $0 + "=…" }.joined(separator: ","))
     }
 
     private func checkDefinition(of id: Bytes) throws(VCFProblem) {

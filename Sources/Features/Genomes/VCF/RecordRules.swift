@@ -139,7 +139,8 @@ struct RecordRules {
         let (contig, position) = (fields[0].bracketed ?? fields[0], fields[1].natural ?? 0)
         if contig == last.contig {
             try require(
-                position >= last.position, "POS \(position) follows \(last.position); sort the file")
+                position >= last.position, "POS \(position) follows \(last.position); sort the file"
+            )
         } else {
             try require(
                 contigs.insert(contig).inserted,

@@ -85,7 +85,8 @@ struct VCFFile: Sendable {
                 line.text.count <= GenomeLimits.lineBytesMax,
                 "the line is longer than \(GenomeLimits.lineBytesMax >> 20) MiB")
             try require(
-                line.text.allSatisfy { $0 >= 0x20 || $0 == 0x09 }, "the line has a control character")
+                line.text.allSatisfy { $0 >= 0x20 || $0 == 0x09 },
+                "the line has a control character")
             return line.text
         }
         return nil

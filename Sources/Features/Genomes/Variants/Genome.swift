@@ -88,7 +88,9 @@ struct Genome: Sendable {
             guard alternate.isBases else { return variant }
             let allele = Allele(start: position, variant.reference, variant.alternate)
                 .trimmed(keeping: 1)
-            (variant.position, variant.end) = (allele.start, allele.start + allele.reference.count - 1)
+            (variant.position, variant.end) = (
+                allele.start, allele.start + allele.reference.count - 1
+            )
             (variant.reference, variant.alternate) = (allele.reference.text, allele.alternate.text)
             return variant.reference == variant.alternate ? nil : variant
         }

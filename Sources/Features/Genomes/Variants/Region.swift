@@ -17,7 +17,8 @@ extension Region {
     init(_ text: String) throws {
         let plain = text.filter { $0 != "," && !$0.isWhitespace }.replacing("–", with: "-")
         let colon = plain.lastIndex(of: ":") ?? plain.endIndex
-        let ends = plain[colon...].dropFirst().split(separator: "-", omittingEmptySubsequences: false)
+        let ends = plain[colon...].dropFirst().split(
+            separator: "-", omittingEmptySubsequences: false)
         let isWhole = colon == plain.endIndex
         guard colon > plain.startIndex, ends.count <= 2,
             let first = isWhole ? 0 : Int(ends[0]),

@@ -1,10 +1,12 @@
 extension FeatureRoutes {
     static let genomes = FeatureRoutes(
         permissions: [
-            ("POST /api/v1/patients/{id}/genomes", "p"), ("GET /api/v1/patients/{id}/variants", "pG"),
+            ("POST /api/v1/patients/{id}/genomes", "p"),
+            ("GET /api/v1/patients/{id}/variants", "pG"),
             ("GET /patients/{id}/variants", "p"), ("GET /new-genome/{id}", "p"),
             ("POST /new-genome/{id}", "p"), ("GET /api/v1/beacon/g_variants", "E"),
-            ("POST /api/v1/beacon/g_variants", "E"), ("GET /carriers", "E"), ("POST /carriers", "E"),
+            ("POST /api/v1/beacon/g_variants", "E"), ("GET /carriers", "E"),
+            ("POST /carriers", "E"),
             ("GET /api/v1/beacon", "*"), ("GET /api/v1/beacon/info", "*"),
             ("GET /api/v1/beacon/service-info", "*"), ("GET /api/v1/beacon/configuration", "*"),
             ("GET /api/v1/beacon/entry_types", "*"), ("GET /api/v1/beacon/map", "*"),

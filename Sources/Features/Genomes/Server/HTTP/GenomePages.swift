@@ -69,7 +69,8 @@ extension Handlers {
             guard let file = values.file("file") else { throw FormError("file", "Choose a file.") }
             let added = try await node.genomes.add(
                 file.bytes, sample: values["sample"],
-                assembly: try values["assembly"].map(Assembly.init(named:)), to: patient.row, reader,
+                assembly: try values["assembly"].map(Assembly.init(named:)), to: patient.row,
+                reader,
                 WriteRequest(caller: try call.requireCaller(), reader: reader))
             guard !added.warnings.isEmpty else { return .saved(next: path + "/variants") }
             return await page(call, title: "Genome stored") { html in
