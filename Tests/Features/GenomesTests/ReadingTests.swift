@@ -29,7 +29,7 @@ import Testing
         #expect(
             read.variants.dropFirst().map(\.zygosity) == [
                 "heterozygous", "homozygous", "unknown", "heterozygous", "hemizygous",
-                "homoplasmic",
+                "unknown",
             ])
         #expect(read.noCalls == 1 && read.assembly == .grch38 && read.warnings.isEmpty)
     }
@@ -47,7 +47,9 @@ import Testing
         }
         #expect(try await refusal(Gzip.compress(plain).dropLast(9)).contains("cut off"))
         #expect(try await refusal(plain.dropLast(8)).contains("line 5: expected 10 columns"))
-        #expect(try await refusal([]).contains("line 1: expected ##fileformat"))
+        #expect(try await refusal([]).contains("empty"))
+        #expect(try await refusal(plain.map { $0 == 0x0a ? 0x0d : $0 }).contains("CR alone"))
+        #expect(try await genome(vcf([], meta: ["##contig=<ID=1> "]) + " \n".utf8).calls == [])
     }
 
     @Test func otherSamplesLeaveNoTrace() async throws {
@@ -68,7 +70,7 @@ import Testing
         ("1 5 . A G . . . GT 0/2", "ALT has 1"), ("1 5 . A,T G . . . GT 0/1", "REF is"),
         ("1 5 . A G,. . . . GT 0/1", "ALT is"), ("1 5 . A G . 0 . GT 0/1", "reserved"),
         ("1 5 . A G . . DP=1;DP=2 GT 0/1", "repeats"), ("1 5 . A G . . . GT 0/1:3", "more values"),
-        ("1 5 . A G . . . GT:PL 0/0/1:1,2,3", "means 4"), ("1 1 . CA TA . . . GT 0/1", "before"),
+        ("1 5 . A G . . . GT:PL 0/0/1:1,2,3", "here 4"), ("1 1 . CA TA . . . GT 0/1", "before"),
     ])
     func version43IsCheckedStrictly(record: String, reason: String) async throws {
         let message = try await refusal(vcf(["1 1 . C T . . . GT 0/1", record]))

@@ -18,7 +18,7 @@ struct GenomeRecord: Sendable {
     /// The system of the category and of the identifier, and the start of the extensions' URLs.
     static let system = "urn:cairn:genome"
     static let category = "variants"
-    /// Some 30 KB when compressed, which are searched in a millisecond or two.
+    /// A search reads a whole block, and each block is a record. An exome has 50.
     static let blockVariantsMax = 2_000
     /// A block ends early when long alleles fill it, and its last line comes on top.
     private static let blockBytes = 256 << 10
@@ -154,10 +154,9 @@ struct GenomeRecord: Sendable {
 extension Region {
     /// Reads `description`.
     fileprivate init?(stored text: Substring) {
-        guard let colon = text.lastIndex(of: ":"),
-            case let ends = text[colon...].dropFirst().split(separator: "-").compactMap({ Int($0) }),
-            ends.count == 2
-        else { return nil }
+        guard let colon = text.lastIndex(of: ":") else { return nil }
+        let ends = text[colon...].dropFirst().split(separator: "-").compactMap { Int($0) }
+        guard ends.count == 2 else { return nil }
         self.init(chromosome: String(text[..<colon]), first: ends[0], last: ends[1])
     }
 }

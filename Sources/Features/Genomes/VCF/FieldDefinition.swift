@@ -66,7 +66,8 @@ struct FieldDefinition: Equatable {
         if let count = count(alternates: alternates, ploidy: ploidy) {
             try require(
                 items.count == count,
-                "\(column) \(key) has \(items.count) values, but Number=\(number) means \(count)")
+                "\(column) \(key) must have Number=\(number), here \(count), but has \(items.count)"
+            )
         }
         for item in items where !item.isMissing {
             guard let expected = expectation(missedBy: item, of: key) else { continue }

@@ -74,7 +74,7 @@ struct VCFFile: Sendable {
     /// The next line that is not empty.
     private func next(_ lines: inout Lines, _ number: inout Int) throws -> Bytes? {
         while var line = lines.next() {
-            while !header.isStrict, line.text.last == 0x09 || line.text.last == 0x20 {
+            while line.text.last == 0x20 || line.text.last == 0x09 && !header.isStrict {
                 line.text = line.text.dropLast()
             }
             guard !line.text.isEmpty else { continue }

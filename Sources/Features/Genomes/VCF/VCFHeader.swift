@@ -16,6 +16,8 @@ struct VCFHeader {
     var assembly: Assembly? { measuredAssembly ?? namedAssembly }
 
     init(firstLine line: Bytes) throws(VCFProblem) {
+        try require(!line.isEmpty, "the file or its first line is empty")
+        try require(!line.contains(0x0d), "lines end with CR alone; expected LF or CRLF")
         guard let match = line.text.wholeMatch(of: /##fileformat=VCFv4\.([0-5])[ \t]*/) else {
             throw VCFProblem("expected ##fileformat=VCFv4.0 to VCFv4.5, not \(line.quoted)")
         }

@@ -96,8 +96,8 @@ struct Genome: Sendable {
         }
     }
 
-    /// Nothing else of the file is kept: its header names relatives, and INFO, the other alleles and
-    /// the other sites tell what they carry.
+    /// Nothing else of the file is kept: its header names relatives, and INFO, the other alleles
+    /// and the other sites tell what they carry.
     private var ownFile: [UInt8] {
         let header: [String?] = [
             "##fileformat=VCFv4.2", assembly.map { "##reference=\($0.rawValue)" },

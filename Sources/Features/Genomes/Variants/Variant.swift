@@ -14,9 +14,9 @@ struct Variant: Codable, Equatable, Sendable {
     var hasPassed: Bool { filter ?? "PASS" == "PASS" }
 
     var zygosity: String {
-        if genotype.contains(".") { return "unknown" }
+        // A cell has many mitochondria, and a genotype does not say how many carry an allele.
+        if genotype.contains(".") || chromosome == "MT" { return "unknown" }
         if genotype.contains("0") { return "heterozygous" }
-        if chromosome == "MT" { return "homoplasmic" }
         return genotype == "1" ? "hemizygous" : "homozygous"
     }
 
