@@ -2,6 +2,7 @@ import FHIR
 import FHIRAPI
 import Intake
 import NodeSupport
+import SearchIndex
 import SpreadsheetsParser
 
 /// Cuts a register into rows. Each row's original is the header with that row, so that it is read
@@ -29,10 +30,15 @@ struct RegisterImporter: Importer {
         }
         try checkPatients(register, isChosen: file.patient != nil)
         settings.reading = register.options
-        var seen: [[String]: Int] = [:]
+        var seen: [String: Int] = [:]
+        let today = today
         return register.rows.map { row in
-            (settings.row, settings.repeats) = (row.number, seen[row.cells, default: 0])
-            seen[row.cells, default: 0] += 1
+            (settings.row, settings.repeats) = (row.number, 0)
+            if let entry = try? register.entry(row, today: today) {
+                let key = key(of: entry, settings, file)
+                settings.repeats = seen[key, default: 0]
+                seen[key] = settings.repeats + 1
+            }
             return ImportInput(
                 register.header.text + [0x0a] + row.text + [0x0a], source: file.source,
                 place: "row \(row.number)", patient: file.patient, options: settings.options)
@@ -76,18 +82,33 @@ struct RegisterImporter: Importer {
         ) { context in
             resources.observations(of: context.patient).map { .creating("Observation", $0) }
         }
-        // By what the row means, so that a file saved in another way is not stored again.
-        let about = entry.patient.isEmpty ? input.patient ?? input.source : ""
-        let content = JSONObject([
-            "patient": resources.patient, "results": resources.observations(of: about),
-            "about": about, "repeats": entry.results.isEmpty ? 0 : settings.repeats,
-        ])
-        item.key = String(decoding: content.bytes, as: UTF8.self)
+        item.key = key(of: entry, settings, input)
         let hasName = [.name, .family].contains { entry.patient[$0] != nil }
         let isKnownEnough = !register.hasObservations || entry.patient[.birthDate] != nil
         item.authority = hasName && isKnownEnough ? .describes : .refers
         item.warnings = warnings(register, entry, settings)
         return item
+    }
+
+    /// What the row means, so that a file saved in another way, or with remarks added, is not
+    /// stored again.
+    private func key(of entry: RegisterEntry, _ settings: RegisterSettings, _ input: ImportInput)
+        -> String
+    {
+        var row = entry
+        row.note = nil
+        row.patient = entry.patient.mapValues(IndexText.fold)
+        row.patient[.identifier] = entry.patient[.identifier]
+        for index in row.results.indices {
+            row.results[index].name = row.results[index].name.map(IndexText.fold)
+        }
+        let resources = RowResources(entry: row, settings: settings)
+        let about = entry.patient.isEmpty ? input.patient ?? input.source : ""
+        let content = JSONObject([
+            "patient": resources.patient, "results": resources.observations(of: about),
+            "repeats": entry.results.isEmpty ? 0 : settings.repeats,
+        ])
+        return String(decoding: content.bytes, as: UTF8.self)
     }
 
     private func warnings(

@@ -14,7 +14,7 @@ import Testing
         1,2024-03-25 08:15,8480-6,,121.0,mmHg
         2,2024-03-25,,Malaria test,negative,
         2,2024-03-26,1988-5,CRP,<0.5,mg/L
-        2,2024-03-26,1988-5,CRP,<0.5,mg/L
+        2,26 Mar 2024,1988-5,CRP,<0.5,mg/L
         """
 
     private func load(_ file: String, as person: TestPerson) async throws -> JSONView {
@@ -55,6 +55,11 @@ import Testing
             let resaved = results.replacing(",", with: ";").replacing(".", with: ",")
                 .replacing("2024-03-26", with: "26.03.2024")
             #expect(try await load(resaved, as: clerk).at("duplicates") == "4")
+            let remarked = results.split(separator: "\n").enumerated()
+                .map { "\($1),\($0 == 0 ? "Remarks" : "checked \($0)")" }.joined(separator: "\n")
+            #expect(try await load(remarked, as: clerk).at("duplicates") == "4")
+            let decomposed = patients.replacing("ü", with: "u\u{308}")
+            #expect(try await load(decomposed, as: clerk).at("duplicates") == "2")
         }
     }
 }

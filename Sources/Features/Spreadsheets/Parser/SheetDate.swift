@@ -131,7 +131,7 @@ struct SheetDate {
     }
 
     private static func month(_ word: Substring) -> Int? {
-        guard word.count >= 3 else { return nil }
+        guard word.utf8.first?.isDigit == false, word.count >= 3 else { return nil }
         let found = months.indices.filter { months[$0].contains { $0.hasPrefix(word) } }
         return found.count == 1 ? found[0] + 1 : nil
     }

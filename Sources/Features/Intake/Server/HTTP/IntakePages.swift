@@ -44,7 +44,6 @@ extension Handlers {
                 badge: FHIRTime.day($0.receivedMs))
         }
         return await page(call, title: "Intake queue") { html in
-            html.element("h1", "Intake queue")
             html.element(
                 "p", [("class", "lead")],
                 "Messages, images and rows that are not yet in a patient's record, oldest first.")

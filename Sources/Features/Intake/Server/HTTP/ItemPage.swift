@@ -18,7 +18,6 @@ extension Handlers {
         let item = try await QueueItem.read(call.argument(0), reader)
         if let patient = item.patient, item.state == .stored {
             return await page(call, title: item.title) { html in
-                html.element("h1", item.title)
                 html.element("p", [("class", "lead")], "\(item.origin) is stored.")
                 html.element("p") { html in
                     html.linkButton("Next import", "/intake", isPrimary: true)
