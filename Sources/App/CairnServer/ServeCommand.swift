@@ -100,6 +100,7 @@ package struct ServeCommand: AsyncParsableCommand {
     @OptionGroup package var output: OutputOptions
     @OptionGroup package var hosting: HostingOptions
     @OptionGroup package var etcd: EtcdOptions
+    @OptionGroup package var mllp: MLLPOptions
 
     package init() {}
 
@@ -128,7 +129,7 @@ package struct ServeCommand: AsyncParsableCommand {
         let leader = try leaderAddress()
         let urls = try partners.urls(settings)
         let notices = try self.outside.notices(settings)
-        let mail = try settings.mail()
+        let (mail, hl7) = (try settings.mail(), try mllp.settings())
         let base = try await nodeConfiguration(settings, directory)
         if link != nil, member == nil, settings.member == nil,
             !FileSystem.exists(DataDirectory(data).membership)
@@ -140,9 +141,8 @@ package struct ServeCommand: AsyncParsableCommand {
         try DataFolder.check(data)
         // Before anything is founded: a start that fails leaves nothing behind.
         try await ServeCommand.requireFree(address, option: "--listen")
-        if let address = peers.listen {
-            try await ServeCommand.requireFree(address, option: "--peer-listen")
-        }
+        try await ServeCommand.requireFree(peers.listen, option: "--peer-listen")
+        try await ServeCommand.requireFree(mllp.listenAddress, option: "--mllp-listen")
         do {
             let joining = joinRun(settings, peers, directory)
             if let leader { try joining.move(to: leader) }
@@ -173,7 +173,8 @@ package struct ServeCommand: AsyncParsableCommand {
         let service = NodeService(
             node: node, client: client, partners: partners,
             peers: try PeerClients(node, listening: peers), outside: outside, logger: logger)
-        try await serve(service, [gateway, ready], listener)
+        let connectors = try await mllp.services(hl7, node, logger)
+        try await serve(service, connectors + [gateway, ready], listener)
         await keepers.shutdown()
     }
 
@@ -250,7 +251,8 @@ package struct ServeCommand: AsyncParsableCommand {
         try restart?.carryOutIfDue()
     }
 
-    private static func requireFree(_ address: ListenAddress, option: String) async throws {
+    private static func requireFree(_ address: ListenAddress?, option: String) async throws {
+        guard let address else { return }
         do {
             try await ListenFailure.requireFree(host: address.host, port: address.port)
         } catch let failure as ListenFailure {

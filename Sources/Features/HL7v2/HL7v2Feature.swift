@@ -1,6 +1,26 @@
 package import FeatureKit
+import HL7v2Parser
+import NodeSupport
 
-/// HL7 version 2 messages.
+/// HL7 version 2 messages: from files and over MLLP into the records, and results out as ORU.
 package enum HL7v2Feature: NodeFeature {
-    package static func open(_ context: NodeContext) {}
+    /// Room for a laboratory's whole catalogue of codes.
+    private static let mappingBytesMax = 4 << 20
+
+    package static func open(_ context: NodeContext) throws {
+        let path = context.configuration.directory.path + "/hl7v2-mapping.txt"
+        let site = FileSystem.exists(path) ? try FileSystem.read(path, limitBytes: mappingBytesMax) : []
+        do throws(HL7Error) {
+            let tables = try MappingTables(overriding: String(decoding: site, as: UTF8.self))
+            context.services.add(HL7Importer(tables: tables))
+        } catch {
+            throw NodeError(
+                .conflict, "\(path): \(error)",
+                hint: "docs/guides/hl7v2.md describes the file's format")
+        }
+    }
+}
+
+extension CairnNode {
+    var hl7Importer: HL7Importer { services[HL7Importer.self] }
 }

@@ -1,0 +1,165 @@
+import ArgumentParser
+import CLIKit
+import FeatureKit
+import HL7v2
+import Identity
+import LedgerCore
+import LedgerRuntime
+import Logging
+import NodeSupport
+import ServiceLifecycle
+
+/// Options of `cairn serve` about HL7 v2 over MLLP.
+package struct MLLPOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            """
+            Take HL7 v2 messages over MLLP here. Any address but loopback needs --mllp-sender.
+            """, valueName: "host:port"))
+    var mllpListen: String?
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Require TLS, and admit the client with the certificate in this PEM file. It writes as \
+            this enrolled person. Repeatable.
+            """, valueName: "person=file"))
+    var mllpSender: [String] = []
+
+    @Option(help: ArgumentHelp("The node's certificate chain for MLLP, in PEM.", valueName: "file"))
+    var mllpCert: String?
+
+    @Option(help: ArgumentHelp("The unencrypted key of --mllp-cert, in PEM.", valueName: "file"))
+    var mllpKey: String?
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            The person as whom plain MLLP connections write and results are read for sending. \
+            (default: the owner of DIR/wallets/administrator.wallet)
+            """, valueName: "person"))
+    var mllpUser: String?
+
+    @Option(
+        help: ArgumentHelp(
+            """
+            Send new diagnostic reports to this MLLP receiver as ORU messages. Any address but \
+            loopback needs --mllp-results-ca.
+            """, valueName: "host:port"))
+    var mllpResultsTo: String?
+
+    @Option(
+        name: .customLong("mllp-results-ca"),
+        help: ArgumentHelp(
+            "Use TLS to that receiver, and trust the authorities in this PEM file.",
+            valueName: "file"))
+    var mllpResultsCA: String?
+
+    /// A long chain of certificates.
+    private static let pemBytesMax = 256 * 1_024
+
+    init() {}
+
+    var listenAddress: ListenAddress? { mllpListen.flatMap(ListenAddress.init) }
+
+    /// - Throws: `CommandFailure` with status 2.
+    func settings() throws -> MLLPSettings {
+        var settings = MLLPSettings()
+        settings.listen = try Self.address(mllpListen, "--mllp-listen", mllpSender.first, "--mllp-sender")
+        settings.receiver = try Self.address(
+            mllpResultsTo, "--mllp-results-to", mllpResultsCA, "--mllp-results-ca")
+        settings.user = try mllpUser.map { try Self.person($0[...]) }
+        if let mllpCert, let mllpKey {
+            let key = try FileWriting.read(mllpKey, bytesMax: Self.pemBytesMax)
+            try Self.use(mllpCert, "--mllp-cert and --mllp-key") {
+                try settings.setIdentity(chain: $0, key: key)
+            }
+        } else if mllpCert != nil || mllpKey != nil || !mllpSender.isEmpty {
+            throw CommandFailure.usage(
+                "MLLP over TLS needs the node's certificate and its key",
+                hint: "give both --mllp-cert FILE and --mllp-key FILE")
+        }
+        guard mllpCert == nil || !mllpSender.isEmpty || mllpResultsCA != nil else {
+            throw CommandFailure.usage(
+                "--mllp-cert alone does not turn TLS on",
+                hint: "add --mllp-sender PERSON=FILE for each sender, or --mllp-results-ca FILE")
+        }
+        for sender in mllpSender {
+            let parts = sender.split(separator: "=", maxSplits: 1)
+            guard parts.count == 2 else {
+                throw CommandFailure.usage(
+                    "--mllp-sender must be PERSON=FILE",
+                    hint: "give a person's id and the PEM file with the sender's certificate")
+            }
+            let person = try Self.person(parts[0])
+            try Self.use(String(parts[1]), String(parts[1])) { try settings.addSender($0, as: person) }
+        }
+        if let mllpResultsCA {
+            try Self.use(mllpResultsCA, mllpResultsCA) { try settings.setAuthorities($0) }
+        }
+        return settings
+    }
+
+    /// The listener, which listens from now on, and the sender of results.
+    func services(_ settings: MLLPSettings, _ node: CairnNode, _ logger: Logger) async throws
+        -> [any Service]
+    {
+        var (settings, services) = (settings, [any Service]())
+        let needsUser = settings.receiver != nil || settings.listen != nil && mllpSender.isEmpty
+        if needsUser, settings.user == nil {
+            let wallet = try? WalletFile.read(node.configuration.directory.administratorWallet)
+            guard let wallet else {
+                throw CommandFailure.usage(
+                    "MLLP needs a person to act as, and the administrator's wallet is not here",
+                    hint: "add --mllp-user PERSON")
+            }
+            settings.user = wallet.person
+        }
+        if let receiver = settings.receiver, let user = settings.user {
+            services.append(
+                try ResultSender(to: receiver, settings, as: user, node: node, logger: logger))
+        }
+        if let address = settings.listen {
+            services.append(try await MLLPListener(address, settings, node: node, logger: logger))
+        }
+        return services
+    }
+
+    /// - Parameter tls: the value of the option that turns TLS on for this address.
+    private static func address(_ text: String?, _ option: String, _ tls: String?, _ tlsOption: String)
+        throws -> MLLPSettings.Address?
+    {
+        guard let text else {
+            guard tls != nil else { return nil }
+            throw CommandFailure.usage("\(tlsOption) requires \(option)", hint: "add \(option) HOST:PORT")
+        }
+        guard let address = ListenAddress(text) else {
+            throw CommandFailure.usage(
+                "\(text) is not a valid HOST:PORT", hint: "for example \(option) 127.0.0.1:2575")
+        }
+        // A name such as 127.example.org may resolve to anything.
+        let isName = address.host != "localhost" && address.host.contains(where: \.isLetter)
+        guard tls != nil || address.isLoopback && !isName else {
+            throw CommandFailure.usage(
+                "\(option) \(text) is not a loopback address, so it needs TLS",
+                hint: "add \(tlsOption); docs/guides/hl7v2.md shows how")
+        }
+        return (address.host, address.port)
+    }
+
+    private static func person(_ text: Substring) throws -> Identifier {
+        guard let person = Identifier(hex: String(text)) else {
+            throw CommandFailure.usage(
+                "\(text) is not a person's id", hint: "cairn people list shows the ids")
+        }
+        return person
+    }
+
+    private static func use(_ path: String, _ name: String, _ take: ([UInt8]) throws -> Void) throws {
+        do {
+            try take(try FileWriting.read(path, bytesMax: pemBytesMax))
+        } catch let error as MLLPSettings.Unusable {
+            throw CommandFailure.usage("\(name): \(error.reason)", hint: "check the file")
+        }
+    }
+}

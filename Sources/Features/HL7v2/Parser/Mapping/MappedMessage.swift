@@ -1,0 +1,53 @@
+/// The resources that a message describes.
+package struct MappedMessage: Sendable {
+    /// From PID.
+    package let patient: Draft
+    /// Whether the message may change a stored Patient.
+    package let isRegistration: Bool
+    /// For each MRG of a merge, the identifiers of the Patient that is replaced.
+    package let merged: [[FHIRValue]]
+    package let drafts: [Draft]
+    /// Values that were left out, by their place.
+    package let warnings: [String]
+
+    /// The types with a mapping. Others are stored as a document.
+    private static let types: Set = [
+        "ADT", "ORU", "OUL", "ORM", "OML", "MDM", "SIU", "VXU", "RDE",
+    ]
+    /// The ADT events that merge patients or change their identifiers.
+    private static let mergeEvents: Set = ["A18", "A30", "A34", "A36", "A39", "A40", "A47"]
+
+    /// Maps a message.
+    ///
+    /// - Parameter zone: the offset from UTC, in minutes, of a local time. It applies if neither
+    ///   the time nor MSH-7 has one.
+    package init(
+        _ message: HL7Message, tables: MappingTables, zone: @escaping (_ localSeconds: Int64) -> Int
+    ) throws(HL7Error) {
+        let patients = message.segments.filter { $0.name == "PID" }
+        guard let first = patients.first else { throw HL7Error("the message has no PID segment") }
+        guard patients.allSatisfy({ $0.raw(3) == first.raw(3) && $0.raw(2) == first.raw(2) }) else {
+            throw HL7Error("the message is about several patients; send one message for each")
+        }
+        let sent = HL7Time(message.header[7].first)?.offsetMinutes
+        var mapper = MessageMapper(
+            message, RuleEvaluator(Conversions(tables: tables) { sent ?? zone($0) }))
+        patient = try mapper.evaluator.draft("Patient", mapper.scope)
+        isRegistration = message.type == "ADT"
+        var merged = [[FHIRValue]]()
+        if isRegistration, Self.mergeEvents.contains(message.event) {
+            for segment in message.segments where segment.name == "MRG" {
+                merged.append(try mapper.priorIdentifiers(segment))
+            }
+            guard !merged.isEmpty, !merged.contains([]) else {
+                throw HL7Error("a merge needs the prior patient identifier in MRG-1")
+            }
+        }
+        if Self.types.contains(message.type) {
+            try mapper.mapAll()
+        } else {
+            try mapper.add(MappingTables.unmapped, mapper.scope)
+        }
+        (self.merged, drafts, warnings) = (merged, mapper.drafts, mapper.evaluator.warnings)
+    }
+}

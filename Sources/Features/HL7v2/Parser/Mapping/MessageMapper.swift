@@ -1,0 +1,226 @@
+/// Decides which resources the segments of a message become. The tables say what is in them.
+struct MessageMapper {
+    let message: HL7Message
+    var evaluator: RuleEvaluator
+    /// The segments outside of orders, and the visit.
+    private(set) var scope: MappingScope
+    private(set) var drafts: [Draft] = []
+    private let groups: SegmentGroups
+    private var keyCounts: [[String]: Int] = [:]
+
+    /// Segments that are a resource each.
+    private static let resources = [
+        "AL1": "AllergyIntolerance", "IAM": "AllergyIntolerance", "DG1": "Condition",
+        "PR1": "Procedure", "IN1": "Coverage",
+    ]
+
+    init(_ message: HL7Message, _ evaluator: RuleEvaluator) {
+        (self.message, self.evaluator, groups) = (message, evaluator, SegmentGroups(message))
+        scope = MappingScope().with(
+            groups.general.segments.filter { Self.resources[$0.name] == nil && $0.name != "NTE" })
+        for name in ["PID", "PV1", "PV2"] { scope.segments[name] = message[name].map { [$0] } }
+        // Before version 2.3 the event stood in EVN-1 alone, and some senders still leave it there.
+        if message.header[9][2].isEmpty {
+            var fields = message.header.fields
+            fields[9] = ArraySlice(message.type.utf8) + [message.header.encoding.component]
+            fields[9] += message.event.utf8
+            scope.segments["MSH"] = [
+                Segment(name: "MSH", fields: fields, encoding: message.header.encoding)
+            ]
+        }
+    }
+
+    /// MRG-1, read by the rules for PID-3.
+    mutating func priorIdentifiers(_ merge: Segment) throws(HL7Error) -> [FHIRValue] {
+        let list = merge.fields.dropFirst().first ?? []
+        let patient = Segment(name: "PID", fields: [[], [], [], list], encoding: merge.encoding)
+        return try evaluator.draft("Patient", scope.with([patient]))
+            .elements["identifier"]?.resolved()?.items ?? []
+    }
+
+    mutating func mapAll() throws(HL7Error) {
+        if message["PV1"] != nil {
+            var visit = try evaluator.draft("Encounter", scope)
+            visit.mode = message.type == "ADT" ? .merge : .create
+            if visit.identifierValues.contains(where: { !$0.isEmpty }) {
+                scope.links["Encounter"] = [.draft(try add(visit))]
+            }
+        }
+        for segment in groups.general.segments {
+            if let table = Self.resources[segment.name] { try add(table, scope.with([segment])) }
+        }
+        var observations = groups.general.observations
+        if message.type == "MDM" {
+            try document(observations.filter { $0.isText || $0.type == "ED" })
+            observations.removeAll { $0.isText || $0.type == "ED" }
+        } else if message.type == "SIU" {
+            try require("SCH")
+            try add("Appointment", scope.with(groups.general.segments.filter { $0.name == "NTE" }))
+        } else if message.type != "ADT", groups.orders.isEmpty, observations.isEmpty {
+            throw HL7Error("the message has no ORC, OBR, OBX or RXA segment")
+        }
+        try add(observations, scope, keyPrefix: "")
+        for (number, group) in groups.orders.enumerated() {
+            var scope = scope.with(group.segments)
+            scope.links["Specimen"] = []
+            for specimen in group.specimens {
+                let index = try add("Specimen", scope.with([specimen]), isRepeatable: true)
+                scope.links["Specimen"]?.append(.draft(index))
+            }
+            if message.type == "ORU" || message.type == "OUL", group["OBR"] != nil {
+                try report(group, scope)
+            } else {
+                try order(group, number, scope)
+            }
+        }
+    }
+
+    private func require(_ name: String) throws(HL7Error) {
+        if message[name] == nil { throw HL7Error("the message has no \(name) segment") }
+    }
+
+    // MARK: Orders and results
+
+    private mutating func order(_ group: SegmentGroup, _ number: Int, _ scope: MappingScope)
+        throws(HL7Error)
+    {
+        var scope = scope
+        let control = group["ORC"]?[1].first ?? "NW"
+        let prefix = (group["ORC"]?[2].first ?? "") + "/" + (group["ORC"]?[3].first ?? "") + "/"
+        if group["RXA"] != nil {
+            scope.links["Immunization"] = [.draft(try add("Immunization", scope))]
+        }
+        scope.links["Observation"] = try add(group.observations, scope, keyPrefix: prefix).map { .draft($0) }
+        // Prior results are sent along with an order, and order nothing.
+        guard ["ORM", "OML", "RDE"].contains(message.type), control != "PR" else { return }
+        let isMedication = group["RXE"] != nil || group["RXO"] != nil
+        guard isMedication || group["OBR"] != nil else {
+            for table in ["ServiceRequest", "MedicationRequest"] {
+                var draft = try evaluator.draft(table, scope)
+                draft.mode = .update(order: number)
+                try add(draft)
+            }
+            return
+        }
+        // In RDE the pharmacy's encoded order follows the requested one, and counts.
+        if let start = group.segments.firstIndex(where: { $0.name == "RXE" }) {
+            scope = scope.with(Array(group.segments[start...]))
+        }
+        var draft = try evaluator.draft(isMedication ? "MedicationRequest" : "ServiceRequest", scope)
+        draft.isNewOrder = control == "NW"
+        try add(draft)
+    }
+
+    private mutating func report(_ group: SegmentGroup, _ scope: MappingScope) throws(HL7Error) {
+        var scope = scope
+        var order = try evaluator.draft("ServiceRequest", scope)
+        order.mode = .refer
+        scope.links["ServiceRequest"] = [.draft(try add(order))]
+        var report = try evaluator.draft("DiagnosticReport", scope)
+        var forms = [FHIRValue]()
+        for document in group.observations where document.type == "ED" {
+            forms += try evaluator.conversions.attachments(document)
+        }
+        if !forms.isEmpty { report.elements["presentedForm"] = .list(forms) }
+        let index = try add(report)
+        let results = try add(
+            group.observations.filter { $0.type != "ED" }, scope,
+            keyPrefix: (drafts[index].key ?? "") + "/")
+        for result in results { drafts[result].parent = drafts[index].key == nil ? nil : index }
+        drafts[index].elements["result"] = .list(
+            results.map { .object(["reference": .link(.draft($0))]) })
+    }
+
+    /// An Observation for each, or a DocumentReference if it holds a document.
+    @discardableResult
+    private mutating func add(_ groups: [ObservationGroup], _ scope: MappingScope, keyPrefix: String)
+        throws(HL7Error) -> [Int]
+    {
+        var indices = [Int]()
+        for group in groups {
+            var scope = scope
+            scope.segments["NTE"] = nil
+            scope = scope.with([group.segment] + group.details)
+            guard group.type != "ED" else {
+                let attachments = try evaluator.conversions.attachments(group)
+                if !attachments.isEmpty { try add(document(attachments, scope)) }
+                continue
+            }
+            var draft = try evaluator.draft("Observation", scope)
+            // A site's own rule for the value goes first.
+            let isMapped = draft.elements.keys.contains { $0.hasPrefix("value") }
+            let value = isMapped ? [:] : evaluator.conversions.valueElements(group)
+            draft.elements.merge(value) { $1 }
+            // These statuses change a result without repeating its value.
+            let isStatusOnly = ["U", "D", "W"].contains(group.segment[11].first)
+            draft.mode = isStatusOnly && value.isEmpty ? .merge : .replace
+            draft.key = draft.key.map { keyPrefix + $0 }
+            indices.append(try add(draft))
+        }
+        return indices
+    }
+
+    // MARK: Documents
+
+    private mutating func document(_ parts: [ObservationGroup]) throws(HL7Error) {
+        try require("TXA")
+        let lines = parts.filter(\.isText).flatMap(\.lines)
+        let text = lines.isEmpty ? [] : [ObservationGroup(lines: lines)]
+        var attachments = [FHIRValue]()
+        for part in text + parts.filter({ !$0.isText }) {
+            attachments += try evaluator.conversions.attachments(part)
+        }
+        try add(document(attachments, scope))
+        // T09 and T10 replace the document that TXA-13 names.
+        guard ["T09", "T10"].contains(message.event), let parent = message["TXA"]?[13].first,
+            !parent.isEmpty
+        else { return }
+        var replaced = Draft(type: "DocumentReference")
+        replaced.mode = .update(order: nil)
+        replaced.elements = [
+            "status": .string("superseded"),
+            "identifier": drafts.last?.elements["relatesTo"]?.at("target.identifier")
+                .map { .list([$0]) } ?? .list([]),
+        ]
+        try add(replaced)
+    }
+
+    private mutating func document(_ attachments: [FHIRValue], _ scope: MappingScope)
+        throws(HL7Error) -> Draft
+    {
+        var draft = try evaluator.draft("DocumentReference", scope)
+        draft.elements["content"] = .list(attachments.map { .object(["attachment": $0]) })
+        return draft
+    }
+
+    // MARK: Drafts
+
+    /// - Parameter isRepeatable: whether the same key means the same resource within a message.
+    @discardableResult
+    mutating func add(_ table: String, _ scope: MappingScope, isRepeatable: Bool = false)
+        throws(HL7Error) -> Int
+    {
+        let draft = try evaluator.draft(table, scope)
+        if isRepeatable, draft.key != nil,
+            let same = drafts.firstIndex(where: { $0.type == draft.type && $0.key == draft.key })
+        {
+            return same
+        }
+        return try add(draft)
+    }
+
+    @discardableResult
+    private mutating func add(_ draft: Draft) throws(HL7Error) -> Int {
+        guard drafts.count < HL7Limits.resourcesMax else {
+            throw HL7Error("the message maps to more than \(HL7Limits.resourcesMax) resources")
+        }
+        var draft = draft
+        if let key = draft.key {
+            let count = keyCounts[[draft.type, key], default: 0] + 1
+            keyCounts[[draft.type, key]] = count
+            if count > 1 { draft.key = "\(key)#\(count)" }
+        }
+        drafts.append(draft)
+        return drafts.count - 1
+    }
+}

@@ -1,0 +1,169 @@
+import FHIR
+
+/// What the rules for one resource can see.
+struct MappingScope {
+    var segments: [String: [Segment]] = [:]
+    /// By the name after `@`.
+    var links: [String: [FHIRValue.Link]] = ["Patient": [.patient], "Original": [.original]]
+
+    /// The scope with these segments in place of others of their names.
+    func with(_ more: [Segment]) -> MappingScope {
+        var scope = self
+        scope.segments.merge(Dictionary(grouping: more, by: \.name)) { $1 }
+        return scope
+    }
+}
+
+/// Applies mapping tables to the segments of one message.
+struct RuleEvaluator {
+    /// A value with the segment that it stands in.
+    private typealias Found = (value: HL7Value, segment: Segment?)
+
+    let conversions: Conversions
+    /// Values that were left out.
+    private(set) var warnings: [String] = []
+
+    /// A message with more has a fault that the first ones show.
+    private static let warningsMax = 20
+
+    init(_ conversions: Conversions) { self.conversions = conversions }
+
+    mutating func warn(_ text: String) {
+        if warnings.count < Self.warningsMax, !warnings.contains(text) { warnings.append(text) }
+    }
+
+    /// The resource that a table makes of a scope.
+    mutating func draft(_ table: String, _ scope: MappingScope) throws(HL7Error) -> Draft {
+        let type = table == MappingTables.unmapped ? "DocumentReference" : table
+        var draft = Draft(type: type)
+        guard let layout = TypeLayout(resourceType: type) else { return draft }
+        let rules = conversions.tables.rules[table] ?? []
+        let outside: Found = (.empty, nil)
+        draft.elements = try apply(rules.lazy.filter { !$0.isDefault }, layout, scope, outside)
+        draft.defaults = try apply(rules.lazy.filter(\.isDefault), layout, scope, outside)
+        let key = rules.first { $0.path == [MappingTables.key] && holds($0, scope, outside) }
+        draft.key = key?.sources.map { values($0, scope, outside).first?.value.text ?? "" }
+            .joined(separator: "/")
+        return draft
+    }
+
+    /// Each rule adds to a list. For any other element the first rule with a value decides.
+    private mutating func apply(
+        _ rules: some Sequence<MappingRule>, _ layout: TypeLayout, _ scope: MappingScope,
+        _ outer: Found
+    ) throws(HL7Error) -> [String: FHIRValue] {
+        var result = [String: FHIRValue]()
+        // The types of a choice such as value[x] share a position.
+        var (chosen, decided) = ([Int: String](), Set<[String]>())
+        for rule in rules {
+            guard let source = rule.sources.first, holds(rule, scope, outer) else { continue }
+            let found = values(source, scope, outer)
+            guard !found.isEmpty || source.isLink || rule.sources.count > 1,
+                !decided.contains(rule.path), let steps = layout.elements(along: rule.path),
+                let leaf = steps.last, chosen[steps[0].position] ?? rule.path[0] == rule.path[0]
+            else { continue }
+            var made = [FHIRValue]()
+            if case .link(let name) = source {
+                made = (scope.links[name] ?? []).map {
+                    leaf.type.form == .complex ? .object(["reference": .link($0)]) : .link($0)
+                }
+            }
+            if rule.table == MappingTables.lines {
+                let text = found.map(\.value.text).filter { !$0.isEmpty }.joined(separator: "\n")
+                made = [text.isEmpty ? .null : .string(text)]
+            } else if !source.isLink {
+                for item in found.isEmpty ? [(.empty, nil)] : found
+                where leaf.isList || made.isEmpty {
+                    made += try value(rule, item, leaf.type, scope, outer).map { [$0] } ?? []
+                }
+            }
+            guard let first = made.first else { continue }
+            chosen[steps[0].position] = rule.path[0]
+            if !leaf.isList || rule.isDefault { decided.insert(rule.path) }
+            Self.put(leaf.isList ? .list(made) : first, rule.path[...], steps[...], into: &result)
+        }
+        return result
+    }
+
+    private static func put(
+        _ value: FHIRValue, _ path: ArraySlice<String>, _ steps: ArraySlice<TypeLayout.Element>,
+        into object: inout [String: FHIRValue]
+    ) {
+        guard let name = path.first, let step = steps.first else { return }
+        var items = object[name]?.items ?? []
+        guard path.count > 1 else {
+            object[name] = step.isList ? .list(items + value.items) : value
+            return
+        }
+        var inner = (items.first ?? object[name])?.members ?? [:]
+        put(value, path.dropFirst(), steps.dropFirst(), into: &inner)
+        items = [.object(inner)] + items.dropFirst()
+        object[name] = step.isList ? .list(items) : .object(inner)
+    }
+
+    private mutating func value(
+        _ rule: MappingRule, _ item: Found, _ type: TypeLayout, _ scope: MappingScope,
+        _ outer: Found
+    ) throws(HL7Error) -> FHIRValue? {
+        if item.value.isNull { return .null }
+        if let table = rule.table, table != MappingTables.authority {
+            let rules = conversions.tables.rules[table] ?? []
+            let members = try apply(rules, type, scope, item)
+            if ["Identifier", "ContactPoint"].contains(type.name), members["value"] == nil {
+                return nil
+            }
+            return members.isEmpty ? nil : .object(members)
+        }
+        let beside: Found = (outer.value, item.segment ?? outer.segment)
+        let others = rule.sources.dropFirst().map { values($0, scope, beside).first?.value ?? .empty }
+        do {
+            return try conversions.convert([item.value] + others, to: type, rule)
+        } catch {
+            let place = rule.sources[0].name ?? "a field of \(outer.segment?.name ?? "the message")"
+            guard !rule.isStrict else { throw HL7Error("\(place) \(error)") }
+            warn("\(place) \(error), and was left out")
+            // No later rule may stand in for a value that was sent.
+            return .list([])
+        }
+    }
+
+    private func holds(_ rule: MappingRule, _ scope: MappingScope, _ outer: Found) -> Bool {
+        rule.conditions.allSatisfy { condition in
+            let isMet = values(condition.source, scope, outer).contains {
+                condition.values.isEmpty
+                    ? !$0.value.isNull : condition.values.contains($0.value.first)
+            }
+            return isMet == condition.isWanted
+        }
+    }
+
+    /// Every repetition that is not empty, in every segment that the source names.
+    private func values(_ source: MappingRule.Source, _ scope: MappingScope, _ outer: Found)
+        -> [Found]
+    {
+        func part(of value: HL7Value, _ path: some Sequence<Int>) -> HL7Value {
+            path.reduce(value) { $0.isNull ? $0 : $0[$1] }
+        }
+        switch source {
+        case .link: return []
+        case .constant(let value): return [(value, outer.segment)]
+        case .part(let path):
+            let value = part(of: outer.value, path)
+            return value.isEmpty ? [] : [(value, outer.segment)]
+        case .field(let name, let path):
+            let own = outer.segment.flatMap { $0.name == name ? [$0] : nil }
+            var found = [Found]()
+            for segment in own ?? scope.segments[name] ?? [] {
+                for repetition in segment.repetitions(path.first ?? 0) {
+                    let value = part(of: repetition, path.dropFirst())
+                    if !value.isEmpty { found.append((value, segment)) }
+                }
+            }
+            return found
+        }
+    }
+}
+
+extension MappingRule.Source {
+    fileprivate var isLink: Bool { if case .link = self { true } else { false } }
+}

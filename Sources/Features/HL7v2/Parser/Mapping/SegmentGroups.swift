@@ -1,0 +1,72 @@
+/// Segments that belong together: those of one order, or those outside of all orders.
+struct SegmentGroup {
+    var segments: [Segment] = []
+    var observations: [ObservationGroup] = []
+    var specimens: [Segment] = []
+
+    subscript(name: String) -> Segment? { segments.first { $0.name == name } }
+}
+
+/// The structure of a message. It goes by the order of segments alone, because versions and
+/// senders differ too much for the standard's grammars to hold.
+struct SegmentGroups {
+    private(set) var general = SegmentGroup()
+    private(set) var orders: [SegmentGroup] = []
+
+    /// They are about the patient or the visit, wherever they stand.
+    private static let generalNames: Set = ["PID", "PD1", "NK1", "PV1", "PV2", "AL1", "IN1", "MRG"]
+
+    init(_ message: HL7Message) {
+        let names = message.segments.map(\.name)
+        let hasOrders = !["ADT", "MDM", "SIU"].contains(message.type)
+        // In OUL^R22 and OML^O33 a specimen stands before its orders.
+        let isBySpecimen = names.first { ["SPM", "ORC", "OBR"].contains($0) } == "SPM"
+        var (group, isInOrder, followsObservation) = (SegmentGroup(), false, false)
+        var (specimens, seen) = ([Segment](), Set<String>())
+        func close() {
+            if isInOrder { orders.append(group) } else { general.add(group) }
+            (group, isInOrder, seen) = (SegmentGroup(), false, [])
+        }
+        for segment in message.segments {
+            let name = segment.name
+            if hasOrders, ["ORC", "OBR", "RXA"].contains(name) {
+                let isNext =
+                    seen.contains(name) || name == "ORC" && message.type != "OUL"
+                if !isInOrder || isNext {
+                    close()
+                    (isInOrder, group.specimens) = (true, specimens)
+                }
+                seen.insert(name)
+            }
+            if name == "OBX" {
+                if followsObservation, group.observations.last?.continues(with: segment) == true {
+                    group.observations[group.observations.count - 1].lines.append(segment)
+                } else {
+                    group.observations.append(ObservationGroup(lines: [segment]))
+                }
+            } else if followsObservation, name == "NTE" || name == "PRT" || name.hasPrefix("Z") {
+                group.observations[group.observations.count - 1].details.append(segment)
+                if name.hasPrefix("Z") { general.segments.append(segment) }
+                continue
+            } else if name == "SPM", isBySpecimen {
+                close()
+                specimens = [segment]
+            } else if name == "SPM" {
+                group.specimens.append(segment)
+            } else if isInOrder, Self.generalNames.contains(name) {
+                general.segments.append(segment)
+            } else {
+                group.segments.append(segment)
+            }
+            followsObservation = name == "OBX"
+        }
+        close()
+    }
+}
+
+extension SegmentGroup {
+    fileprivate mutating func add(_ other: SegmentGroup) {
+        segments += other.segments
+        observations += other.observations
+    }
+}

@@ -1,0 +1,167 @@
+extension StandardTables {
+    private static func participant(_ name: String, _ code: String) -> String {
+        "[\(name)]\ntype = '\(code)' by participation\nindividual = . as XCN"
+    }
+
+    /// The tables that rules apply with `as`.
+    static let datatypes = """
+        [CX]
+        value = .1
+        system = .4.1 .4.2 .4.3 as authority
+        type = .5 in HL70203
+        period.start = .7
+        period.end = .8
+
+        # A patient's number without an assigning authority belongs to the sender.
+        [patient-id]
+        value = .1
+        system = .4.1 .4.2 .4.3 as authority
+        system = MSH-4.1 MSH-4.2 MSH-4.3 as authority
+        system = MSH-3.1 MSH-3.2 MSH-3.3 as authority
+        type = .5 in HL70203
+        period.start = .7
+        period.end = .8
+
+        [visit-number]
+        value = .1
+        system = .4.1 .4.2 .4.3 as authority
+        type = 'VN' in HL70203
+
+        [EI]
+        value = .1
+        system = .2 .3 .4 as authority
+
+        [placer]
+        value = .1
+        system = .2 .3 .4 as authority
+        type = 'PLAC' in HL70203
+
+        [filler]
+        value = .1
+        system = .2 .3 .4 as authority
+        type = 'FILL' in HL70203
+
+        [XPN]
+        family = .1.1
+        given = .2
+        given = .3
+        suffix = .4
+        prefix = .5
+        suffix = .6
+        use = .7 by name-type
+
+        [XAD]
+        line = .1.1
+        line = .2
+        city = .3
+        state = .4
+        postalCode = .5
+        country = .6
+        use = .7 by address-use
+        type = .7 by address-type
+        district = .9
+
+        [XTN]
+        value = .4 if .3 = Internet,X.400
+        value = .12
+        value = .5 .6 .7 if .7
+        value = .1
+        value = .4
+        system = .3 by equipment
+        system = 'phone' unless .4
+        system = 'email'
+        use = 'mobile' if .3 = CP
+        use = .2 by telecom-use
+
+        [XCN]
+        identifier.value = .1
+        identifier.system = .9.1 .9.2 .9.3 as authority if .1
+        display = .6 .3 .2.1
+
+        [XON]
+        display = .1
+
+        [PL]
+        display = .4.1 .1.1 .2.1 .3.1
+
+        [text]
+        text = .
+
+        [note]
+        text = .
+
+        [contact]
+        name = NK1-2 as XPN
+        relationship = NK1-3 in HL70063
+        relationship = NK1-7 in HL70131
+        address = NK1-4 as XAD
+        telecom = NK1-5 as XTN
+        telecom = NK1-6 as XTN
+        organization = NK1-13 as XON
+
+        [maiden-name]
+        url = 'http://hl7.org/fhir/StructureDefinition/patient-mothersMaidenName' if .1.1
+        valueString = .1.1
+
+        [birth-place]
+        url = 'http://hl7.org/fhir/StructureDefinition/patient-birthPlace'
+        valueAddress.text = .
+
+        [location]
+        location = . as PL
+
+        \(participant("attender", "ATND"))
+        \(participant("referrer", "REF"))
+        \(participant("consultant", "CON"))
+        \(participant("admitter", "ADM"))
+
+        [encoded-dosage]
+        text = RXE-7.2
+        text = RXE-7 as lines
+        doseAndRate.doseRange.low = RXE-3 RXE-5 if RXE-4
+        doseAndRate.doseRange.high = RXE-4 RXE-5
+        doseAndRate.doseQuantity = RXE-3 RXE-5 unless RXE-4
+        doseAndRate.rateQuantity = RXE-23 RXE-24
+        timing.code = TQ1-3.1 in HL70335
+        timing.code = RXE-1.2.1 in HL70335
+        timing.repeat.boundsPeriod.start = TQ1-7
+        timing.repeat.boundsPeriod.end = TQ1-8
+        patientInstruction = TQ1-11
+        route = RXR-1 in HL70162
+        site = RXR-2 in HL70550
+
+        [requested-dosage]
+        text = RXO-7.2
+        text = RXO-7 as lines
+        doseAndRate.doseRange.low = RXO-2 RXO-4 if RXO-3
+        doseAndRate.doseRange.high = RXO-3 RXO-4
+        doseAndRate.doseQuantity = RXO-2 RXO-4 unless RXO-3
+        timing.code = TQ1-3.1 in HL70335
+        timing.code = ORC-7.2.1 in HL70335
+        timing.repeat.boundsPeriod.start = TQ1-7
+        timing.repeat.boundsPeriod.end = TQ1-8
+        route = RXR-1 in HL70162
+        site = RXR-2 in HL70550
+
+        [booked-patient]
+        actor = @Patient
+        status = 'accepted'
+
+        [booked-person]
+        actor = . as XCN
+        type = AIP-4
+        status = 'accepted'
+
+        [booked-place]
+        actor = . as PL
+        status = 'accepted'
+
+        [replaces]
+        code = 'replaces'
+        target.identifier = . as EI
+
+        [appends]
+        code = 'appends'
+        target.identifier = . as EI
+        """
+}

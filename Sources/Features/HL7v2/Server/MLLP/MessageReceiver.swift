@@ -1,0 +1,85 @@
+import AccessPolicy
+import FeatureKit
+import HL7v2Parser
+import Identity
+import Intake
+import LedgerCore
+import LedgerRuntime
+import Logging
+import NodeSupport
+import RecordStore
+
+/// A person in whose name a connection reads or writes.
+struct MLLPUser: Sendable {
+    let person: Identifier
+    /// Of the client certificate; `nil` without one.
+    var fingerprint: Digest?
+    /// What audit events and Provenance name as the place.
+    let workstation: String
+
+    /// The records as this person may see them now.
+    ///
+    /// - Throws: `NodeError` if they may not write records, or the node cannot serve them now.
+    func reader(at node: CairnNode) throws -> RecordReader {
+        if let sealed = node.sealedRecords { throw sealed }
+        guard node.role?.isPrimary ?? true else {
+            throw NodeError(.unavailable, "this node is a replica; send to the primary")
+        }
+        guard let known = try node.people.person(person) else {
+            throw NodeError(.forbidden, "the sender is not enrolled")
+        }
+        let caller = Caller(
+            person: person, member: known.member, roles: known.knownRoles,
+            tier: fingerprint == nil ? .bearer : .bound, key: nil, evidence: fingerprint ?? .zero)
+        return try node.services[IntakeService.self].reader(for: caller, workstation: workstation)
+    }
+}
+
+/// Stores the message of a frame, and makes the answer.
+struct MessageReceiver: Sendable {
+    let node: CairnNode
+    let logger: Logger
+
+    /// The framed acknowledgements, once the message is durable or refused. There may be none.
+    func answer(_ frame: MLLPFramer.Frame, from user: MLLPUser) async -> [UInt8] {
+        var header: Segment?
+        let acknowledgement: Acknowledgement
+        do {
+            guard !frame.isTooLarge else { throw HL7Message.tooLarge }
+            let message = try HL7Message(parsing: frame.bytes)
+            header = message.header
+            guard message.type != "ACK" else { return [] }
+            acknowledgement = try await store(message, frame.bytes, user)
+        } catch {
+            header = header ?? HL7Message.header(of: frame.bytes)
+            acknowledgement = refusal(error, user)
+        }
+        return acknowledgement.messages(
+            answering: header, controlID: String(UInt64.random(in: 0 ... .max), radix: 36),
+            nowMs: Int64(clamping: node.records.clock())
+        ).flatMap(MLLPFramer.framed)
+    }
+
+    private func store(_ message: HL7Message, _ bytes: [UInt8], _ user: MLLPUser) async throws
+        -> Acknowledgement
+    {
+        let importer = node.hl7Importer
+        // The intake reads an unmappable message again, and queues it with the reason.
+        let outcome = try await node.services[IntakeService.self].take(
+            ImportInput(bytes, source: user.workstation), importer,
+            item: try? importer.item(of: message), as: try user.reader(at: node))
+        guard let queued = outcome.queued else { return Acknowledgement(.accepted, outcome.warnings) }
+        return Acknowledgement(.held, ["Stored in the import queue. \(queued.reason)"])
+    }
+
+    private func refusal(_ error: any Error, _ user: MLLPUser) -> Acknowledgement {
+        let known = error as? NodeError
+        let reason = (error as? HL7Error)?.description ?? known?.message ?? "an internal error"
+        // A sender that asks for no acknowledgement would never learn of it.
+        logger.warning(
+            "an HL7 v2 message was not stored",
+            metadata: ["sender": "\(user.workstation)", "why": "\(reason)"])
+        let isFinal = error is HL7Error || known?.code == .forbidden
+        return Acknowledgement(isFinal ? .rejected : .failed, ["Not stored: \(reason)."])
+    }
+}

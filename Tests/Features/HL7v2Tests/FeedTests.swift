@@ -1,0 +1,138 @@
+import FHIR
+import HL7v2
+import HL7v2Parser
+import LedgerCore
+@testable import NodeTestSupport
+import Testing
+
+/// What a hospital's systems send in the course of a stay, on one node.
+@Suite struct HL7FeedTests {
+    @Test func messagesBecomeRecordsAndLaterOnesChangeThem() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let member = network.members[0]
+            let sender = try await member.enrol(.laboratoryTechnician)
+            try await Feed.with(member.node, sender.mllp) { feed in
+                let stay = Stay(feed: feed, doctor: member.administrator)
+                try await stay.admit(by: sender)
+                try await stay.orderAndReport()
+                try await stay.cancelOrders()
+                try await stay.bookAndDocument()
+                try await stay.merge()
+                try await stay.refuseAndQueue()
+            }
+            try await Feed.with(member.node, try await member.enrol(.auditor).mllp) { feed in
+                let reason = try await feed.send(Messages.text("ADT^A04", Messages.patient), expecting: "AR")
+                #expect(reason.contains("no role"))
+            }
+        }
+    }
+}
+
+private struct Stay {
+    let feed: Feed
+    let doctor: TestPerson
+    private let pid = Messages.patient
+    private let visit = Messages.segment("PV1", [2: "I", 3: "W1^12", 19: "V1", 44: "202603010800"])
+
+    /// The one resource that a search finds.
+    private func only(_ query: String, _ place: SourceLocation = #_sourceLocation) async throws -> JSONView {
+        let found = try await doctor.find(query)
+        try #require(found.count == 1, "\(query)", sourceLocation: place)
+        return found[0]
+    }
+
+    func admit(by sender: TestPerson) async throws {
+        let admission = Messages.text("ADT^A01", pid + "|||1 Elm St^^Leeds||555-0100", visit)
+        let resent = admission.replacing("20260301120000", with: "20260301120500")
+        let frames = [admission, resent].map { MLLPFramer.framed(Array($0.utf8)) }
+        let stream = [0] + frames[0] + [0, 0] + frames[1]
+        let answers = try await feed.exchange([Array(stream[..<40]), Array(stream[40...])])
+        #expect(answers.map { $0["MSA"]?[1].text } == ["AA", "AA"])
+        #expect(try await only("Provenance").at("agent.who.identifier.value") == "\(sender.id)")
+        #expect(try await only("Encounter").at("period.start") == "2026-03-01T08:00:00+01:00")
+
+        try await feed.send(Messages.text("ADT^A08", "PID|1||4711^^^HIS^MR||Eze^Ada||||||||\"\"", "PV1|1||W2" + String(repeating: "|", count: 16) + "V1"))
+        let patient = try await only("Patient")
+        #expect(patient.at("name.family") == "Eze" && patient.at("meta.versionId") == "2")
+        #expect(patient["telecom"] == nil && patient.at("address.city") == "Leeds")
+        let moved = try await only("Encounter?status=in-progress&class=IMP")
+        #expect(moved.at("location.location.display") == "W2")
+
+        try await feed.send(Messages.text("ADT^A03", pid, visit + "|202603021000"))
+        #expect(try await only("Encounter?status=finished").at("period.end") != nil)
+        try await feed.send(Messages.text("ADT^A13", pid, visit))
+        #expect(try await only("Encounter?status=in-progress").at("period.end") == nil)
+    }
+
+    func orderAndReport() async throws {
+        func report(_ status: String, at time: String, _ results: String) -> String {
+            let request = Messages.segment(
+                "OBR", [2: "P1", 3: "F1", 4: "24326-1^Electrolytes^LN", 22: time, 25: status])
+            return Messages.text("ORU^R01", pid, request, results)
+        }
+        let potassium = "OBX|1|NM|2823-3^Potassium^LN||"
+        try await feed.send(Messages.text("OML^O21", pid, "ORC|NW|P1", "OBR|1|||24326-1^^LN"))
+        let sodium = "OBX|2|NM|2951-2^Sodium^LN||140||||||F"
+        try await feed.send(report("F", at: "202603011000", potassium + "6.9|mmol/L||HH|||F\r" + sodium))
+        try await feed.send(report("C", at: "202603011100", potassium + "4.1|mmol/L|||||C"))
+        let stale = try await feed.send(
+            report("P", at: "202603010900", potassium + "7|mmol/L|||||P"), expecting: "AE")
+        #expect(stale.contains("later version"))
+
+        let corrected = try await only("Observation?code=2823-3")
+        #expect(corrected.at("valueQuantity.value") == "4.1" && corrected["interpretation"] == nil)
+        #expect(corrected.at("status") == "corrected" && corrected.at("meta.versionId") == "2")
+        let order = try await only("ServiceRequest").at("id") ?? ""
+        let stored = try await only("DiagnosticReport?status=corrected&based-on=\(order)")
+        #expect(stored["result"].map { Array($0.elements).count } == 2)
+
+        let oru = try await doctor.page("/api/v1/hl7v2/results/\(stored.at("id") ?? "")")
+        #expect(oru.contains("\rPID|1||4711^^^HIS^MR||Okafor^Ada||19800203|F\rORC|RE|P1|F1\r"))
+        #expect(oru.contains("\rOBX|1|NM|2823-3^Potassium^LN||4.1|mmol/L|||||C\rOBX|2|NM|2951-2"))
+        #expect(try await doctor.get("/api/v1/hl7v2/results/none").status == 404)
+    }
+
+    func cancelOrders() async throws {
+        try await feed.send(Messages.text("ORM^O01", pid, "ORC|NW|P2|F2", "OBR|1|||24725-4^CT^LN"))
+        try await feed.send(Messages.text("RDE^O11", pid, "ORC|NW|P3", "RXE||1191^Aspirin^RXNORM|75||mg"))
+        try await feed.send(Messages.text("ORM^O01", pid, "ORC|CA||F2", "ORC|DC|P3"))
+        #expect(try await only("ServiceRequest?status=revoked").at("code.text") == "CT")
+        let stopped = try await only("MedicationRequest?status=stopped")
+        #expect(stopped.at("dosageInstruction.doseAndRate.doseQuantity.value") == "75")
+        try await feed.send(Messages.text("ORM^O01", pid, "ORC|CA|P9"), expecting: "AE")
+    }
+
+    func bookAndDocument() async throws {
+        try await feed.send(Messages.text("SIU^S12", "SCH|A1", "TQ1|||||||202604010900|202604010930", pid))
+        try await feed.send(Messages.text("SIU^S15", "SCH|A1", pid))
+        #expect(try await only("Appointment?status=cancelled").at("start") == "2026-04-01T09:00:00+01:00")
+
+        let text = "OBX|1|TX|N||Well."
+        try await feed.send(Messages.text("MDM^T02", pid, Messages.segment("TXA", [2: "DS", 12: "D1"]), text))
+        try await feed.send(Messages.text("MDM^T10", pid, Messages.segment("TXA", [12: "D2", 13: "D1"]), text))
+        let replaced = try await only("DocumentReference?status=superseded&identifier=D1")
+        #expect(replaced.at("content.attachment.data") == "V2VsbC4=")
+    }
+
+    func merge() async throws {
+        let (unknown, emergency) = ("PID|1||9^^^HIS^MR||Doe^Jane", Messages.segment("PV1", [2: "E", 19: "V9"]))
+        try await feed.send(Messages.text("ADT^A04", unknown, emergency))
+        try await feed.send(Messages.text("ADT^A40", pid, "MRG|9^^^HIS^MR"))
+        let survivor = try await only("Patient?identifier=4711").at("id") ?? ""
+        let duplicate = try await only("Patient?identifier=9&active=false")
+        #expect(duplicate.at("link.type") == "replaced-by")
+        #expect(duplicate.at("link.other.reference") == "Patient/\(survivor)")
+        try await feed.send(Messages.text("ADT^A03", pid, emergency))
+        #expect(try await only("Encounter?identifier=V9").at("status") == "finished")
+    }
+
+    func refuseAndQueue() async throws {
+        let stranger = Messages.text("ORU^R01", "PID|1||4711^^^HIS^MR||Berg^Nils||19551111|M", "OBX|1|NM|X||1")
+        #expect(try await feed.send(stranger, expecting: "AE").contains("import queue"))
+        #expect(try await doctor.find("Observation?code=X").isEmpty)
+        #expect(try await feed.send("Dear colleague", expecting: "AR").contains("MSH"))
+        let silent = Messages.text("ADT^A28", acknowledge: "NE|NE", "PID|1||12^^^HIS||Quist^Bo")
+        #expect(try await feed.exchange([MLLPFramer.framed(Array(silent.utf8))]).isEmpty)
+        _ = try await only("Patient?family=Quist")
+    }
+}
