@@ -73,6 +73,9 @@ package struct BenchCommand: AsyncParsableCommand {
               cohort  cohort queries per second at a member with 100,000 patients (or --prefill \
             N), each paid for on the ledger, with consent applied and its use logged. Also the \
             latency by code, by code and value, and with a breakdown. The bound is a FHIR count.
+              hl7     ORU messages of three results per second over MLLP on 8 connections, each \
+            matched, mapped and durable with its original before its ACK. The bound is writing \
+            the reports and results alone, as FHIR transactions.
 
             Benchmarks run in a temporary folder, which is removed afterwards. Each result comes \
             with a bound measured in the same run: on a busy machine, the ratio is more \
@@ -99,14 +102,14 @@ package struct BenchCommand: AsyncParsableCommand {
         case receipts
         case vaultShare = "vault-share"
         case vaultErase = "vault-erase"
-        case decision, timing, match, epcis, dispense, claims, views, cohort
+        case decision, timing, match, epcis, dispense, claims, views, cohort, hl7
     }
 
     @Argument(
         help: """
             ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
             file, vault-small, vault-share, vault-erase, receipts, decision, timing, match, \
-            epcis, dispense, claims, views or cohort.
+            epcis, dispense, claims, views, cohort or hl7.
             """)
     var name: Name
 
@@ -201,6 +204,7 @@ package struct BenchCommand: AsyncParsableCommand {
             case .epcis: try await EPCISBench.run(seconds: seconds, packs: prefill, folder: folder)
             case .dispense: try await DispenseBench.run(seconds: seconds, folder: folder)
             case .claims: try await ClaimsBench.run(seconds: seconds, folder: folder)
+            case .hl7: try await HL7Bench.run(seconds: seconds, folder: folder)
             case .views: try ViewsBench.run(seconds: seconds, folder: folder)
             case .cohort:
                 try await CohortBench.run(seconds: seconds, patients: prefill, folder: folder)

@@ -9,9 +9,9 @@ final class ServerProcess {
     let url: String
     let wallet: String
 
-    init(data: String) throws {
+    init(data: String, arguments: [String] = []) throws {
         process.executableURL = URL(filePath: "/proc/self/exe").resolvingSymlinksInPath()
-        process.arguments = ["serve", "--data", data, "--listen", "127.0.0.1:0"]
+        process.arguments = ["serve", "--data", data, "--listen", "127.0.0.1:0"] + arguments
         let output = Pipe()
         process.standardOutput = output
         process.standardError = FileHandle.nullDevice
