@@ -28,6 +28,7 @@ if [ "${1:-}" = --tests ]; then
         python3-aiosmtpd:lib/python3/dist-packages/aiosmtpd/smtp.py
         golang-golang-x-mod-dev:share/gocode/src/golang.org/x/mod/sumdb/note/note.go
         etcd-server:bin/etcd etcd-client:bin/etcdctl prometheus:bin/promtool
+        python3-hl7:bin/mllp_send
         python3-yaml:lib/python3/dist-packages/yaml/__init__.py
     )
 fi

@@ -73,6 +73,7 @@ let package = Package(
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
         shared("FHIR", []),
+        shared("HL7v2Parser", ["FHIR"], path: "Features/HL7v2/Parser"),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
             "Identity",
@@ -86,7 +87,7 @@ let package = Package(
             name: "FuzzEntries",
             dependencies: [
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
-                protobuf,
+                "HL7v2Parser", protobuf,
             ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
@@ -99,6 +100,7 @@ let package = Package(
         fuzzer("disclosure"),
         fuzzer("envelope"),
         fuzzer("reads"),
+        fuzzer("hl7"),
         fuzzer("application"),
     ]
 )

@@ -5,6 +5,7 @@
 package enum FuzzEntry: String, CaseIterable, Sendable {
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
     case reads, application
+    case hl7
 
     /// Longest input that a fuzzer makes; the limits themselves have tests of their own.
     package static let inputBytesMax = 64 * 1024
@@ -23,6 +24,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
         case .snapshot: try SnapshotEntry.run(bytes)
         case .disclosure: try DisclosureEntry.run(bytes)
         case .envelope: try EnvelopeEntry.run(bytes)
+        case .hl7: try HL7Entry.run(bytes)
         case .reads: try ReadsEntry.run(bytes)
         case .application: try ApplicationEntry.run(bytes)
         }
