@@ -50,8 +50,8 @@ package struct ResultMessage {
         }
         for form in report["presentedForm"]?.items ?? [] where form["data"] != nil {
             let type = (form["contentType"]?.text ?? "").prefix { $0 != ";" }
-            let parts = (type.split(separator: "/") + ["", ""]).prefix(2)
-            let data = [""] + parts.map { encoding.escaped(String($0)) } + ["Base64", text(form["data"])]
+            let parts: [String] = type.split(separator: "/").map { String($0) } + ["", ""]
+            let data = [""] + parts.prefix(2).map(encoding.escaped) + ["Base64", text(form["data"])]
             count += 1
             add("OBX", [1: "\(count)", 2: "ED", 3: coded(report["code"]), 5: joined(data), 11: "F"])
         }
