@@ -16,7 +16,8 @@ extension RecordReader {
         let query = IndexQuery(
             type: "Patient", clauses: [.reference(parameter: "link", anyOf: [link])], limit: 1)
         let person =
-            try records.index.rows(query, in: .whole).isEmpty ? [] : links.person(of: patient.record)
+            try records.index.rows(query, in: .whole).isEmpty
+            ? [] : links.person(of: patient.record)
         let merged = person.filter { !$0.isCopy && $0.isReplaced }.map(\.record)
         return try ([patient.record] + merged).compactMap { try records.index.subject(of: $0) }
     }
