@@ -46,17 +46,23 @@ enum HL7Bench {
         return Array((lines + results).map { $0 + "\r" }.joined().utf8)
     }
 
-    private static func send(to port: Int, seconds: Int, numbers: Range<Int>) async throws -> Measured {
+    private static func send(to port: Int, seconds: Int, numbers: Range<Int>) async throws
+        -> Measured
+    {
         let (next, results, start) = (Atomic(numbers.lowerBound), Results(), ContinuousClock.now)
         try await withThrowingDiscardingTaskGroup { group in
             for _ in 0..<connections {
                 group.addTask {
                     try await MLLPClient.with(("127.0.0.1", port)) { client in
-                        while case let begun = ContinuousClock.now, begun < start + .seconds(seconds) {
+                        while case let begun = ContinuousClock.now,
+                            begun < start + .seconds(seconds)
+                        {
                             let number = next.add(1, ordering: .relaxed).oldValue
                             guard numbers.contains(number) else { return }
                             let code = try await client.send(message(number))
-                            guard code == "AA" else { throw failure("a message was answered with \(code)") }
+                            guard code == "AA" else {
+                                throw failure("a message was answered with \(code)")
+                            }
                             results.add(.now - begun)
                         }
                     }
@@ -73,22 +79,29 @@ enum HL7Bench {
         ) { try await $0.token().token }
         let requests = PreparedRequests(
             server: try server.address(),
-            headers: [("Authorization", "Bearer \(token)"), ("Content-Type", "application/fhir+json")])
+            headers: [
+                ("Authorization", "Bearer \(token)"), ("Content-Type", "application/fhir+json"),
+            ])
         let tables = try MappingTables()
         let bundles = try (0..<patients).map { try bundle($0, tables) }
         let (next, results, start) = (Atomic(0), Results(), ContinuousClock.now)
         try await requests.send(connections: connections) { _ in
             guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
-            return .init("/fhir", body: bundles[next.add(1, ordering: .relaxed).oldValue % patients])
+            return .init(
+                "/fhir", body: bundles[next.add(1, ordering: .relaxed).oldValue % patients])
         } take: { _, answer in
-            guard answer.status == 200 else { throw failure("a bundle failed with status \(answer.status)") }
+            guard answer.status == 200 else {
+                throw failure("a bundle failed with status \(answer.status)")
+            }
             results.add(answer.took)
         }
         return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
     }
 
     private static func bundle(_ number: Int, _ tables: MappingTables) throws -> [UInt8] {
-        let mapped = try MappedMessage(try HL7Message(parsing: message(number)), tables: tables) { _ in 0 }
+        let mapped = try MappedMessage(try HL7Message(parsing: message(number)), tables: tables) {
+            _ in 0
+        }
         var links: [FHIRValue.Link: String] = [.patient: "Patient/bound-\(number)"]
         let written = mapped.drafts.enumerated().filter { $0.element.mode != .refer }
         for (index, _) in written {
@@ -96,12 +109,14 @@ enum HL7Bench {
         }
         let entries = written.map { index, draft in
             FHIRValue.object([
-                "fullUrl": .link(.draft(index)), "resource": draft.resource(over: nil, links: links),
+                "fullUrl": .link(.draft(index)),
+                "resource": draft.resource(over: nil, links: links),
                 "request": .object(["method": .string("POST"), "url": .string(draft.type)]),
             ])
         }
         let bundle = FHIRValue.object([
-            "resourceType": .string("Bundle"), "type": .string("transaction"), "entry": .list(entries),
+            "resourceType": .string("Bundle"), "type": .string("transaction"),
+            "entry": .list(entries),
         ])
         return bundle.resolved(links)?.json ?? []
     }

@@ -65,7 +65,8 @@ package struct MLLPOptions: ParsableArguments {
     /// - Throws: `CommandFailure` with status 2.
     func settings() throws -> MLLPSettings {
         var settings = MLLPSettings()
-        settings.listen = try Self.address(mllpListen, "--mllp-listen", mllpSender.first, "--mllp-sender")
+        settings.listen = try Self.address(
+            mllpListen, "--mllp-listen", mllpSender.first, "--mllp-sender")
         settings.receiver = try Self.address(
             mllpResultsTo, "--mllp-results-to", mllpResultsCA, "--mllp-results-ca")
         settings.user = try mllpUser.map { try Self.person($0[...]) }
@@ -92,7 +93,9 @@ package struct MLLPOptions: ParsableArguments {
                     hint: "give a person's id and the PEM file with the sender's certificate")
             }
             let person = try Self.person(parts[0])
-            try Self.use(String(parts[1]), String(parts[1])) { try settings.addSender($0, as: person) }
+            try Self.use(String(parts[1]), String(parts[1])) {
+                try settings.addSender($0, as: person)
+            }
         }
         if let mllpResultsCA {
             try Self.use(mllpResultsCA, mllpResultsCA) { try settings.setAuthorities($0) }
@@ -126,12 +129,15 @@ package struct MLLPOptions: ParsableArguments {
     }
 
     /// - Parameter tls: the value of the option that turns TLS on for this address.
-    private static func address(_ text: String?, _ option: String, _ tls: String?, _ tlsOption: String)
+    private static func address(
+        _ text: String?, _ option: String, _ tls: String?, _ tlsOption: String
+    )
         throws -> MLLPSettings.Address?
     {
         guard let text else {
             guard tls != nil else { return nil }
-            throw CommandFailure.usage("\(tlsOption) requires \(option)", hint: "add \(option) HOST:PORT")
+            throw CommandFailure.usage(
+                "\(tlsOption) requires \(option)", hint: "add \(option) HOST:PORT")
         }
         guard let address = ListenAddress(text) else {
             throw CommandFailure.usage(
@@ -155,7 +161,8 @@ package struct MLLPOptions: ParsableArguments {
         return person
     }
 
-    private static func use(_ path: String, _ name: String, _ take: ([UInt8]) throws -> Void) throws {
+    private static func use(_ path: String, _ name: String, _ take: ([UInt8]) throws -> Void) throws
+    {
         do {
             try take(try FileWriting.read(path, bytesMax: pemBytesMax))
         } catch let error as MLLPSettings.Unusable {

@@ -9,7 +9,8 @@ package enum HL7v2Feature: NodeFeature {
 
     package static func open(_ context: NodeContext) throws {
         let path = context.configuration.directory.path + "/hl7v2-mapping.txt"
-        let site = FileSystem.exists(path) ? try FileSystem.read(path, limitBytes: mappingBytesMax) : []
+        let site =
+            FileSystem.exists(path) ? try FileSystem.read(path, limitBytes: mappingBytesMax) : []
         do throws(HL7Error) {
             let tables = try MappingTables(overriding: String(decoding: site, as: UTF8.self))
             context.services.add(HL7Importer(tables: tables))

@@ -6,7 +6,8 @@ import Testing
 @Suite struct MLLPTests {
     private static let client = "/usr/bin/mllp_send"
     private static let canRun =
-        FileManager.default.fileExists(atPath: client) || ProcessInfo.processInfo.environment["CI"] != nil
+        FileManager.default.fileExists(atPath: client)
+        || ProcessInfo.processInfo.environment["CI"] != nil
 
     @Test(.enabled(if: canRun, "mllp_send is missing (Debian: python3-hl7)"))
     func whatWasAcknowledgedSurvivesAKill() async throws {
@@ -26,7 +27,9 @@ import Testing
                 folder.path + "/data", arguments: ["--mllp-listen", "127.0.0.1:\(port)"])
         }
         func send() async throws {
-            let arguments = ["--loose", "-f", folder.url("results.hl7").path, "-p", "\(port)", "127.0.0.1"]
+            let arguments = [
+                "--loose", "-f", folder.url("results.hl7").path, "-p", "\(port)", "127.0.0.1",
+            ]
             let sent = try await ChildProcess(Self.client, arguments).result(timeoutSeconds: 120)
             #expect((1...count).allSatisfy { sent.stdout.contains("MSA|AA|M\($0)") }, "\(sent)")
         }

@@ -20,9 +20,11 @@ struct Feed {
 
     /// Listens on loopback while `body` runs.
     static func with(
-        _ node: CairnNode, _ settings: MLLPSettings, port: Int = 0, _ body: (Feed) async throws -> Void
+        _ node: CairnNode, _ settings: MLLPSettings, port: Int = 0,
+        _ body: (Feed) async throws -> Void
     ) async throws {
-        let listener = try await MLLPListener(("127.0.0.1", port), settings, node: node, logger: logger)
+        let listener = try await MLLPListener(
+            ("127.0.0.1", port), settings, node: node, logger: logger)
         try await running(listener) { try await body(Feed(port: listener.port)) }
     }
 
@@ -59,7 +61,9 @@ struct Feed {
 
     /// Sends a message that must be answered with a code, and returns the reason given.
     @discardableResult
-    func send(_ text: String, expecting code: String = "AA", _ place: SourceLocation = #_sourceLocation)
+    func send(
+        _ text: String, expecting code: String = "AA", _ place: SourceLocation = #_sourceLocation
+    )
         async throws -> String
     {
         let answer = try await exchange([MLLPFramer.framed(Array(text.utf8))]).first?["MSA"]

@@ -21,7 +21,8 @@ import Testing
                 try await stay.refuseAndQueue()
             }
             try await Feed.with(member.node, try await member.enrol(.auditor).mllp) { feed in
-                let reason = try await feed.send(Messages.text("ADT^A04", Messages.patient), expecting: "AR")
+                let reason = try await feed.send(
+                    Messages.text("ADT^A04", Messages.patient), expecting: "AR")
                 #expect(reason.contains("no role"))
             }
         }
@@ -35,7 +36,9 @@ private struct Stay {
     private let visit = Messages.segment("PV1", [2: "I", 3: "W1^12", 19: "V1", 44: "202603010800"])
 
     /// The one resource that a search finds.
-    private func only(_ query: String, _ place: SourceLocation = #_sourceLocation) async throws -> JSONView {
+    private func only(_ query: String, _ place: SourceLocation = #_sourceLocation) async throws
+        -> JSONView
+    {
         let found = try await doctor.find(query)
         try #require(found.count == 1, "\(query)", sourceLocation: place)
         return found[0]
@@ -51,7 +54,10 @@ private struct Stay {
         #expect(try await only("Provenance").at("agent.who.identifier.value") == "\(sender.id)")
         #expect(try await only("Encounter").at("period.start") == "2026-03-01T08:00:00+01:00")
 
-        try await feed.send(Messages.text("ADT^A08", "PID|1||4711^^^HIS^MR||Eze^Ada||||||||\"\"", "PV1|1||W2" + String(repeating: "|", count: 16) + "V1"))
+        try await feed.send(
+            Messages.text(
+                "ADT^A08", "PID|1||4711^^^HIS^MR||Eze^Ada||||||||\"\"",
+                "PV1|1||W2" + String(repeating: "|", count: 16) + "V1"))
         let patient = try await only("Patient")
         #expect(patient.at("name.family") == "Eze" && patient.at("meta.versionId") == "2")
         #expect(patient["telecom"] == nil && patient.at("address.city") == "Leeds")
@@ -73,7 +79,8 @@ private struct Stay {
         let potassium = "OBX|1|NM|2823-3^Potassium^LN||"
         try await feed.send(Messages.text("OML^O21", pid, "ORC|NW|P1", "OBR|1|||24326-1^^LN"))
         let sodium = "OBX|2|NM|2951-2^Sodium^LN||140||||||F"
-        try await feed.send(report("F", at: "202603011000", potassium + "6.9|mmol/L||HH|||F\r" + sodium))
+        try await feed.send(
+            report("F", at: "202603011000", potassium + "6.9|mmol/L||HH|||F\r" + sodium))
         try await feed.send(report("C", at: "202603011100", potassium + "4.1|mmol/L|||||C"))
         let stale = try await feed.send(
             report("P", at: "202603010900", potassium + "7|mmol/L|||||P"), expecting: "AE")
@@ -94,7 +101,8 @@ private struct Stay {
 
     func cancelOrders() async throws {
         try await feed.send(Messages.text("ORM^O01", pid, "ORC|NW|P2|F2", "OBR|1|||24725-4^CT^LN"))
-        try await feed.send(Messages.text("RDE^O11", pid, "ORC|NW|P3", "RXE||1191^Aspirin^RXNORM|75||mg"))
+        try await feed.send(
+            Messages.text("RDE^O11", pid, "ORC|NW|P3", "RXE||1191^Aspirin^RXNORM|75||mg"))
         try await feed.send(Messages.text("ORM^O01", pid, "ORC|CA||F2", "ORC|DC|P3"))
         #expect(try await only("ServiceRequest?status=revoked").at("code.text") == "CT")
         let stopped = try await only("MedicationRequest?status=stopped")
@@ -103,19 +111,26 @@ private struct Stay {
     }
 
     func bookAndDocument() async throws {
-        try await feed.send(Messages.text("SIU^S12", "SCH|A1", "TQ1|||||||202604010900|202604010930", pid))
+        try await feed.send(
+            Messages.text("SIU^S12", "SCH|A1", "TQ1|||||||202604010900|202604010930", pid))
         try await feed.send(Messages.text("SIU^S15", "SCH|A1", pid))
-        #expect(try await only("Appointment?status=cancelled").at("start") == "2026-04-01T09:00:00+01:00")
+        #expect(
+            try await only("Appointment?status=cancelled").at("start")
+                == "2026-04-01T09:00:00+01:00")
 
         let text = "OBX|1|TX|N||Well."
-        try await feed.send(Messages.text("MDM^T02", pid, Messages.segment("TXA", [2: "DS", 12: "D1"]), text))
-        try await feed.send(Messages.text("MDM^T10", pid, Messages.segment("TXA", [12: "D2", 13: "D1"]), text))
+        try await feed.send(
+            Messages.text("MDM^T02", pid, Messages.segment("TXA", [2: "DS", 12: "D1"]), text))
+        try await feed.send(
+            Messages.text("MDM^T10", pid, Messages.segment("TXA", [12: "D2", 13: "D1"]), text))
         let replaced = try await only("DocumentReference?status=superseded&identifier=D1")
         #expect(replaced.at("content.attachment.data") == "V2VsbC4=")
     }
 
     func merge() async throws {
-        let (unknown, emergency) = ("PID|1||9^^^HIS^MR||Doe^Jane", Messages.segment("PV1", [2: "E", 19: "V9"]))
+        let (unknown, emergency) = (
+            "PID|1||9^^^HIS^MR||Doe^Jane", Messages.segment("PV1", [2: "E", 19: "V9"])
+        )
         try await feed.send(Messages.text("ADT^A04", unknown, emergency))
         try await feed.send(Messages.text("ADT^A40", pid, "MRG|9^^^HIS^MR"))
         let survivor = try await only("Patient?identifier=4711").at("id") ?? ""
@@ -127,7 +142,8 @@ private struct Stay {
     }
 
     func refuseAndQueue() async throws {
-        let stranger = Messages.text("ORU^R01", "PID|1||4711^^^HIS^MR||Berg^Nils||19551111|M", "OBX|1|NM|X||1")
+        let stranger = Messages.text(
+            "ORU^R01", "PID|1||4711^^^HIS^MR||Berg^Nils||19551111|M", "OBX|1|NM|X||1")
         #expect(try await feed.send(stranger, expecting: "AE").contains("import queue"))
         #expect(try await doctor.find("Observation?code=X").isEmpty)
         #expect(try await feed.send("Dear colleague", expecting: "AR").contains("MSH"))

@@ -9,7 +9,10 @@ import Testing
     }
 
     @Test(arguments: [
-        ("NM||+04.10|mmol/L^^UCUM", #""valueQuantity":{"code":"mmol/L","system":"http://unitsofmeasure.org","unit":"mmol/L","value":4.10}"#),
+        (
+            "NM||+04.10|mmol/L^^UCUM",
+            #""valueQuantity":{"code":"mmol/L","system":"http://unitsofmeasure.org","unit":"mmol/L","value":4.10}"#
+        ),
         ("NM||.5|10^9/L", #""valueQuantity":{"unit":"10^9/L","value":0.5}"#),
         ("NM||4,06", #""valueString":"4,06""#),
         ("SN||<^5", #""valueQuantity":{"comparator":"<","value":5}"#),
@@ -63,7 +66,8 @@ import Testing
     @Test(arguments: [
         ("[Patient]\nborn = PID-7", "no such element"), ("[Patient]\nname = PID-5", "needs `as"),
         ("[Patient]\ngender = PID-8 by x", "[codes x]"), ("[Pateint]\na = PID-1", "[Pateint]"),
-        ("[Patient]\n\ngender = PID.8", "line 3"), ("[XPN]\nextension = . as loop\n[loop]\nextension = . as loop", "itself"),
+        ("[Patient]\n\ngender = PID.8", "line 3"),
+        ("[XPN]\nextension = . as loop\n[loop]\nextension = . as loop", "itself"),
     ])
     func aFaultyTableIsRefused(_ site: String, _ cause: String) {
         let error = #expect(throws: HL7Error.self) { try MappingTables(overriding: site) }

@@ -13,7 +13,8 @@ import Testing
 
     @Test func customDelimitersAndEscapes() throws {
         let message = try Messages.parse(
-            "MSH#*+!@#A####2026##ORU*R01#1\rNTE#1##a!F!b!S!c!T!d!R!e!E!f!.br!!H!g!XC3A9!|^ C:!tmp+x*y@z")
+            "MSH#*+!@#A####2026##ORU*R01#1\rNTE#1##a!F!b!S!c!T!d!R!e!E!f!.br!!H!g!XC3A9!|^ C:!tmp+x*y@z"
+        )
         let values = try #require(message["NTE"]).repetitions(3)
         #expect(message.event == "R01")
         #expect(values[0].text == "a#b*c@d+e!f\ngé|^ C:!tmp")
@@ -28,7 +29,8 @@ import Testing
     @Test func latin1NeedsNoDeclaration() throws {
         func name(_ charset: String) throws -> String? {
             let header = Messages.text("ADT^A01", acknowledge: "|||\(charset)")
-            return try HL7Message(parsing: Array(header.utf8) + "PID|||||M".utf8 + [0xFC, 0xA4])["PID"]?[5].text
+            return try HL7Message(parsing: Array(header.utf8) + "PID|||||M".utf8 + [0xFC, 0xA4])[
+                "PID"]?[5].text
         }
         #expect(try name("") == "Mü¤")
         #expect(try name("8859/15") == "Mü€")

@@ -47,7 +47,8 @@ import Testing
                 let address = (host: "127.0.0.1", port: feed.port)
                 func sender(_ keys: KeyPair) throws -> ResultSender {
                     try ResultSender(
-                        to: address, try keys.settings(trusting: server), as: laboratory.administrator.id,
+                        to: address, try keys.settings(trusting: server),
+                        as: laboratory.administrator.id,
                         node: laboratory.node, logger: Feed.logger)
                 }
                 // Its certificate is refused, so the result waits for the next start.
@@ -56,7 +57,8 @@ import Testing
                     for settings in [MLLPSettings(), try stranger.settings(trusting: server)] {
                         await #expect(throws: (any Error).self) {
                             try await MLLPClient.with(address, settings) {
-                                try await $0.send(Array(Messages.text("ADT^A04", Messages.patient).utf8))
+                                try await $0.send(
+                                    Array(Messages.text("ADT^A04", Messages.patient).utf8))
                             }
                         }
                     }
@@ -64,12 +66,18 @@ import Testing
                 let doctor = clinic.administrator
                 #expect(try await doctor.find("Patient").isEmpty)
                 try await Feed.running(try sender(client)) {
-                    try await doctor.wait("/fhir/Observation?patient.identifier=urn:oid:1.2.3%7C7", for: "5.10")
+                    try await doctor.wait(
+                        "/fhir/Observation?patient.identifier=urn:oid:1.2.3%7C7", for: "5.10")
                     try await report("corrected", "4.9", at: laboratory)
                     try await doctor.wait("/fhir/Observation?status=corrected", for: "4.9", "a|b")
                 }
-                #expect(try await doctor.find("DiagnosticReport").map { $0.at("status") } == ["corrected"])
-                let authors = try await doctor.find("Provenance").map { $0.at("agent.who.identifier.value") }
+                #expect(
+                    try await doctor.find("DiagnosticReport").map { $0.at("status") } == [
+                        "corrected"
+                    ])
+                let authors = try await doctor.find("Provenance").map {
+                    $0.at("agent.who.identifier.value")
+                }
                 #expect(authors == ["\(account.id)", "\(account.id)"])
             }
         }
@@ -80,9 +88,12 @@ import Testing
             #","status":"\#(status)","subject":{"reference":"Patient/p"},"#
             + #""code":{"coding":[{"system":"http://loinc.org","code":"2823-3"}]}"#
         try await member.put(
-            "Patient", "p", #","identifier":[{"system":"urn:oid:1.2.3","value":"7"}],"name":[{"family":"Öz"}]"#)
+            "Patient", "p",
+            #","identifier":[{"system":"urn:oid:1.2.3","value":"7"}],"name":[{"family":"Öz"}]"#)
         try await member.put(
-            "Observation", "o", common + #","valueQuantity":{"value":\#(value)},"note":[{"text":"a|b"}]"#)
-        try await member.put("DiagnosticReport", "r", common + #","result":[{"reference":"Observation/o"}]"#)
+            "Observation", "o",
+            common + #","valueQuantity":{"value":\#(value)},"note":[{"text":"a|b"}]"#)
+        try await member.put(
+            "DiagnosticReport", "r", common + #","result":[{"reference":"Observation/o"}]"#)
     }
 }

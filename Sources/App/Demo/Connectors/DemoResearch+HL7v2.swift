@@ -17,11 +17,12 @@ extension DemoResearch {
                 stamp(time(hours: -5)) + "+0000", stamp(time(hours: -2)) + "+0000"
             )
             let segments = [
-                "MSH|^~\\&|LIS|Central Laboratory|CAIRN||\(reported)||ORU^R01^ORU_R01|70412|P|2.5.1",
+                "MSH|^~\\&|LIS|Laboratory|CAIRN||\(reported)||ORU^R01^ORU_R01|70412|P|2.5.1",
                 "PID|1||\(text(number?["value"]))^^^&\(text(number?["system"]))&URI^MR||"
                     + "\(text(name?["family"]))^\(text(name?.items("given").first))||"
                     + "\(stamp(text(patient?["birthDate"])))|F",
-                "OBR|1||L70412^LIS|24348-5^Thyroid panel^LN|||\(drawn)|||||||||||||||\(reported)||CH|F",
+                "OBR|1||L70412^LIS|24348-5^Thyroid panel^LN|||\(drawn)"
+                    + "|||||||||||||||\(reported)||CH|F",
                 "OBX|1|NM|3016-3^Thyrotropin (TSH)^LN||5.8|m[IU]/L^mIU/L^UCUM|0.4-4.0|H|||F",
                 "OBX|2|NM|3024-7^Free thyroxine (T4)^LN||1.1|ng/dL^^UCUM|0.8-1.8|N|||F",
                 "NTE|1||Raised TSH with normal free T4. Repeat in three months.",

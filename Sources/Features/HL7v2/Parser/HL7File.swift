@@ -6,7 +6,9 @@ package enum HL7File {
     package static func recognises(_ head: [UInt8]) -> Bool {
         let text = Charset.withoutMark(head).drop { $0 <= 0x20 }
         return text.starts(with: "MSH|".utf8)
-            || ["MSH", "FHS", "BHS"].contains { (try? HL7Message.encoding(of: text, name: $0)) != nil }
+            || ["MSH", "FHS", "BHS"].contains {
+                (try? HL7Message.encoding(of: text, name: $0)) != nil
+            }
     }
 
     /// The messages. A file of one message is returned byte for byte.

@@ -12,7 +12,9 @@ struct HL7Time {
     /// Also reads ISO 8601, which some senders write.
     init?(_ text: String) {
         var rest = Array(text.utf8.prefix(40))[...]
-        if rest.dropFirst(4).first == UInt8(ascii: "-"), rest.dropFirst(7).first == UInt8(ascii: "-") {
+        if rest.dropFirst(4).first == UInt8(ascii: "-"),
+            rest.dropFirst(7).first == UInt8(ascii: "-")
+        {
             let time = rest.dropFirst(10).filter { !"T: ".utf8.contains($0) }
             rest = rest.prefix(10).filter { $0 != UInt8(ascii: "-") } + time
         }

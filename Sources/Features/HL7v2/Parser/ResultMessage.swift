@@ -32,7 +32,9 @@ package struct ResultMessage {
         let filler = number("FILL", of: report) ?? text(report["id"]) + "^CAIRN"
         let status = report["status"]?.text ?? ""
         // HL7 has one code for every change after the final report, and one for a withdrawal.
-        let nearest = ["amended": "corrected", "appended": "corrected", "entered-in-error": "cancelled"]
+        let nearest = [
+            "amended": "corrected", "appended": "corrected", "entered-in-error": "cancelled",
+        ]
         let section = report["category"]?.items.flatMap { $0["coding"]?.items ?? [] }
             .first { $0["system"]?.text == Conversions.tablePrefix + "0074" }
         add("ORC", [1: "RE", 2: placer, 3: filler])
@@ -51,18 +53,22 @@ package struct ResultMessage {
         for form in report["presentedForm"]?.items ?? [] where form["data"] != nil {
             let type = (form["contentType"]?.text ?? "").prefix { $0 != ";" }
             let parts: [String] = type.split(separator: "/").map { String($0) } + ["", ""]
-            let data = [""] + parts.prefix(2).map(encoding.escaped) + ["Base64", text(form["data"])]
+            let data =
+                [""] + parts.prefix(2).map(encoding.escaped) + ["Base64", text(form["data"])]
             count += 1
-            add("OBX", [1: "\(count)", 2: "ED", 3: coded(report["code"]), 5: joined(data), 11: "F"])
+            add(
+                "OBX", [1: "\(count)", 2: "ED", 3: coded(report["code"]), 5: joined(data), 11: "F"])
         }
     }
 
     private mutating func addPatient(_ patient: FHIRValue) {
         var numbers = (patient["identifier"]?.items ?? []).filter {
-            $0["value"] != nil && $0["system"]?.text != "urn:cairn:person" && $0["use"]?.text != "old"
+            $0["value"] != nil && $0["system"]?.text != "urn:cairn:person"
+                && $0["use"]?.text != "old"
         }.map {
             joined([
-                text($0["value"]), "", "", joined(authority($0), "&"), text($0.at("type.coding.code")),
+                text($0["value"]), "", "", joined(authority($0), "&"),
+                text($0.at("type.coding.code")),
             ])
         }
         if numbers.isEmpty { numbers = [text(patient["id"]) + "^^^CAIRN^PI"] }
@@ -77,13 +83,16 @@ package struct ResultMessage {
         add(
             "PID",
             [
-                1: "1", 3: joined(numbers, "~"), 5: joined(names, "~"), 7: time(patient["birthDate"]),
+                1: "1", 3: joined(numbers, "~"), 5: joined(names, "~"),
+                7: time(patient["birthDate"]),
                 8: tables.source(of: patient["gender"]?.text, in: "sex") ?? "",
             ])
     }
 
     /// One OBX for its value, and one for each component.
-    private mutating func addObservation(_ observation: FHIRValue, isWithdrawn: Bool, _ count: inout Int) {
+    private mutating func addObservation(
+        _ observation: FHIRValue, isWithdrawn: Bool, _ count: inout Int
+    ) {
         let status = isWithdrawn ? "entered-in-error" : observation["status"]?.text
         let components = observation["component"]?.items ?? []
         let hasValue = components.isEmpty || !value(observation).type.isEmpty
@@ -111,11 +120,15 @@ package struct ResultMessage {
             guard let comparator = quantity["comparator"] else { return ("NM", number, quantity) }
             return ("SN", joined([text(comparator), number]), quantity)
         }
-        let pairs = [("valueRange", "low", "-", "high"), ("valueRatio", "numerator", ":", "denominator")]
+        let pairs = [
+            ("valueRange", "low", "-", "high"), ("valueRatio", "numerator", ":", "denominator"),
+        ]
         for (name, first, separator, second) in pairs {
             guard let pair = part[name] else { continue }
             let numbers = [first, second].map { text(pair[$0]?["value"]) }
-            return ("SN", joined(["", numbers[0], separator, numbers[1]]), pair[first] ?? pair[second])
+            return (
+                "SN", joined(["", numbers[0], separator, numbers[1]]), pair[first] ?? pair[second]
+            )
         }
         if let concept = part["valueCodeableConcept"] { return ("CWE", coded(concept), nil) }
         if let moment = part["valueDateTime"] { return ("TS", time(moment), nil) }
@@ -157,13 +170,16 @@ package struct ResultMessage {
             tables.source(of: uri.text, in: "authority").map(encoding.escaped)
             ?? name(in: uri, after: Conversions.authorityPrefix)
         if let name { return [name] }
-        return self.name(in: uri, after: "urn:oid:").map { ["", $0, "ISO"] } ?? ["", text(uri), "URI"]
+        return self.name(in: uri, after: "urn:oid:").map { ["", $0, "ISO"] } ?? [
+            "", text(uri), "URI",
+        ]
     }
 
     private func name(in uri: FHIRValue?, after prefix: String) -> String? {
         guard let uri = uri?.text, uri.hasPrefix(prefix) else { return nil }
         let rest = uri.dropFirst(prefix.count)
-        return encoding.escaped((try? QueryString.pairs("name=" + rest))?.first?.value ?? String(rest))
+        return encoding.escaped(
+            (try? QueryString.pairs("name=" + rest))?.first?.value ?? String(rest))
     }
 
     private func number(_ type: String, of resource: FHIRValue) -> String? {
@@ -172,7 +188,9 @@ package struct ResultMessage {
     }
 
     private func effective(_ resource: FHIRValue) -> String {
-        time(resource["effectiveDateTime"] ?? resource["effectiveInstant"] ?? resource.at("effectivePeriod.start"))
+        time(
+            resource["effectiveDateTime"] ?? resource["effectiveInstant"]
+                ?? resource.at("effectivePeriod.start"))
     }
 
     private func time(_ value: FHIRValue?) -> String { HL7Time.text(fhir: value?.text ?? "") }

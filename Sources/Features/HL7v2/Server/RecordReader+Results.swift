@@ -15,7 +15,8 @@ extension RecordReader {
     func resultMessage(_ stored: StoredVersion, tables: MappingTables) async throws -> [UInt8] {
         var report = try FHIRValue(stored)
         guard let patient = try await follow(report["subject"], to: "Patient", in: report) else {
-            throw NodeError(.unprocessable, "the report's subject is not a Patient that you may read")
+            throw NodeError(
+                .unprocessable, "the report's subject is not a Patient that you may read")
         }
         var (observations, open) = ([FHIRValue](), report["result"]?.items ?? [])
         var (seen, isComplete) = (Set<String?>(), true)
@@ -34,7 +35,8 @@ extension RecordReader {
         if !isComplete, !["cancelled", "entered-in-error"].contains(report["status"]?.text) {
             report["status"] = .string("partial")
         }
-        let order = try await follow(report["basedOn"]?.items.first, to: "ServiceRequest", in: report)
+        let order = try await follow(
+            report["basedOn"]?.items.first, to: "ServiceRequest", in: report)
         let version = Digest.sha256(stored.row.record.bytes + "\(stored.row.version)".utf8)
         return ResultMessage(
             report: report, patient: patient, observations: observations, order: order,

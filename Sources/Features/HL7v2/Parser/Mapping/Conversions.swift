@@ -51,7 +51,8 @@ struct Conversions {
         case "date", "dateTime", "instant":
             guard let time = HL7Time(text), type != "instant" || time.clock != nil else {
                 throw HL7Error(
-                    "is not a valid " + (type == "instant" ? "time (YYYYMMDDHHMM)" : "date (YYYYMMDD)"))
+                    "is not a valid "
+                        + (type == "instant" ? "time (YYYYMMDDHHMM)" : "date (YYYYMMDD)"))
             }
             return .string(type == "date" ? time.date : time.dateTime(zone: zone))
         case "boolean":
@@ -87,7 +88,9 @@ struct Conversions {
                     "system": system(name), "code": code, "display": value[start + 1].text,
                 ]))
         }
-        var concept = FHIRValue(texts: ["text": [9, 2, 5].lazy.map { value[$0].text }.first { !$0.isEmpty }])
+        var concept = FHIRValue(texts: [
+            "text": [9, 2, 5].lazy.map { value[$0].text }.first { !$0.isEmpty }
+        ])
         if !codings.isEmpty { concept["coding"] = .list(codings) }
         return concept.members.isEmpty ? nil : concept
     }
@@ -128,8 +131,10 @@ struct Conversions {
     private static func encoded(_ text: String) -> String {
         text.utf8.map { byte in
             let character = Character(Unicode.Scalar(byte))
-            return byte < 0x80 && (character.isLetter || character.isNumber || "-._".contains(character))
-                ? String(character) : (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
+            return byte < 0x80
+                && (character.isLetter || character.isNumber || "-._".contains(character))
+                ? String(character)
+                : (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
         }.joined()
     }
 

@@ -45,7 +45,9 @@ package struct Draft: Sendable {
         let fitting = candidates.indices.filter { index in
             let stored = candidates[index]["identifier"]?.items ?? []
             guard key == nil else {
-                return stored.contains { $0["system"]?.text == Self.keySystem && $0["value"]?.text == key }
+                return stored.contains {
+                    $0["system"]?.text == Self.keySystem && $0["value"]?.text == key
+                }
             }
             // Orders that repeat share a placer number, and differ in their filler numbers.
             let same = own.flatMap { one in
@@ -113,18 +115,24 @@ package struct Draft: Sendable {
     ) -> FHIRValue? {
         guard let old else { return new.resolved(links) }
         // A message may have only some identifiers, and only the results that changed.
-        let identity = ["identifier": ["system", "value"], "result": ["reference"], "extension": ["url"]]
+        let identity = [
+            "identifier": ["system", "value"], "result": ["reference"], "extension": ["url"],
+        ]
         if let names = identity[name] {
             let sent = new.resolved(links)?.items ?? []
             func key(_ item: FHIRValue) -> [String?] { names.map { item[$0]?.text } }
-            let (known, replacements) = (Set(old.items.map(key)), Dictionary(grouping: sent, by: key))
+            let (known, replacements) = (
+                Set(old.items.map(key)), Dictionary(grouping: sent, by: key)
+            )
             return .list(
                 old.items.map { replacements[key($0)]?.first ?? $0 }
                     + sent.filter { !known.contains(key($0)) })
         }
         let element = layout?.element(named: name)
         let isGroup = element?.type.name == "Period" || element?.type.name.contains(".") == true
-        let value = isGroup && element?.isList == false ? .object(old.members.merging(new.members) { $1 }) : new
+        let value =
+            isGroup && element?.isList == false
+            ? .object(old.members.merging(new.members) { $1 }) : new
         return value.resolved(links)
     }
 }
@@ -132,6 +140,7 @@ package struct Draft: Sendable {
 extension FHIRValue {
     /// Whether it asks for something to be removed.
     fileprivate var hasNull: Bool {
-        self == .null || items.contains(where: \.hasNull) || members.values.contains(where: \.hasNull)
+        self == .null || items.contains(where: \.hasNull)
+            || members.values.contains(where: \.hasNull)
     }
 }

@@ -52,7 +52,9 @@ package enum FHIRValue: Sendable, Equatable {
         }
     }
 
-    var members: [String: FHIRValue] { if case .object(let members) = self { members } else { [:] } }
+    var members: [String: FHIRValue] {
+        if case .object(let members) = self { members } else { [:] }
+    }
 
     /// The items of a list; empty for anything else.
     package var items: [FHIRValue] { if case .list(let items) = self { items } else { [] } }

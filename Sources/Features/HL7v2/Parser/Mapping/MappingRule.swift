@@ -18,7 +18,8 @@ struct MappingRule: Sendable {
             if word.first == "'" {
                 // A constant has no parts, whatever characters it has.
                 let plain = Encoding(component: 0xFF, escape: 0xFF, subcomponent: 0xFF)
-                self = .constant(HL7Value(bytes: ArraySlice(word.dropFirst().utf8), encoding: plain))
+                self = .constant(
+                    HL7Value(bytes: ArraySlice(word.dropFirst().utf8), encoding: plain))
             } else if word.first == "@" {
                 self = .link(String(word.dropFirst()))
             } else if numbers.count == parts.count, !isField {

@@ -42,10 +42,14 @@ package struct MappingTables: Sendable {
         var used = Set<String>()
         for name in rules.keys.sorted() {
             let type = name == Self.unmapped ? "DocumentReference" : name
-            guard known.contains(name), let layout = TypeLayout(resourceType: type) else { continue }
+            guard known.contains(name), let layout = TypeLayout(resourceType: type) else {
+                continue
+            }
             try check(name, layout, depth: 0, &used)
         }
-        if let unused = rules.keys.sorted().first(where: { !used.contains($0) && !known.contains($0) }) {
+        if let unused = rules.keys.sorted().first(where: {
+            !used.contains($0) && !known.contains($0)
+        }) {
             throw HL7Error("[\(unused)] is not a standard table, and no rule uses it")
         }
     }

@@ -90,7 +90,9 @@ struct MessageMapper {
         if group["RXA"] != nil {
             scope.links["Immunization"] = [.draft(try add("Immunization", scope))]
         }
-        scope.links["Observation"] = try add(group.observations, scope, keyPrefix: prefix).map { .draft($0) }
+        scope.links["Observation"] = try add(group.observations, scope, keyPrefix: prefix).map {
+            .draft($0)
+        }
         // Prior results are sent along with an order, and order nothing.
         guard ["ORM", "OML", "RDE"].contains(message.type), control != "PR" else { return }
         let isMedication = group["RXE"] != nil || group["RXO"] != nil
@@ -106,7 +108,8 @@ struct MessageMapper {
         if let start = group.segments.firstIndex(where: { $0.name == "RXE" }) {
             scope = scope.with(Array(group.segments[start...]))
         }
-        var draft = try evaluator.draft(isMedication ? "MedicationRequest" : "ServiceRequest", scope)
+        var draft = try evaluator.draft(
+            isMedication ? "MedicationRequest" : "ServiceRequest", scope)
         draft.isNewOrder = control == "NW"
         try add(draft)
     }
@@ -133,7 +136,9 @@ struct MessageMapper {
 
     /// An Observation for each, or a DocumentReference if it holds a document.
     @discardableResult
-    private mutating func add(_ groups: [ObservationGroup], _ scope: MappingScope, keyPrefix: String)
+    private mutating func add(
+        _ groups: [ObservationGroup], _ scope: MappingScope, keyPrefix: String
+    )
         throws(HL7Error) -> [Int]
     {
         var indices = [Int]()

@@ -41,13 +41,16 @@ extension Conversions {
         return ["component": .list(elements.map { .object($0.merging(["code": code]) { $1 }) })]
     }
 
-    private func typed(_ value: HL7Value, _ type: String, _ unit: HL7Value) -> [String: FHIRValue]? {
+    private func typed(_ value: HL7Value, _ type: String, _ unit: HL7Value) -> [String: FHIRValue]?
+    {
         switch type {
         case "NM": quantity(value.text, unit).map { ["valueQuantity": $0] }
         case "SN": structuredNumber(value, unit)
         case "NR": pair("valueRange", ("low", value[1]), ("high", value[2]), unit)
-        case "CE", "CWE", "CNE", "CF", "IS", "ID": concept(value).map { ["valueCodeableConcept": $0] }
-        case "DT", "DTM", "TS": (try? primitive(value.first, "dateTime")).map { ["valueDateTime": $0] }
+        case "CE", "CWE", "CNE", "CF", "IS", "ID":
+            concept(value).map { ["valueCodeableConcept": $0] }
+        case "DT", "DTM", "TS":
+            (try? primitive(value.first, "dateTime")).map { ["valueDateTime": $0] }
         case "RP" where !value[1].text.isEmpty: ["valueString": .string(value[1].text)]
         default: nil
         }
@@ -111,8 +114,11 @@ extension Conversions {
     }
 
     private static func hex(_ text: [UInt8]) -> Data? {
-        let digits = text.compactMap { Character(Unicode.Scalar($0)).hexDigitValue.map { UInt8($0) } }
+        let digits = text.compactMap {
+            Character(Unicode.Scalar($0)).hexDigitValue.map { UInt8($0) }
+        }
         guard digits.count == text.count, digits.count % 2 == 0 else { return nil }
-        return Data(stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
+        return Data(
+            stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
     }
 }

@@ -115,7 +115,9 @@ struct RuleEvaluator {
             return members.isEmpty ? nil : .object(members)
         }
         let beside: Found = (outer.value, item.segment ?? outer.segment)
-        let others = rule.sources.dropFirst().map { values($0, scope, beside).first?.value ?? .empty }
+        let others = rule.sources.dropFirst().map {
+            values($0, scope, beside).first?.value ?? .empty
+        }
         do {
             return try conversions.convert([item.value] + others, to: type, rule)
         } catch {

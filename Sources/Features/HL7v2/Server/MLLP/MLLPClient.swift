@@ -27,7 +27,8 @@ package struct MLLPClient {
     ) async throws -> Result {
         let context = try settings.clientContext()
         // TLS checks an IP address against the certificate without being told a name.
-        let name = (try? SocketAddress(ipAddress: address.host, port: 0)) == nil ? address.host : nil
+        let name =
+            (try? SocketAddress(ipAddress: address.host, port: 0)) == nil ? address.host : nil
         let connection = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .connect(host: address.host, port: address.port) { channel in
                 channel.eventLoop.makeCompletedFuture {
@@ -40,7 +41,8 @@ package struct MLLPClient {
             }
         return try await connection.executeThenClose { inbound, outbound in
             var client = MLLPClient(
-                channel: connection.channel, outbound: outbound, inbound: inbound.makeAsyncIterator())
+                channel: connection.channel, outbound: outbound,
+                inbound: inbound.makeAsyncIterator())
             return try await body(&client)
         }
     }

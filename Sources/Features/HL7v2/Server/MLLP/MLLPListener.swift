@@ -57,7 +57,8 @@ package struct MLLPListener: Service {
                 shown.notValidBefore <= seconds, seconds <= shown.notValidAfter
             else {
                 logger.warning(
-                    "an MLLP client's certificate is unknown or expired", metadata: ["from": "\(peer)"])
+                    "an MLLP client's certificate is unknown or expired",
+                    metadata: ["from": "\(peer)"])
                 return verdict.succeed(.failed)
             }
             verdict.succeed(.certificateVerified)
@@ -73,7 +74,8 @@ package struct MLLPListener: Service {
             try await server.executeThenClose { connections in
                 try await withThrowingDiscardingTaskGroup { group in
                     for try await connection in connections {
-                        let isAdmitted = count.add(1, ordering: .relaxed).newValue <= Self.connectionsMax
+                        let isAdmitted =
+                            count.add(1, ordering: .relaxed).newValue <= Self.connectionsMax
                         group.addTask {
                             // A broken connection is the sender's to open again.
                             try? await serve(connection, isAdmitted: isAdmitted)
@@ -90,7 +92,9 @@ package struct MLLPListener: Service {
     private func serve(_ connection: MLLPChannel, isAdmitted: Bool) async throws {
         try await withGracefulShutdownHandler {
             try await connection.executeThenClose { inbound, outbound in
-                guard isAdmitted else { return receiver.logger.warning("too many MLLP connections") }
+                guard isAdmitted else {
+                    return receiver.logger.warning("too many MLLP connections")
+                }
                 var (framer, known) = (MLLPFramer(), MLLPUser?.none)
                 for try await buffer in inbound {
                     if known == nil { known = try await user(of: connection.channel) }

@@ -68,7 +68,9 @@ struct MessageReceiver: Sendable {
         let outcome = try await node.services[IntakeService.self].take(
             ImportInput(bytes, source: user.workstation), importer,
             item: try? importer.item(of: message), as: try user.reader(at: node))
-        guard let queued = outcome.queued else { return Acknowledgement(.accepted, outcome.warnings) }
+        guard let queued = outcome.queued else {
+            return Acknowledgement(.accepted, outcome.warnings)
+        }
         return Acknowledgement(.held, ["Stored in the import queue. \(queued.reason)"])
     }
 

@@ -101,7 +101,9 @@ package struct ResultSender: Service {
         return try Batch(bytes: block.batchBytes).submissions
             .flatMap { (try? Submission(bytes: $0))?.transactions ?? [] }
             .filter { $0.intent.contract == Contracts.Name.records.rawValue }
-            .flatMap { zip((try? RecordsCommand.writes($0.intent.command)) ?? [], $0.attachment.writes) }
+            .flatMap {
+                zip((try? RecordsCommand.writes($0.intent.command)) ?? [], $0.attachment.writes)
+            }
             .compactMap { write, place in
                 guard let found = try node.records.index.found(record: write.record),
                     found.row.type == "DiagnosticReport", found.row.locator == place.locator,
@@ -139,9 +141,12 @@ package struct ResultSender: Service {
 
     private func message(_ row: VersionRow, _ reader: RecordReader) async throws -> [UInt8]? {
         do {
-            let report = try await reader.read(type: row.type, id: row.fhirID, version: "\(row.version)")
+            let report = try await reader.read(
+                type: row.type, id: row.fhirID, version: "\(row.version)")
             return try await reader.resultMessage(report, tables: node.hl7Importer.tables)
-        } catch let error as NodeError where [.notFound, .gone, .unprocessable].contains(error.code) {
+        } catch let error as NodeError
+            where [.notFound, .gone, .unprocessable].contains(error.code)
+        {
             return nil
         }
     }
