@@ -1,5 +1,6 @@
 package import FeatureKit
 import HL7v2Parser
+import LedgerRuntime
 import NodeSupport
 
 /// HL7 version 2 messages: from files and over MLLP into the records, and results out as ORU.

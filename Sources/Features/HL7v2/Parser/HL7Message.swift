@@ -80,7 +80,7 @@ package struct HL7Message: Sendable {
         guard text.starts(with: name.utf8), let field = text.dropFirst(3).first else {
             throw HL7Error("the message does not start with an MSH segment")
         }
-        let others = Array(text.dropFirst(4).prefix(6).prefix { $0 != field })
+        let others = Array(text.dropFirst(4).prefix(6).prefix { $0 != field && !isLineEnd($0) })
         let arePunctuation = ([field] + others).allSatisfy {
             let character = Character(Unicode.Scalar($0))
             return (0x21...0x7E).contains($0) && !character.isLetter && !character.isNumber

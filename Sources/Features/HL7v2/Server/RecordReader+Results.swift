@@ -2,6 +2,7 @@ import AccessPolicy
 import FHIR
 import HL7v2Parser
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 
@@ -40,7 +41,7 @@ extension RecordReader {
         let version = Digest.sha256(stored.row.record.bytes + "\(stored.row.version)".utf8)
         return ResultMessage(
             report: report, patient: patient, observations: observations, order: order,
-            facility: try records.state.member(access.member)?.name ?? "",
+            facility: try records.state.member(access.member)?.description_p.name ?? "",
             controlID: String("\(version)".prefix(Self.controlIDLength)), tables: tables
         ).bytes
     }

@@ -26,7 +26,8 @@ package struct MappedMessage: Sendable {
     ) throws(HL7Error) {
         let patients = message.segments.filter { $0.name == "PID" }
         guard let first = patients.first else { throw HL7Error("the message has no PID segment") }
-        guard patients.allSatisfy({ $0.raw(3) == first.raw(3) && $0.raw(2) == first.raw(2) }) else {
+        let numbers = Set(first.repetitions(3).filter { !$0.isEmpty }.map(\.bytes))
+        guard patients.dropFirst().allSatisfy({ numbers.contains($0[3].bytes) }) else {
             throw HL7Error("the message is about several patients; send one message for each")
         }
         let sent = HL7Time(message.header[7].first)?.offsetMinutes

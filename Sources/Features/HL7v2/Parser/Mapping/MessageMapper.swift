@@ -44,6 +44,8 @@ struct MessageMapper {
             visit.mode = message.type == "ADT" ? .merge : .create
             if visit.identifierValues.contains(where: { !$0.isEmpty }) {
                 scope.links["Encounter"] = [.draft(try add(visit))]
+            } else if message.type == "ADT", message["PV1"]?[2].first != "N" {
+                evaluator.warn("PV1-19 has no visit number, and the visit was left out")
             }
         }
         for segment in groups.general.segments {
@@ -86,7 +88,8 @@ struct MessageMapper {
     {
         var scope = scope
         let control = group["ORC"]?[1].first ?? "NW"
-        let prefix = (group["ORC"]?[2].first ?? "") + "/" + (group["ORC"]?[3].first ?? "") + "/"
+        let numbers = [2, 3].flatMap { [group["ORC"]?[$0].first, group["OBR"]?[$0].first] }
+        let prefix = (numbers.compactMap { $0 }.first { !$0.isEmpty } ?? message.header[10].text) + "/"
         if group["RXA"] != nil {
             scope.links["Immunization"] = [.draft(try add("Immunization", scope))]
         }

@@ -11,10 +11,12 @@ import ServiceLifecycle
 import Synchronization
 
 /// Takes HL7 v2 messages over MLLP. Those of one connection are stored and answered in order.
-package struct MLLPListener: Service {
+package final class MLLPListener: Service {
     private let server: NIOAsyncChannel<MLLPChannel, Never>
     private let settings: MLLPSettings
     private let receiver: MessageReceiver
+    /// Of open connections.
+    private let count = Atomic(0)
 
     /// Each may hold one message in memory. Interfaces keep one connection for each feed.
     private static let connectionsMax = 128
@@ -69,7 +71,6 @@ package struct MLLPListener: Service {
     /// Serves until a graceful shutdown or cancellation.
     package func run() async throws {
         receiver.logger.notice("listening for HL7 v2 messages", metadata: ["port": "\(port)"])
-        let count = Atomic(0)
         try await withGracefulShutdownHandler {
             try await server.executeThenClose { connections in
                 try await withThrowingDiscardingTaskGroup { group in
@@ -78,14 +79,14 @@ package struct MLLPListener: Service {
                             count.add(1, ordering: .relaxed).newValue <= Self.connectionsMax
                         group.addTask {
                             // A broken connection is the sender's to open again.
-                            try? await serve(connection, isAdmitted: isAdmitted)
-                            count.subtract(1, ordering: .relaxed)
+                            try? await self.serve(connection, isAdmitted: isAdmitted)
+                            self.count.subtract(1, ordering: .relaxed)
                         }
                     }
                 }
             }
         } onGracefulShutdown: {
-            server.channel.close(promise: nil)
+            self.server.channel.close(promise: nil)
         }
     }
 
