@@ -49,16 +49,16 @@ enum HL7Bench {
     private static func send(to port: Int, seconds: Int, numbers: Range<Int>) async throws
         -> Measured
     {
-        let (next, results, start) = (Atomic(numbers.lowerBound), Results(), ContinuousClock.now)
+        let next = Mutex(numbers.makeIterator())
+        let (results, start) = (Results(), ContinuousClock.now)
         try await withThrowingDiscardingTaskGroup { group in
             for _ in 0..<connections {
-                group.addTask {
+                group.addTask { @Sendable in
                     try await MLLPClient.with(("127.0.0.1", port)) { client in
                         while case let begun = ContinuousClock.now,
                             begun < start + .seconds(seconds)
                         {
-                            let number = next.add(1, ordering: .relaxed).oldValue
-                            guard numbers.contains(number) else { return }
+                            guard let number = next.withLock({ $0.next() }) else { return }
                             let code = try await client.send(message(number))
                             guard code == "AA" else {
                                 throw failure("a message was answered with \(code)")
@@ -84,7 +84,8 @@ enum HL7Bench {
             ])
         let tables = try MappingTables()
         let bundles = try (0..<patients).map { try bundle($0, tables) }
-        let (next, results, start) = (Atomic(0), Results(), ContinuousClock.now)
+        let next = Atomic(0)
+        let (results, start) = (Results(), ContinuousClock.now)
         try await requests.send(connections: connections) { _ in
             guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
             return .init(

@@ -144,7 +144,7 @@ private struct Stay {
     func refuseAndQueue() async throws {
         let stranger = Messages.text(
             "ORU^R01", "PID|1||4711^^^HIS^MR||Berg^Nils||19551111|M", "OBX|1|NM|X||1")
-        #expect(try await feed.send(stranger, expecting: "AE").contains("import queue"))
+        #expect(try await feed.send(stranger, expecting: "AE").contains("intake queue"))
         #expect(try await doctor.find("Observation?code=X").isEmpty)
         #expect(try await feed.send("Dear colleague", expecting: "AR").contains("MSH"))
         let silent = Messages.text("ADT^A28", acknowledge: "NE|NE", "PID|1||12^^^HIS||Quist^Bo")

@@ -71,7 +71,7 @@ struct MessageReceiver: Sendable {
         guard let queued = outcome.queued else {
             return Acknowledgement(.accepted, outcome.warnings)
         }
-        return Acknowledgement(.held, ["Stored in the import queue. \(queued.reason)"])
+        return Acknowledgement(.held, ["Stored in the intake queue. \(queued.reason)"])
     }
 
     private func refusal(_ error: any Error, _ user: MLLPUser) -> Acknowledgement {
