@@ -156,7 +156,7 @@ package struct MLLPOptions: ParsableArguments {
     private static func person(_ text: Substring) throws -> Identifier {
         guard let person = Identifier(hex: String(text)) else {
             throw CommandFailure.usage(
-                "\(text) is not a person's id", hint: "cairn people list shows the ids")
+                "\(text) is not a person's id", hint: "cairn person list shows the ids")
         }
         return person
     }
