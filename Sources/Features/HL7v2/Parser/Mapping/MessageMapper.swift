@@ -89,7 +89,8 @@ struct MessageMapper {
         var scope = scope
         let control = group["ORC"]?[1].first ?? "NW"
         let numbers = [2, 3].flatMap { [group["ORC"]?[$0].first, group["OBR"]?[$0].first] }
-        let prefix = (numbers.compactMap { $0 }.first { !$0.isEmpty } ?? message.header[10].text) + "/"
+        let prefix =
+            (numbers.compactMap { $0 }.first { !$0.isEmpty } ?? message.header[10].text) + "/"
         if group["RXA"] != nil {
             scope.links["Immunization"] = [.draft(try add("Immunization", scope))]
         }
