@@ -74,6 +74,7 @@ let package = Package(
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
         shared("FHIR", []),
+        shared("HL7v2Parser", ["FHIR"], path: "Features/HL7v2/Parser"),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
             "Identity",
@@ -88,7 +89,7 @@ let package = Package(
             dependencies: [
                 "SpreadsheetsParser",
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
-                protobuf,
+                "HL7v2Parser", protobuf,
             ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
@@ -102,6 +103,7 @@ let package = Package(
         fuzzer("disclosure"),
         fuzzer("envelope"),
         fuzzer("reads"),
+        fuzzer("hl7"),
         fuzzer("application"),
     ]
 )
