@@ -143,7 +143,7 @@ else
         run_tests --skip SystemTests --skip "$timed" || failed=1
         step "test, nodes and services"
         run_timed_tests --filter "$timed" || failed=1
-        # Alone: the demo's six members would use a third of a core while they wait for a turn.
+        # Alone: the demo's seven members would use a third of a core while they wait for a turn.
         step "test, the whole demo"
         run_timed_tests --filter WholePathTests || failed=1
         processes=SystemTests
