@@ -1,6 +1,21 @@
+package import FHIR
 package import FeatureKit
+package import NodeSupport
+package import RecordStore
+package import SearchIndex
 
-/// DICOMweb and the viewer.
+/// DICOMweb and the console's image viewer. Its state is in ordinary records: an ImagingStudy names
+/// the Binary of each instance, and so decides who reads it and when it is erased.
 package enum ImagingFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {}
+    package static func open(_ context: NodeContext) async throws {
+        context.services.add(DICOMImporter(records: context.records))
+    }
+}
+
+extension ImagingFeature: IndexContributor {
+    package static func indexEntries(of resource: JSONView?, _ row: VersionRow, isCopy: Bool)
+        -> [SearchEntry]
+    {
+        row.type == Study.type ? StudyIndex.entries(Attributes(keptIn: resource)) : []
+    }
 }

@@ -1,0 +1,22 @@
+#!/usr/bin/env bash
+# Prints the path of a Python with dicomweb-client and pydicom, for Tests/Interop/dicomweb.py. They are
+# installed below .build, which needs python3 with venv, and a network once.
+#
+# usage: Scripts/dicomweb-python.sh
+# Exits with 3 where it cannot be installed.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+version=0.61.2
+environment=$PWD/.build/dicomweb-client-$version
+
+if [ ! -e "$environment/ready" ]; then
+    rm -rf "$environment"
+    if ! { python3 -m venv "$environment" && "$environment/bin/pip" install --quiet --timeout 15 \
+        --retries 1 --disable-pip-version-check "dicomweb-client==$version" "pydicom==3.0.2"; } >&2; then
+        echo "error: dicomweb-client $version cannot be installed" >&2
+        echo "hint: it needs python3 with venv, and a network" >&2
+        exit 3
+    fi
+    touch "$environment/ready"
+fi
+echo "$environment/bin/python"

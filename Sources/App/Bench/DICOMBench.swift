@@ -1,0 +1,137 @@
+import CLIKit
+import CairnClient
+import FHIR
+import Foundation
+import ImagingParser
+import LocalEtcd
+import Synchronization
+
+/// One CT series sent by STOW-RS to a node and then to Orthanc, and the time of its metadata.
+enum DICOMBench {
+    private static let slicesUsual = 600
+    /// Slices of one request, as gateways and `dicomweb-client` users send them.
+    private static let batch = 20
+    private static let connections = 2
+    private static let metadataReads = 9
+    /// Scanners write about as many as this beside the standard attributes.
+    private static let privateAttributes = 150
+    private static let plugin = "/usr/share/orthanc/plugins/libOrthancDicomWeb.so"
+    private static let type = "application/dicom"
+    private static let multipart = MultipartWriter(boundary: "0f3cf5c0-70e0-41ef-baef-c6f9f65ec3e1")
+
+    private struct Figures {
+        let batched, single: Measured
+        let metadata: Latencies
+    }
+
+    static func run(slices: Int, folder: BenchFolder) async throws -> BenchResult {
+        let slices = slices == 0 ? slicesUsual : slices
+        let orthanc = try await measureOrthanc(slices, folder)
+        let server = try ServerProcess(data: folder.path + "/data")
+        defer { server.stop() }
+        let token = try await CairnHTTPClient.with(
+            server: try server.address(), credentials: .wallet(try server.administrator())
+        ) { try await $0.token().token }
+        let own = try await measure(slices, try server.address(), [("Authorization", "Bearer \(token)")])
+        let details = [("", "", own), ("orthanc_", "Orthanc, ", orthanc)].flatMap { key, name, figures in
+            [
+                BenchResult.Detail(
+                    name: "\(key)single", words: "\(name)one slice a request:",
+                    value: figures.single.perSecond, unit: "instances/s"),
+                BenchResult.Detail(
+                    name: "\(key)metadata_p50_ms", words: "\(name)metadata of the series, p50:",
+                    value: figures.metadata.percentile(0.5), unit: "ms"),
+            ]
+        }
+        return BenchResult(
+            name: "dicom", value: own.batched.perSecond, unit: "instances/s",
+            bound: orthanc.batched.perSecond, boundName: "Orthanc",
+            p50Ms: own.batched.latencies.percentile(0.5), p99Ms: own.batched.latencies.percentile(0.99),
+            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 512 * 1024), sample: slices,
+            seconds: own.batched.seconds, details: details)
+    }
+
+    /// With its default settings, which also sync each file.
+    private static func measureOrthanc(_ slices: Int, _ folder: BenchFolder) async throws -> Figures {
+        let port = try LoopbackPorts.reserve()
+        guard FileManager.default.fileExists(atPath: plugin),
+            let address = ServerAddress("http://127.0.0.1:\(port)")
+        else {
+            throw CommandFailure.usage(
+                "Orthanc is not installed", hint: "install the packages orthanc and orthanc-dicomweb")
+        }
+        let settings = """
+            {"StorageDirectory": "\(folder.path)/orthanc", "IndexDirectory": "\(folder.path)/orthanc",
+            "HttpPort": \(port), "RemoteAccessAllowed": false, "DicomServerEnabled": false,
+            "Plugins": ["\(plugin)"], "DicomWeb": {"Enable": true, "Root": "/dicomweb/"}}
+            """
+        try FileWriting.write(Array(settings.utf8), to: folder.path + "/orthanc.json")
+        let process = try LocalProcess(
+            ["/usr/sbin/Orthanc", folder.path + "/orthanc.json"], environment: ["LC_ALL": "C.UTF-8"],
+            log: folder.path + "/orthanc.log")
+        defer { process.stop() }
+        while !process.lines.contains(where: { $0.contains("Orthanc has started") }) {
+            guard process.isRunning else { throw failure("Orthanc did not start") }
+            try await Task.sleep(for: .milliseconds(50))
+        }
+        return try await measure(slices, address, [])
+    }
+
+    private static func measure(_ slices: Int, _ server: ServerAddress, _ headers: [(String, String)])
+        async throws -> Figures
+    {
+        let accept = [("Accept", "application/dicom+json")] + headers
+        let posts = PreparedRequests(
+            server: server, headers: accept + [("Content-Type", multipart.contentType(parts: type))])
+        let first = series(1, slices: slices)
+        let batched = try await store(first, batch: batch, posts)
+        let single = try await store(series(2, slices: slices), batch: 1, posts)
+        let (reads, results) = (Atomic(0), Results())
+        try await PreparedRequests(server: server, headers: accept).send(connections: 1) { _ in
+            reads.add(1, ordering: .relaxed).oldValue < metadataReads
+                ? .init("/dicomweb/studies/\(first.study)/series/\(first.series)/metadata") : nil
+        } take: { _, answer in
+            guard try JSONDocument(parsing: answer.body).root.elements.count(where: { _ in true }) == slices
+            else { throw failure("the metadata lacks instances (status \(answer.status))") }
+            results.measured.withLock { $0.latencies.add(answer.took) }
+        }
+        return Figures(
+            batched: batched, single: single, metadata: results.measured.withLock { $0.latencies })
+    }
+
+    private static func series(_ number: Int, slices: Int) -> SampleCT {
+        var series = SampleCT(study: "2.25.100\(number)", slices: slices, size: 512)
+        series.attributes.set(.patientID, .lo, "BENCH")
+        series.attributes.set(.patientName, .pn, "Phantom^Chest")
+        series.attributes.set(0x0019_0010, .lo, "CAIRN BENCH")
+        for place in 0..<privateAttributes {
+            let tag = DICOMTag(integerLiteral: 0x0019_1000 + UInt32(place))
+            series.attributes.set(tag, place.isMultiple(of: 2) ? .ds : .lo, "\(place).25")
+        }
+        return series
+    }
+
+    private static func store(_ series: SampleCT, batch: Int, _ requests: PreparedRequests)
+        async throws -> Measured
+    {
+        let (next, results, pixels) = (Atomic(1), Results(), series.pixels(series.slices / 2))
+        let start = ContinuousClock.now
+        try await requests.send(connections: connections) { _ in
+            let first = next.add(batch, ordering: .relaxed).oldValue
+            guard first <= series.slices else { return nil }
+            let files = (first...min(first + batch - 1, series.slices)).map {
+                series.file($0, pixels: pixels)
+            }
+            return .init("/dicomweb/studies", body: multipart.body(files, contentType: type))
+        } take: { _, answer in
+            guard answer.status == 200 else { throw failure("STOW-RS gave status \(answer.status)") }
+            results.measured.withLock { $0.latencies.add(answer.took) }
+        }
+        results.measured.withLock { $0.done = series.slices }
+        return Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+    }
+
+    private static func failure(_ message: String) -> CommandFailure {
+        CommandFailure(.checkFailed, "not-accepted", message, hint: "run it again")
+    }
+}

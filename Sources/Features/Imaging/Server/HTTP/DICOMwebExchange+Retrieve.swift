@@ -1,0 +1,272 @@
+import AccessPolicy
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import ImagingParser
+import LedgerCore
+import NIOCore
+import NodeSupport
+import RecordStore
+import Vault
+
+/// WADO-RS (PS3.18 section 10.4).
+extension DICOMwebExchange {
+    /// The metadata of a study is assembled in memory.
+    private static let metadataBytesMax = 128 << 20
+    private static let viewportMax = 8_192
+
+    /// An instance's file as it will be sent.
+    private struct Choice: Sendable {
+        let file: InstanceFile
+        let isConverted: Bool
+        let isMultipart: Bool
+
+        var syntax: TransferSyntax { isConverted ? .explicitLittleEndian : file.syntax }
+    }
+
+    /// The instances of a study or a series, or one.
+    func retrieve() async throws -> Response {
+        let (type, accepted) = (InstanceFile.mediaType, accepted)
+        var parts: [(choice: Choice, stored: StoredFile)] = []
+        for instance in try await instances().instances {
+            let choice = accepted.lazy.compactMap { range -> Choice? in
+                let isMultipart = range.includes(parts: type)
+                guard isMultipart || call.arguments.count == 3 && range.includes(type) else {
+                    return nil
+                }
+                return choose(instance, range.parameters["transfer-syntax"] ?? "*", isMultipart)
+            }.first { _ in true }
+            guard let choice else {
+                throw Self.notAcceptable(#"multipart/related; type="\#(type)"; transfer-syntax=*"#)
+            }
+            parts.append((choice, try await stored(choice.file)))
+        }
+        if let (choice, stored) = parts.first, parts.count == 1,
+            choice.isConverted || !choice.isMultipart
+        {
+            // While nothing has been sent, a failed conversion can still be the status.
+            return respond([try await content(choice, stored)], type, choice)
+        }
+        let largest = parts.filter(\.choice.isConverted).map(\.stored.sizeBytes).max() ?? 0
+        try await call.sight.lease?.reserve(2 * largest)
+        let multipart = Self.multipart()
+        let body = ResponseBody { [parts] writer in
+            for (choice, stored) in parts {
+                let head = multipart.head("\(type); transfer-syntax=\(choice.syntax.uid)")
+                try await writer.write(ByteBuffer(bytes: head))
+                if choice.isConverted {
+                    try await writer.write(ByteBuffer(bytes: try await content(choice, stored)))
+                } else {
+                    for try await piece in try reader.stream(stored, range: 0..<stored.sizeBytes) {
+                        try await writer.write(ByteBuffer(bytes: piece))
+                    }
+                }
+                try await writer.write(ByteBuffer(bytes: multipart.tail))
+            }
+            try await writer.write(ByteBuffer(bytes: multipart.end))
+            try await writer.finish(nil)
+        }
+        return Response.file(
+            mediaType: multipart.contentType(parts: type), status: .ok, headers: [:],
+            body: handlers.transfer(body, call))
+    }
+
+    func metadata() async throws -> Response {
+        let type = try jsonType()
+        let (study, instances) = try await instances()
+        var output = Array("[".utf8)
+        // A slice has some 10 KB. Whoever holds memory already does not wait for more.
+        try await call.sight.lease?.reserve(instances.count << 14)
+        try await forEachMetadata(instances, of: study) { _, json in
+            if output.count > 1 { output += ",".utf8 }
+            output += json
+            guard output.count <= Self.metadataBytesMax else {
+                throw NodeError(
+                    .tooLarge, "the metadata exceeds \(Self.metadataBytesMax >> 20) MiB",
+                    hint: "ask for each series or instance separately")
+            }
+        }
+        output += "]".utf8
+        return Response.bytes(output, mediaType: type)
+    }
+
+    func frames() async throws -> Response {
+        let numbers = try frameNumbers()
+        return try await respond(frames: numbers, of: try await instances().instances[0])
+    }
+
+    func bulkData() async throws -> Response {
+        let (instance, path) = (try await instances().instances[0], call.argument(3))
+        let isPixelData = path.uppercased() == DICOMTag.pixelData.hex
+        if isPixelData, !instance.file.syntax.isNative {
+            return try await respond(frames: nil, of: instance)
+        }
+        guard
+            let range = accepted.first(where: {
+                $0.includes(parts: Response.octets) || $0.includes(Response.octets)
+            })
+        else { throw Self.notAcceptable(#"multipart/related; type="\#(Response.octets)""#) }
+        let file = try DICOMFile(checking: try await bytes(try await stored(instance.file)))
+        guard let value = file.bulkData(at: path) else {
+            throw NodeError(.notFound, "the instance has no bulk data at this path")
+        }
+        let isMultipart = range.includes(parts: Response.octets)
+        let choice = Choice(file: instance.file, isConverted: true, isMultipart: isMultipart)
+        return respond([value], Response.octets, choice)
+    }
+
+    func rendered() async throws -> Response {
+        var rendering = try rendering()
+        let types = ["image/jpeg", "image/png"]
+        guard let type = accepted.compactMap({ types.first(where: $0.includes) }).first else {
+            throw Self.notAcceptable(types.joined(separator: ", "))
+        }
+        rendering.isPNG = type == "image/png"
+        let file = try await stored(try await instances().instances[0].file)
+        return Response.bytes(
+            try await PixelTools.render(try await bytes(file), rendering), mediaType: type)
+    }
+
+    // MARK: Choosing and framing
+
+    /// The newest file in a transfer syntax, or one that can be converted to it.
+    private func choose(_ instance: Study.Instance, _ syntax: String, _ isMultipart: Bool) -> Choice? {
+        if let file = instance.files.last(where: { syntax == "*" || $0.syntax.uid == syntax }) {
+            return Choice(file: file, isConverted: false, isMultipart: isMultipart)
+        }
+        guard syntax == TransferSyntax.explicitLittleEndian.uid else { return nil }
+        return Choice(file: instance.file, isConverted: true, isMultipart: isMultipart)
+    }
+
+    private func content(_ choice: Choice, _ stored: StoredFile) async throws -> [UInt8] {
+        let bytes = try await bytes(stored)
+        guard choice.isConverted else { return bytes }
+        return try await PixelTools.uncompressed(bytes, from: choice.file.syntax)
+    }
+
+    /// How to send frames: as they are stored, or uncompressed.
+    private func chooseFrames(_ file: InstanceFile, count: Int?) throws -> (Choice, type: String) {
+        let (stored, plain) = (file.syntax, TransferSyntax.explicitLittleEndian)
+        for range in accepted {
+            let asked = range.parameters["transfer-syntax"]
+            for isMultipart in count == 1 ? [true, false] : [true] {
+                func takes(_ type: String) -> Bool {
+                    isMultipart ? range.includes(parts: type) : range.includes(type)
+                }
+                let takesStored =
+                    asked == nil
+                    ? takes(stored.frameMediaType)
+                    : ["*", stored.uid].contains(asked)
+                        && (takes(stored.frameMediaType) || takes(Response.octets))
+                if !stored.isNative, takesStored {
+                    let choice = Choice(file: file, isConverted: false, isMultipart: isMultipart)
+                    return (choice, stored.frameMediaType)
+                }
+                if takes(Response.octets), [nil, "*", plain.uid].contains(asked) {
+                    let choice = Choice(file: file, isConverted: true, isMultipart: isMultipart)
+                    return (choice, Response.octets)
+                }
+            }
+        }
+        throw Self.notAcceptable(#"multipart/related; type="\#(Response.octets)"; transfer-syntax=*"#)
+    }
+
+    /// - Parameter numbers: `nil` for the whole pixel data.
+    private func respond(frames numbers: [Int]?, of instance: Study.Instance) async throws -> Response {
+        let (choice, type) = try chooseFrames(instance.file, count: numbers?.count)
+        let (stored, syntax) = (try await stored(choice.file), choice.file.syntax)
+        let isDecoded = choice.isConverted && (!syntax.isNative || syntax == .explicitBigEndian)
+        let ranges = try await MetadataFile(choice.file.metadata, reader)
+            .frames(of: choice.file, sizeBytes: stored.sizeBytes)
+        if let numbers, !isDecoded, numbers.allSatisfy({ $0 <= ranges.count }) {
+            let pieces = numbers.map { ranges[$0 - 1] }
+            try await call.sight.lease?.reserve(2 * pieces.joined().reduce(0) { $0 + $1.count })
+            var frames: [[UInt8]] = []
+            for frame in pieces {
+                var bytes: [UInt8] = []
+                for range in frame {
+                    for try await piece in try reader.stream(stored, range: range) { bytes += piece }
+                }
+                frames.append(bytes)
+            }
+            return respond(frames, type, choice)
+        }
+        let file = try DICOMFile(
+            checking: isDecoded ? try await content(choice, stored) : try await bytes(stored))
+        if numbers == nil, isDecoded, let pixels = file.bulkData(at: DICOMTag.pixelData.hex) {
+            return respond([pixels], type, choice)
+        }
+        guard let frames = file.frames(numbers ?? (0..<file.frameCount).map { $0 + 1 }) else {
+            throw NodeError(
+                .notFound, "the instance has no such frame; it has \(file.frameCount)",
+                hint: "frames count from 1; a video can be retrieved only as an instance")
+        }
+        return respond(frames, type, choice)
+    }
+
+    private func respond(_ parts: [[UInt8]], _ type: String, _ choice: Choice) -> Response {
+        let (partType, multipart) = ("\(type); transfer-syntax=\(choice.syntax.uid)", Self.multipart())
+        let body = choice.isMultipart ? multipart.body(parts, contentType: partType) : parts[0]
+        return Response.file(
+            mediaType: choice.isMultipart ? multipart.contentType(parts: type) : partType,
+            status: .ok, headers: [:], body: ResponseBody(byteBuffer: ByteBuffer(bytes: body)))
+    }
+
+    private static func multipart() -> MultipartWriter {
+        var random = SystemRandomNumberGenerator()
+        return MultipartWriter(boundary: "\(Identifier(using: &random))")
+    }
+
+    // MARK: Parameters
+
+    private func frameNumbers() throws -> [Int] {
+        let texts = call.argument(3).uppercased().replacing("%2C", with: ",")
+            .split(separator: ",", omittingEmptySubsequences: false)
+        let numbers = texts.compactMap { Int($0) }.filter { $0 >= 1 }
+        guard Set(numbers).count == texts.count else {
+            throw NodeError(
+                .badRequest, "the frame list is invalid",
+                hint: "give distinct numbers from 1, separated by commas")
+        }
+        return numbers
+    }
+
+    private func rendering() throws -> PixelTools.Rendering {
+        var rendering = PixelTools.Rendering()
+        func invalid(_ name: String, _ form: String) -> NodeError {
+            NodeError(.badRequest, "\(name) is invalid", hint: "expected \(form)")
+        }
+        if call.arguments.count > 3 {
+            let numbers = try frameNumbers()
+            guard numbers.count == 1 else { throw invalid("the frame list", "one frame") }
+            rendering.frame = numbers[0]
+        }
+        for (name, value) in try call.parameters() {
+            let parts = value.split(separator: ",", omittingEmptySubsequences: false)
+            switch name {
+            case "window":
+                let numbers = parts.prefix(2).compactMap { Double($0) }.filter { abs($0) < 1e12 }
+                let function = parts.dropFirst(2).joined().lowercased()
+                guard numbers.count == 2, numbers[1] >= 1,
+                    ["", "linear", "linear-exact", "sigmoid"].contains(function)
+                else { throw invalid(name, "center,width,linear with a width of at least 1") }
+                // PS3.3 C.11.2.1.3.2: the exact function is the linear one, shifted by a half.
+                let shift = function == "linear-exact" ? 1.0 : 0
+                rendering.window = (numbers[0] + shift / 2, numbers[1] + shift, function == "sigmoid")
+            case "viewport":
+                let sizes = parts.compactMap { Int($0) }.filter((1...Self.viewportMax).contains)
+                guard sizes.count == 2, parts.count == 2 else {
+                    throw invalid(name, "width,height, each from 1 to \(Self.viewportMax)")
+                }
+                rendering.viewport = (sizes[0], sizes[1])
+            case "quality":
+                guard let quality = Int(value), (1...100).contains(quality) else {
+                    throw invalid(name, "a number from 1 to 100")
+                }
+                rendering.quality = quality
+            default: continue
+            }
+        }
+        return rendering
+    }
+}

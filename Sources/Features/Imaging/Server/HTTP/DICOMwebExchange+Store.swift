@@ -1,0 +1,169 @@
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import ImagingParser
+import Intake
+import NodeSupport
+
+/// STOW-RS (PS3.18 section 10.5).
+extension DICOMwebExchange {
+    /// Parts of one request. The response has an item for each.
+    private static let partsMax = 20_000
+
+    func store() async throws -> Response {
+        let responseType = try jsonType()
+        let services = handlers.node.services
+        let store = InstanceStore(
+            importer: services[DICOMImporter.self], intake: services[IntakeService.self], reader: reader)
+        var report = StoreReport(exchange: self)
+        var (pending, pendingBytes, count) = ([IncomingInstance](), 0, 0)
+        func flush() async throws {
+            for (instance, outcome) in zip(pending, try await store.store(pending)) {
+                report.add(outcome, instance)
+            }
+            (pending, pendingBytes) = ([], 0)
+        }
+        try await forEachPart(held: { pendingBytes }) { bytes in
+            count += 1
+            guard count <= Self.partsMax else {
+                throw NodeError(.tooLarge, "a request may have at most \(Self.partsMax) parts")
+            }
+            guard let instance = try report.read(bytes, part: count) else { return }
+            pending.append(instance)
+            pendingBytes += instance.sizeBytes
+            // A signature covers the whole body, so nothing of it counts before its end.
+            if !call.body.isSigned, pendingBytes >= InstanceStore.batchBytesMax * 9 / 10 {
+                try await flush()
+            }
+        }
+        guard count > 0 else { throw NodeError(.badRequest, "the body has no parts") }
+        try await flush()
+        return try report.response(mediaType: responseType)
+    }
+
+    /// - Parameter held: how many bytes of earlier parts are still in memory.
+    private func forEachPart(held: () -> Int, _ take: ([UInt8]) async throws -> Void) async throws {
+        let usual = InstanceStore.batchBytesMax
+        func reserve(_ bytes: Int) async throws {
+            guard bytes <= DICOMLimits.instanceBytesMax + usual else {
+                throw NodeError(
+                    .tooLarge, "the request exceeds \(DICOMLimits.instanceBytesMax >> 20) MiB",
+                    hint: "send a larger study as multipart/related with a bearer token")
+            }
+            try await call.sight.lease?.reserve(bytes)
+        }
+        do {
+            var multipart = try multipartReader()
+            var whole: [UInt8] = []
+            try await reserve(min(call.body.announcedBytes ?? usual, usual))
+            try await handlers.receive(call) { piece in
+                if multipart == nil { whole += piece }
+                for part in try multipart?.read(piece) ?? [] { try await take(part.bytes) }
+                try await reserve(held() + (multipart?.heldBytes ?? whole.count))
+            }
+            if let multipart { try multipart.finish() } else { try await take(whole) }
+        } catch let error as DICOMError {
+            throw NodeError(.badRequest, error.description, hint: "send the request again")
+        }
+    }
+
+    /// `nil` for a body that is one file.
+    private func multipartReader() throws -> MultipartReader? {
+        let type = call.header(.contentType).flatMap(ParameterizedMediaType.init)
+        if type?.type == InstanceFile.mediaType { return nil }
+        guard let type, type.type == "multipart/related", type.includes(parts: InstanceFile.mediaType)
+        else {
+            throw NodeError(
+                .unsupportedMediaType, "the body must consist of DICOM Part 10 files",
+                hint: #"send Content-Type: multipart/related; type="application/dicom"; boundary=…"#)
+        }
+        return try MultipartReader(boundary: type.parameters["boundary"] ?? "")
+    }
+}
+
+/// The Store Instances Response Module (PS3.18 annex I). Each reason in words is a TextValue.
+private struct StoreReport {
+    let exchange: DICOMwebExchange
+    private var accepted: [Attributes] = []
+    private var failed: [Attributes] = []
+    private var studies: Set<String> = []
+    private var hasWarnings = false
+    /// A failure of the node, after which the sender should try again.
+    private var transient: NodeError?
+
+    /// The status codes of PS3.7 annex C.
+    private enum Reason: Int {
+        case warning = 0x0001
+        case processingFailure = 0x0110
+        case notAuthorized = 0x0124
+        case outOfResources = 0xa700
+        case cannotUnderstand = 0xc000
+    }
+
+    init(exchange: DICOMwebExchange) { self.exchange = exchange }
+
+    /// The instance in a part; `nil` if it is refused.
+    mutating func read(_ bytes: [UInt8], part: Int) throws -> IncomingInstance? {
+        do {
+            let instance = try IncomingInstance(bytes)
+            guard exchange.call.arguments.allSatisfy({ $0 == instance.study }) else {
+                add(.failed(NodeError(.conflict, "it belongs to another study than the URL's")), instance)
+                return nil
+            }
+            return instance
+        } catch let error as NodeError where error.code == .unprocessable {
+            let file = try? DICOMFile(bytes, SystemLibraries())
+            var item = Self.item(file?.text(.sopClass), file?.text(.sopInstance))
+            item.set(0x0008_1197, .us, [Reason.cannotUnderstand.rawValue])
+            item.set(0x0040_a160, .ut, ["part \(part): \(error.message)"])
+            failed.append(item)
+            return nil
+        }
+    }
+
+    mutating func add(_ outcome: InstanceStore.Outcome, _ instance: IncomingInstance) {
+        var item = Self.item(instance.sopClass, instance.uid)
+        switch outcome {
+        case .stored:
+            item.set(.retrieveURL, .ur, [exchange.url(instance.study, instance.series, instance.uid)])
+            studies.insert(instance.study)
+            accepted.append(item)
+        case .queued(let reason):
+            item.set(0x0008_1196, .us, [Reason.warning.rawValue])
+            item.set(0x0040_a160, .ut, ["It waits in the import queue. \(reason)"])
+            hasWarnings = true
+            accepted.append(item)
+        case .failed(let error):
+            let isTransient = [.busy, .unavailable, .halted, .storageFull].contains(error.code)
+            if isTransient { transient = error }
+            let reason: Reason =
+                isTransient
+                ? .outOfResources : error.code == .forbidden ? .notAuthorized : .processingFailure
+            item.set(0x0008_1197, .us, [reason.rawValue])
+            item.set(0x0040_a160, .ut, [error.message])
+            failed.append(item)
+        }
+    }
+
+    func response(mediaType: String) throws -> Response {
+        if accepted.isEmpty, let transient { throw transient }
+        var module = Attributes()
+        module.set(.retrieveURL, .ur, studies.count == 1 ? studies.map { exchange.url($0) } : [])
+        if !failed.isEmpty { module.set(0x0008_1198, .sq, failed) }
+        if !accepted.isEmpty { module.set(0x0008_1199, .sq, accepted) }
+        let status: HTTPResponse.Status =
+            accepted.isEmpty ? .conflict : failed.isEmpty && !hasWarnings ? .ok : .accepted
+        return Response.bytes(module.bytes, mediaType: mediaType, status: status)
+    }
+
+    private static func item(_ sopClass: String?, _ instance: String?) -> Attributes {
+        var item = Attributes()
+        for (tag, uid) in [(0x0008_1150 as DICOMTag, sopClass), (0x0008_1155, instance)] {
+            item.set(tag, .ui, [uid].compactMap { $0 }.filter { DICOMFile.isUID($0.utf8) })
+        }
+        return item
+    }
+}

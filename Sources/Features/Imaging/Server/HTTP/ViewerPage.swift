@@ -1,0 +1,181 @@
+import AccessAudit
+import AccessPolicy
+package import ConsoleAssets
+package import ConsoleKit
+import FHIR
+import FHIRAPI
+package import HTTPKit
+import Hummingbird
+import ImagingParser
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+extension ImagingFeature: PageContributor {
+    package static let assets = [
+        "imaging.css": Asset.File(PackageResources.imaging_css, "text/css; charset=utf-8"),
+        "imaging.js": Asset.File(PackageResources.imaging_js, "text/javascript; charset=utf-8"),
+        "dicom.js": Asset.File(PackageResources.dicom_js, "text/javascript; charset=utf-8"),
+    ]
+
+    /// Studies that the patient's page lists. The timeline has all.
+    private static let listedMax = 6
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        switch slot {
+        case .patient(let patient):
+            let reader = try handlers.reader(call)
+            var items: [WorkItem] = []
+            for row in try reader.newest(
+                ofPatient: patient.row.record, type: Study.type, atMost: listedMax)
+            {
+                let study = try Study(try await reader.opened(row))
+                guard study.isServed else { continue }
+                let path = study.viewerPath(patient: patient.row.fhirID)
+                items.append(WorkItem(study.title, path: path, detail: study.summary))
+            }
+            guard !items.isEmpty else { return nil }
+            return { [items] in $0.section("Images", id: "images") { $0.worklist(items, empty: "") } }
+        case .record(let stored, let patient) where stored.row.type == Study.type:
+            let study = try Study(stored)
+            guard study.isServed else { return nil }
+            return { html in
+                html.element("p", [("class", "buttons")]) {
+                    $0.linkButton("View images", study.viewerPath(patient: patient), isPrimary: true)
+                }
+            }
+        default: return nil
+        }
+    }
+}
+
+extension Study {
+    fileprivate var title: String { json["description"]?.filled ?? "Imaging study" }
+
+    fileprivate var summary: String {
+        let modalities = json.items("modality").compactMap { $0["code"]?.string }
+        let count = instances.count
+        return [
+            json["started"]?.string.map(FHIRTime.words), modalities.joined(separator: ", "),
+            "\(count) \(count == 1 ? "image" : "images")",
+        ].compactMap { $0 }.joined(separator: " · ")
+    }
+
+    fileprivate func viewerPath(patient: String) -> String { "/patients/\(patient)/imaging/\(uid)" }
+}
+
+extension Handlers {
+    /// A patient's newest reports, among which those of a study are looked for.
+    private static let reportsMax = 1_000
+
+    func viewerPage(_ call: Call) async throws -> Response {
+        let reader = try reader(call)
+        let patient = try await reader.read(type: "Patient", id: call.argument(0))
+        let study = try await reader.study(uid: call.argument(1))
+        _ = try reader.row(ofPatient: patient.row.record, type: Study.type, id: study.row.fhirID)
+        let person = try JSONDocument(parsing: try patient.served()).root
+        let reports = try await reports(of: study, reader)
+        let patientPath = "/patients/\(patient.row.fhirID)"
+        return await page(call, title: study.title, kind: "viewer") { html in
+            html.styleSheet("imaging.css")
+            html.element("p", [("class", "quiet")]) { html in
+                html.element("a", [("href", patientPath)], person["name"]?.humanName ?? "No name")
+                let birth = person["birthDate"]?.string.map { ", born \(FHIRTime.words($0))" }
+                html.text("\(birth ?? "") · \(study.summary)")
+            }
+            html.element("div", [("class", "reading")]) { html in
+                html.viewer(study)
+                html.section("Report", id: "report") { html in
+                    for (row, report) in reports {
+                        html.report(report, path: "\(patientPath)#\(row.reference)")
+                    }
+                    guard reports.isEmpty else { return }
+                    html.element("p", [("class", "quiet")], "This study has no report yet.")
+                }
+            }
+            html.script("imaging.js")
+        }
+    }
+
+    /// The reports that name the study or answer its order. FHIR R4 cannot search for the former, so
+    /// the patient's reports are looked through, and only those that are shown are audited.
+    private func reports(of study: Study, _ reader: RecordReader) async throws
+        -> [(VersionRow, JSONView)]
+    {
+        guard let subject = try records.index.found(record: study.row.record)?.data.subject else {
+            return []
+        }
+        func references(_ resource: JSONView, _ name: String) -> Set<String> {
+            Set(resource.items(name).compactMap { $0["reference"]?.string })
+        }
+        let query = IndexQuery(
+            type: "DiagnosticReport", clauses: [.subject(anyOf: [subject])],
+            sort: .lastUpdatedDescending, limit: Self.reportsMax)
+        var reports: [(VersionRow, JSONView)] = []
+        for found in try records.index.rows(query, in: reader.scope) {
+            let report = try JSONDocument(parsing: try await reader.opened(found.row).served()).root
+            guard report["status"]?.string != "entered-in-error",
+                references(report, "imagingStudy").contains(study.row.reference)
+                    || !references(report, "basedOn").isDisjoint(with: references(study.json, "basedOn")),
+                try reader.note(.opening, found)
+            else { continue }
+            reports.append((found.row, report))
+        }
+        return reports
+    }
+}
+
+extension HTML {
+    fileprivate mutating func viewer(_ study: Study) {
+        let series = study.series.map { series in
+            let name = series.json["description"]?.filled ?? series.json["modality"]?["code"]?.filled
+            return (series.uid, "\(name ?? "Series") (\(series.instances.count))")
+        }
+        element("div", [("id", "viewer"), ("data-study", study.uid)]) { html in
+            html.element("div", [("class", "controls")]) { html in
+                html.select("Series", "series", series)
+                html.raw(
+                    """
+                    <label>Window<select name="preset"></select></label>\
+                    <label>Level<input name="center" type="number" step="any"></label>\
+                    <label>Width<input name="width" type="number" step="any" min="1"></label>\
+                    <span><button class="plain" name="out" aria-label="Zoom out">−</button> \
+                    <button class="plain" name="in" aria-label="Zoom in">+</button> \
+                    <button class="plain" name="reset">Reset</button></span>
+                    """)
+            }
+            html.raw(
+                """
+                <div class="stage"><canvas tabindex="0" role="img" aria-label="Image"></canvas>\
+                <output></output><p class="message" role="status">Loading…</p></div>\
+                <input name="slice" type="range" min="0" max="0" value="0" aria-label="Image number">\
+                <p class="quiet hint">Scroll or use ↑ ↓ to move through the series. Drag to change \
+                window and level, and Shift-drag or use two fingers to pan. Ctrl-scroll or + − zooms. \
+                Not for primary diagnosis.</p>
+                """)
+        }
+    }
+
+    fileprivate mutating func report(_ report: JSONView, path: String) {
+        let author = (report.items("resultsInterpreter") + report.items("performer")).first
+        let facts = [
+            report["status"]?.filled.map { $0.prefix(1).uppercased() + $0.dropFirst() },
+            author?["display"]?.filled, report["issued"]?.string.map(FHIRTime.words),
+        ]
+        let texts = report.items("presentedForm").compactMap { form -> String? in
+            guard form["contentType"]?.string?.hasPrefix("text/plain") == true else { return nil }
+            return form["data"]?.string.flatMap(Base64.decode).map { String(decoding: $0, as: UTF8.self) }
+        }
+        element("article") { html in
+            html.element("h3") { $0.element("a", [("href", path)], report["code"]?.concept ?? "Report") }
+            html.element("p", [("class", "quiet")], facts.compactMap { $0 }.joined(separator: " · "))
+            for text in texts { html.element("p", text) }
+            if let conclusion = report["conclusion"]?.filled {
+                html.element("p") { $0.element("strong", conclusion) }
+            }
+        }
+    }
+}

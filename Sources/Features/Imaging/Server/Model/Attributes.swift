@@ -1,0 +1,98 @@
+import FHIR
+import FHIRAPI
+import ImagingParser
+
+/// Top-level attributes in DICOM JSON.
+struct Attributes: JSONWritable, Sendable {
+    private(set) var byTag: [DICOMTag: JSONView] = [:]
+
+    /// The extension in which an ImagingStudy, or one of its series, keeps what QIDO-RS returns.
+    static let url = "urn:cairn:dicom-attributes"
+
+    static let ofPatient: [DICOMTag] = [.patientName, .patientID, .issuerOfPatientID, .birthDate]
+    /// PS3.18 table 10.6.3-3, with the description, age and institution.
+    static let ofStudy = Set(
+        ofPatient + [
+            .sex, .study, .studyDate, .studyTime, .accessionNumber, .timezoneOffset,
+            .studyDescription, 0x0008_0080, 0x0008_0090, 0x0010_1010, 0x0020_0010,
+        ])
+    /// PS3.18 table 10.6.3-4, with the date, time, body part, protocol and laterality.
+    static let ofSeries: Set<DICOMTag> = [
+        .modality, .series, .seriesNumber, .seriesDescription, 0x0008_0021, 0x0008_0031,
+        0x0018_0015, 0x0018_1030, 0x0020_0060, 0x0040_0244, 0x0040_0245,
+    ]
+    /// PS3.18 table 10.6.3-5.
+    static let ofInstance: Set<DICOMTag> = [
+        .sopClass, .sopInstance, .instanceNumber, .rows, .columns, .bitsAllocated, .numberOfFrames,
+    ]
+
+    init() {}
+
+    init(json: [UInt8]) {
+        for (key, value) in (try? JSONDocument(parsing: json))?.root.members.map({ $0 }) ?? [] {
+            if let tag = key.string.flatMap({ DICOMTag(hex: $0) }) { byTag[tag] = value }
+        }
+    }
+
+    init(keptIn element: JSONView?) {
+        self.init(json: Array(element?.extensions(Self.url).first?["valueString"]?.utf8 ?? []))
+    }
+
+    var asExtension: JSONObject {
+        JSONObject(["url": Self.url, "valueString": String(decoding: bytes, as: UTF8.self)])
+    }
+
+    /// The values as text. A name gives each of its component groups, and then all together.
+    func values(_ tag: DICOMTag) -> [String] {
+        (byTag[tag]?.items("Value") ?? []).flatMap { value in
+            let groups = value.members.compactMap(\.value.string)
+            return value.scalarText.map { [$0] }
+                ?? groups + (groups.count > 1 ? [groups.joined(separator: "=")] : [])
+        }
+    }
+
+    subscript(tag: DICOMTag) -> String? { values(tag).first }
+
+    mutating func set(_ tag: DICOMTag, _ type: ValueRepresentation, _ values: [some JSONWritable]) {
+        let attribute = JSONObject(["vr": type.code, "Value": values])
+        byTag[tag] = try? JSONDocument(parsing: attribute.bytes).root
+    }
+
+    /// With the other's attributes, which win.
+    func adding(_ other: Attributes) -> Attributes {
+        var all = self
+        all.byTag.merge(other.byTag) { $1 }
+        return all
+    }
+
+    func keeping(_ tags: Set<DICOMTag>) -> Attributes {
+        var kept = self
+        kept.byTag = byTag.filter { tags.contains($0.key) }
+        return kept
+    }
+
+    var bytes: [UInt8] {
+        var writer = JSONWriter()
+        write(to: &writer)
+        return writer.bytes
+    }
+
+    var isEmptyJSON: Bool { false }
+
+    func write(to writer: inout JSONWriter) {
+        writer.beginObject()
+        for (tag, value) in byTag.sorted(by: { $0.key < $1.key }) {
+            writer.key(tag.hex)
+            writer.raw(value.rawBytes)
+        }
+        writer.endObject()
+    }
+}
+
+extension JSONView {
+    func extensions(_ url: String) -> [JSONView] {
+        items("extension").filter { $0["url"]?.string == url }
+    }
+
+    var integer: Int? { numberText.flatMap { Int($0) } }
+}

@@ -1,0 +1,111 @@
+import FHIR
+import FHIRAPI
+import ImagingParser
+import NodeSupport
+import RecordStore
+
+/// An ImagingStudy, with the instances whose files this node has.
+struct Study: Sendable {
+    static let type = "ImagingStudy"
+    static let uidSystem = "urn:dicom:uid"
+
+    let row: VersionRow
+    let json: JSONView
+    let attributes: Attributes
+    /// In the order of their numbers.
+    let series: [Series]
+
+    struct Series: Sendable {
+        let uid: String
+        let json: JSONView
+        /// In the order of their numbers.
+        let instances: [Instance]
+
+        var attributes: Attributes { Attributes(keptIn: json) }
+    }
+
+    struct Instance: Sendable {
+        let series, uid: String
+        /// The newest.
+        let file: InstanceFile
+        /// An instance that is sent again with other bytes keeps each file. Oldest first.
+        let files: [InstanceFile]
+    }
+
+    init(_ stored: StoredVersion) throws {
+        func ordered(_ elements: [JSONView]) -> [(uid: String, json: JSONView)] {
+            elements.map { (number: $0["number"]?.integer ?? .max, json: $0) }
+                .sorted { $0.number < $1.number }
+                .compactMap { one in one.json["uid"]?.string.map { ($0, one.json) } }
+        }
+        row = stored.row
+        json = try JSONDocument(parsing: try stored.served()).root
+        attributes = Attributes(keptIn: json)
+        series = ordered(json.items("series")).compactMap { series in
+            let instances = ordered(series.json.items("instance")).compactMap { uid, json in
+                let files = json.extensions(InstanceFile.url).compactMap(InstanceFile.init)
+                return files.last.map { Instance(series: series.uid, uid: uid, file: $0, files: files) }
+            }
+            return instances.isEmpty
+                ? nil : Series(uid: series.uid, json: series.json, instances: instances)
+        }
+    }
+
+    /// Empty until an instance is stored.
+    var uid: String { attributes[.study].flatMap { DICOMFile.isUID($0.utf8) ? $0 : nil } ?? "" }
+    var instances: [Instance] { series.flatMap(\.instances) }
+    var digests: Set<String> { Set(instances.flatMap(\.files).map(\.digest)) }
+    var patient: String? { json["subject"]?["reference"]?.string }
+    var isWithdrawn: Bool { json["status"]?.string == "entered-in-error" }
+    /// Whether DICOMweb has anything of it.
+    var isServed: Bool { !isWithdrawn && !series.isEmpty && !uid.isEmpty }
+
+    /// Whether an instance describes its patient exactly as the study's first one did.
+    func hasPatient(of instance: IncomingInstance) -> Bool {
+        isServed && Attributes.ofPatient.allSatisfy { attributes[$0] == instance.attributes[$0] }
+    }
+}
+
+/// The extension by which an instance in an ImagingStudy names its file and its metadata.
+struct InstanceFile: Sendable {
+    static let url = "urn:cairn:dicom-file"
+    static let mediaType = "application/dicom"
+    private static let typePrefix = "\(mediaType); transfer-syntax="
+
+    /// References to Binaries.
+    let content, metadata: String
+    let syntax: TransferSyntax
+    /// The first 128 bits of the file's SHA-256, in hex: its key in the metadata.
+    let digest: String
+
+    var contentType: String { Self.typePrefix + syntax.uid }
+
+    var asExtension: JSONObject {
+        let attachment = JSONObject(["contentType": contentType, "url": content])
+        let parts = [
+            JSONObject(["url": "content", "valueAttachment": attachment]),
+            JSONObject(["url": "metadata", "valueAttachment": JSONObject(["url": metadata])]),
+            JSONObject(["url": "digest", "valueString": digest]),
+        ]
+        return JSONObject(["url": Self.url, "extension": parts])
+    }
+}
+
+extension InstanceFile {
+    fileprivate init?(_ json: JSONView) {
+        let parts = json.items("extension")
+        func part(_ name: StaticString) -> JSONView? {
+            parts.first { $0["url"]?.isString(name) == true }
+        }
+        let attachment = part("content")?["valueAttachment"]
+        guard let content = attachment?["url"]?.string,
+            let syntax = attachment?["contentType"]?.utf8.dropFirst(Self.typePrefix.utf8.count),
+            DICOMFile.isUID(syntax),
+            let metadata = part("metadata")?["valueAttachment"]?["url"]?.string,
+            let digest = part("digest")?["valueString"]?.string
+        else { return nil }
+        self.init(
+            content: content, metadata: metadata,
+            syntax: TransferSyntax(String(decoding: syntax, as: UTF8.self)), digest: digest)
+    }
+}

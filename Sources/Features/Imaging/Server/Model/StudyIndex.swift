@@ -1,0 +1,85 @@
+import AccessAudit
+import AccessPolicy
+import ImagingParser
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+/// Finds studies by their DICOM attributes. The index narrows the candidates by the literal start of
+/// a value, and `AttributeMatch` decides.
+enum StudyIndex {
+    private static let parameter = "cairn-dicom"
+    private static let tags: [DICOMTag] = [
+        .study, .patientID, .patientName, .accessionNumber, .studyDate, .birthDate,
+    ]
+    /// Enough to tell UIDs apart.
+    private static let valueLengthMax = 64
+
+    static func entries(_ attributes: Attributes) -> [SearchEntry] {
+        let codes = tags.flatMap { tag in attributes.values(tag).map { code(tag, $0) } }
+        return Set(codes).sorted().map { SearchEntry(parameter, .token(system: nil, code: $0)) }
+    }
+
+    /// Studies that have DICOM attributes and may match.
+    static func clauses(for matches: [AttributeMatch], isFuzzy: Bool) -> [IndexClause] {
+        let narrowing = matches.compactMap { match -> IndexClause? in
+            let standard: [DICOMTag: String] = [
+                .series: "series", .sopInstance: "instance", .modality: "modality",
+                .modalitiesInStudy: "modality",
+            ]
+            if let name = standard[match.tag], match.isExact {
+                return .token(parameter: name, anyOf: match.alternatives.map { .anySystem(code: $0) })
+            }
+            guard tags.contains(match.tag), !(isFuzzy && match.type == .pn) else { return nil }
+            let starts = match.alternatives.map { code(match.tag, literalStart(of: $0, match.type)) }
+            return .token(
+                parameter: parameter,
+                anyOf: starts.map { match.isExact ? .noSystem(code: $0) : .prefix($0) })
+        }
+        return narrowing + [.missing(parameter: parameter, false)]
+    }
+
+    private static func literalStart(of pattern: String, _ type: ValueRepresentation) -> String {
+        guard type == .da else { return String(pattern.prefix { !"*?^".contains($0) }) }
+        let ends = pattern.split(separator: "-", omittingEmptySubsequences: false)
+        return String(zip(ends[0], ends[ends.count - 1]).prefix { $0 == $1 }.map(\.0))
+    }
+
+    private static func code(_ tag: DICOMTag, _ value: String) -> String {
+        "\(tag.hex)=\(value.lowercased().prefix(valueLengthMax))"
+    }
+}
+
+extension Records {
+    /// The ImagingStudies with a StudyInstanceUID: this member's own first, then copies.
+    func studies(uid: String, in scope: IndexScope) throws -> [FoundRecord] {
+        let identifier = TokenMatch.exact(system: Study.uidSystem, code: "urn:oid:\(uid)")
+        let query = IndexQuery(
+            type: Study.type, clauses: [.token(parameter: "identifier", anyOf: [identifier])],
+            limit: 16)
+        let found = try index.rows(query, in: scope)
+        return found.filter { $0.data.share == nil } + found.filter { $0.data.share != nil }
+    }
+}
+
+extension RecordReader {
+    /// The study that DICOMweb serves under a UID. The read is audited.
+    ///
+    /// - Throws: `notFound`, also where it is hidden from the caller.
+    func study(uid: String) async throws -> Study {
+        for found in try records.studies(uid: uid, in: scope) where try note(.opening, found) {
+            let study = try Study(try await opened(found.row))
+            if study.isServed { return study }
+        }
+        noteAbsence()
+        throw NodeError(.notFound, "there is no study with this UID")
+    }
+
+    /// This member's study to which the caller adds instances.
+    func ownStudy(uid: String) async throws -> Study? {
+        guard let found = try records.studies(uid: uid, in: scope).first, found.data.share == nil,
+            try note(.listing, found)
+        else { return nil }
+        return try Study(try await records.open(found.row, isDecided: true))
+    }
+}

@@ -1,0 +1,89 @@
+import ChildProcess
+import ImagingParser
+import NodeSupport
+
+/// Decodes and renders pixels with GDCM and DCMTK. They run in child processes, so a malformed image
+/// can end only the request that asks for it.
+enum PixelTools {
+    /// What a rendered image should look like.
+    struct Rendering {
+        var frame = 1
+        var isPNG = false
+        var quality = 90
+        var window: (center: Double, width: Double, isSigmoid: Bool)?
+        /// The image is scaled to fit.
+        var viewport: (width: Int, height: Int)?
+    }
+
+    static let notInstalled = NodeError(
+        .unavailable, "the DICOM tools are not installed on this node",
+        hint: "its operator must install the Debian packages dcmtk and libgdcm-tools")
+
+    private static let seconds = 30
+    /// The largest instance, decoded, with the copies that the tools make.
+    private static let limits = ChildProcess.Limits(
+        memoryBytes: 6 * DICOMLimits.instanceBytesMax, seconds: seconds,
+        outputBytes: DICOMLimits.instanceBytesMax)
+
+    /// The file in explicit little endian, without compression.
+    static func uncompressed(_ bytes: [UInt8], from syntax: TransferSyntax) async throws -> [UInt8] {
+        syntax.isNative
+            ? try await run("dcmconv", ["+te"], bytes) : try await run("gdcmconv", ["--raw"], bytes)
+    }
+
+    /// One frame as JPEG or PNG.
+    static func render(_ bytes: [UInt8], _ wanted: Rendering) async throws -> [UInt8] {
+        let file = try DICOMFile(checking: bytes)
+        guard wanted.frame <= file.frameCount else {
+            throw file.frameCount > 0
+                ? NodeError(.notFound, "the instance has only \(file.frameCount) frames")
+                : NodeError(.notAcceptable, "the instance is not an image", hint: "ask for its metadata")
+        }
+        var arguments = ["+F", "\(wanted.frame)"]
+        arguments += wanted.isPNG ? ["+on", "-il"] : ["+oj", "+Jq", "\(wanted.quality)"]
+        if file.text(.photometricInterpretation)?.hasPrefix("MONOCHROME") == true {
+            arguments += window(wanted, file)
+        }
+        if let (width, height) = wanted.viewport {
+            let isWide = (file.integer(.columns) ?? 1) * height >= (file.integer(.rows) ?? 1) * width
+            arguments += isWide ? ["+Sxv", "\(width)"] : ["+Syv", "\(height)"]
+        }
+        let isDecodable =
+            file.syntax.isNative
+            || ["image/jpeg", "image/dicom-rle"].contains(file.syntax.frameMediaType)
+        let input = isDecodable ? bytes : try await uncompressed(bytes, from: file.syntax)
+        return try await run("dcmj2pnm", arguments, input)
+    }
+
+    private static func window(_ wanted: Rendering, _ file: DICOMFile) -> [String] {
+        if let window = wanted.window {
+            return ["+Ww", "\(window.center)", "\(window.width)", window.isSigmoid ? "+Wfs" : "+Wfl"]
+        }
+        let width = file.text(.windowWidth).flatMap { Double($0) } ?? 0
+        if width >= 1, file.text(.windowCenter) != nil { return ["+Wi", "1"] }
+        return file.dataSet[.voiLUTSequence]?.items.isEmpty == false ? ["+Wl", "1"] : ["+Wm"]
+    }
+
+    private static func run(_ program: String, _ options: [String], _ input: [UInt8]) async throws
+        -> [UInt8]
+    {
+        let cause: String
+        do {
+            let result = try await ChildProcess.run(
+                program, options + [ChildProcess.inputPath, ChildProcess.outputPath], input: input,
+                limits: limits)
+            if result.status == 0, !result.output.isEmpty { return result.output }
+            cause = "it is damaged, or its compression is not supported"
+        } catch let failure as ChildProcess.Failure {
+            switch failure {
+            case .notInstalled: throw notInstalled
+            case .timedOut: cause = "decoding took more than \(seconds) seconds"
+            case .outputTooLarge: cause = "it exceeds \(DICOMLimits.instanceBytesMax >> 20) MiB"
+            case .crashed: cause = "it is damaged, or needs too much memory"
+            }
+        }
+        throw NodeError(
+            .notAcceptable, "the image cannot be decoded: \(cause)",
+            hint: "retrieve it as stored, with transfer-syntax=*")
+    }
+}

@@ -1,0 +1,119 @@
+import FHIR
+import FHIRAPI
+import ImagingParser
+import LedgerCore
+import NodeSupport
+
+/// A file that was checked, with all that is stored about it.
+struct IncomingInstance: Sendable {
+    let bytes: [UInt8]
+    let syntax: TransferSyntax
+    let study, series, uid, sopClass: String
+    let number: Int?
+    let digest: String
+    let metadata: DICOMJSON
+    /// Those of its patient, study and series.
+    let attributes: Attributes
+    /// Empty where frames are not ranges of the file's bytes.
+    let frames: [[Range<Int>]]
+    /// The system of its PatientID, if the issuer is named by a URI or an OID.
+    private let issuer: String?
+
+    /// Identifies a patient of whom the files say too little, by the study.
+    private static let unidentified = "urn:cairn:dicom-study"
+
+    /// - Throws: `unprocessable`, with the reason.
+    init(_ bytes: [UInt8]) throws {
+        let file = try DICOMFile(checking: bytes)
+        func uid(_ tag: DICOMTag, _ name: String) throws -> String {
+            guard let uid = file.text(tag), DICOMFile.isUID(uid.utf8) else {
+                throw DICOMError("\(name) \(tag.text) is missing or invalid")
+            }
+            return uid
+        }
+        do {
+            self.uid = try uid(.sopInstance, "SOPInstanceUID")
+            sopClass = try uid(.sopClass, "SOPClassUID")
+            study = try uid(.study, "StudyInstanceUID")
+            series = try uid(.series, "SeriesInstanceUID")
+            metadata = try DICOMJSON(file, base64: Base64.encode)
+            let summary = Attributes.ofStudy.union(Attributes.ofSeries)
+            attributes = Attributes(json: try DICOMJSON(file, only: summary, base64: Base64.encode).bytes)
+        } catch let error as DICOMError { throw NodeError(malformed: error) }
+        (self.bytes, syntax, number) = (bytes, file.syntax, file.integer(.instanceNumber))
+        digest = String("\(Digest.sha256(bytes))".prefix(32))
+        frames = syntax == .deflated ? [] : file.frameRanges ?? []
+        issuer = Self.issuer(file)
+    }
+
+    var sizeBytes: Int { bytes.count + metadata.bytes.count }
+
+    /// The Patient that the file describes.
+    var patient: JSONObject {
+        let names = attributes.byTag[.patientName]?.items("Value").first?.members
+            .compactMap { Self.name($0.value.string ?? "") } ?? []
+        let birth = Self.date(attributes[.birthDate])
+        var identifier = patientIdentifier
+        if identifier == nil, names.isEmpty || birth == nil {
+            identifier = JSONObject(["system": Self.unidentified, "value": study])
+        }
+        return JSONObject([
+            "resourceType": "Patient", "identifier": identifier.map { [$0] }, "name": names,
+            "gender": ["M": "male", "F": "female", "O": "other"][attributes[.sex] ?? ""],
+            "birthDate": birth,
+        ])
+    }
+
+    private var patientIdentifier: JSONObject? {
+        attributes[.patientID].map { value in
+            let assigner = JSONObject(["display": attributes[.issuerOfPatientID]])
+            return JSONObject(["system": issuer, "value": value, "assigner": assigner])
+        }
+    }
+
+    /// FHIR has no time of day without a zone, so that is the date alone unless the file has one.
+    var started: String? {
+        guard let date = Self.date(attributes[.studyDate]) else { return nil }
+        guard let zone = attributes[.timezoneOffset], let stated = attributes[.studyTime] else {
+            return date
+        }
+        let time = Array(stated.prefix { $0 != "." }.filter { $0 != ":" } + "000000")
+        let clock = [0, 2, 4].map { String(time[$0...$0 + 1]) }.joined(separator: ":")
+        let moment = "\(date)T\(clock)\(zone.prefix(3)):\(zone.dropFirst(3))"
+        return Instant.parse(moment) == nil ? date : moment
+    }
+
+    private static func issuer(_ file: DICOMFile) -> String? {
+        let qualifiers = file.dataSet[.issuerQualifiers]?.items.first
+        let universal = qualifiers.flatMap { file.text(.universalEntityID, in: $0) }
+        for name in [universal, file.text(.issuerOfPatientID)] {
+            guard let name, !name.contains(where: \.isWhitespace) else { continue }
+            if name.hasPrefix("urn:") || name.contains("://") { return name }
+            if name.contains("."), name.allSatisfy({ "0123456789.".contains($0) }) {
+                return "urn:oid:\(name)"
+            }
+        }
+        return nil
+    }
+
+    /// From `family^given^middle^prefix^suffix`.
+    private static func name(_ group: String) -> JSONObject? {
+        let parts = group.split(separator: "^", omittingEmptySubsequences: false).map {
+            $0.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        }
+        func part(_ places: Int...) -> [String] {
+            places.filter { $0 < parts.count }.map { parts[$0] }.filter { !$0.isEmpty }
+        }
+        let name = JSONObject([
+            "family": part(0).first, "given": part(1, 2), "prefix": part(3), "suffix": part(4),
+        ])
+        return name.isEmptyJSON ? nil : name
+    }
+
+    /// From `YYYYMMDD`, or the older `YYYY.MM.DD`.
+    private static func date(_ text: String?) -> String? {
+        guard let digits = text?.filter({ $0 != "." && $0 != "-" }), digits.count == 8 else { return nil }
+        let date = "\(digits.prefix(4))-\(digits.dropFirst(4).prefix(2))-\(digits.suffix(2))"
+        return FHIRTime.range(date) == nil ? nil : date
+    }
+}

@@ -1,0 +1,155 @@
+import FHIR
+import FHIRAPI
+import ImagingParser
+import RecordStore
+
+/// Adds instances to an ImagingStudy, or makes one. What others wrote into it stays.
+struct StudyUpdate {
+    private let study: Study?
+    private let first: IncomingInstance
+    private let added: [(instance: IncomingInstance, file: InstanceFile)]
+    private let metadataURL: String
+
+    private static let modalities = "http://dicom.nema.org/resources/ontology/DCM"
+
+    /// `nil` if the study has all of them.
+    ///
+    /// - Parameter instances: of one study, each with the reference to its Binary.
+    init?(_ study: Study?, adding instances: [(IncomingInstance, content: String)]) {
+        var known = study?.digests ?? []
+        let metadata = RandomUUID.urn()
+        added = instances.filter { known.insert($0.0.digest).inserted }.map { instance, content in
+            let file = InstanceFile(
+                content: content, metadata: metadata, syntax: instance.syntax, digest: instance.digest)
+            return (instance, file)
+        }
+        guard let first = added.first?.instance else { return nil }
+        (self.study, self.first, metadataURL) = (study, first, metadata)
+    }
+
+    /// The entries of the transaction.
+    func entries(patient: String) throws -> [JSONObject] {
+        let metadata = MetadataFile.entry(added.map(\.instance), fullURL: metadataURL)
+        let members = try members(patient: patient)
+        if let row = study?.row {
+            return [.updating(row.reference, with: members, etag: row.etag), metadata]
+        }
+        let condition = "identifier=\(Study.uidSystem)|urn:oid:\(first.study)"
+        let request = JSONObject(["method": "POST", "url": Study.type, "ifNoneExist": condition])
+        return [JSONObject(["resource": members, "request": request]), metadata]
+    }
+
+    private func members(patient: String) throws -> JSONObject {
+        let (old, attributes) = (study?.json, first.attributes)
+        let series = try Self.merge(old?.items("series") ?? [], added, by: \.instance.series) {
+            try self.series($0, $1)
+        }
+        var modalities: [any JSONWritable] = old?.items("modality") ?? []
+        var codes = Set(old?.items("modality").compactMap { $0["code"]?.string } ?? [])
+        for code in added.map({ Self.modality($0.instance) }) where codes.insert(code).inserted {
+            modalities.append(JSONObject.coding(Self.modalities, code))
+        }
+        let accession = attributes[.accessionNumber].map { number in
+            let type = JSONObject.concept("http://terminology.hl7.org/CodeSystem/v2-0203", "ACSN")
+            return JSONObject(["type": type, "value": number])
+        }
+        let uid = JSONObject(["system": Study.uidSystem, "value": "urn:oid:\(first.study)"])
+        let count = series.reduce(0) { $0 + ($1["numberOfInstances"]?.integer ?? 0) }
+        return Self.element(
+            old,
+            defaults: [
+                "resourceType": Study.type, "identifier": [uid, accession].compactMap { $0 },
+                "subject": JSONObject.reference(patient), "started": first.started,
+                "description": attributes[.studyDescription],
+            ],
+            setting: [
+                "extension": Self.extensions(old, attributes.keeping(Attributes.ofStudy)),
+                "status": "available", "modality": JSONList(modalities),
+                "numberOfSeries": series.count, "numberOfInstances": count, "series": series,
+            ])
+    }
+
+    private func series(_ old: JSONView?, _ new: [(instance: IncomingInstance, file: InstanceFile)])
+        throws -> JSONObject
+    {
+        let first = new[0].instance
+        let instances = try Self.merge(old?.items("instance") ?? [], new, by: \.instance.uid) { old, new in
+            let instance = new[0].instance
+            let files: [any JSONWritable] = new.map(\.file.asExtension)
+            return Self.element(
+                old,
+                defaults: [
+                    "uid": instance.uid, "number": instance.number.flatMap { $0 < 0 ? nil : $0 },
+                    "sopClass": JSONObject.coding("urn:ietf:rfc:3986", "urn:oid:\(instance.sopClass)"),
+                ], setting: ["extension": JSONList((old?.items("extension") ?? []) + files)])
+        }
+        let number = first.attributes[.seriesNumber].flatMap { Int32($0) }.map(Int.init)
+        return Self.element(
+            old,
+            defaults: [
+                "uid": first.series, "number": number.flatMap { $0 < 0 ? nil : $0 },
+                "modality": JSONObject.coding(Self.modalities, Self.modality(first)),
+                "description": first.attributes[.seriesDescription],
+            ],
+            setting: [
+                "extension": Self.extensions(old, first.attributes.keeping(Attributes.ofSeries)),
+                "numberOfInstances": instances.count, "instance": instances,
+            ])
+    }
+
+    /// FHIR requires one, and DICOM calls an unknown one "other".
+    private static func modality(_ instance: IncomingInstance) -> String {
+        instance.attributes[.modality] ?? "OT"
+    }
+
+    /// The old elements in their order, each changed by what has its UID; then new elements.
+    private static func merge<New>(
+        _ old: [JSONView], _ new: [New], by uid: (New) -> String,
+        _ make: (JSONView?, [New]) throws -> JSONObject
+    ) throws -> [JSONView] {
+        var groups = Dictionary(grouping: new, by: uid)
+        func made(_ old: JSONView?, _ uid: String?) throws -> JSONView? {
+            try groups.removeValue(forKey: uid ?? "").map {
+                try JSONDocument(parsing: make(old, $0).bytes).root
+            }
+        }
+        return try old.map { try made($0, $0["uid"]?.string) ?? $0 }
+            + new.compactMap { try made(nil, uid($0)) }
+    }
+
+    /// The first instance's attributes stand for all.
+    private static func extensions(_ old: JSONView?, _ attributes: Attributes) -> JSONList {
+        let kept: [any JSONWritable] = old?.items("extension") ?? []
+        let hasAttributes = old?.extensions(Attributes.url).isEmpty == false
+        return JSONList(hasAttributes ? kept : kept + [attributes.asExtension])
+    }
+
+    private static func element(
+        _ old: JSONView?, defaults: KeyValuePairs<String, (any JSONWritable)?>,
+        setting: KeyValuePairs<String, (any JSONWritable)?>
+    ) -> JSONObject {
+        var element = JSONObject([:])
+        for (name, value) in defaults where old?[name] == nil { element.add(name, value) }
+        for (key, value) in old?.members.map({ $0 }) ?? [] {
+            guard let name = key.string, !setting.contains(where: { $0.key == name }) else { continue }
+            element.add(name, value)
+        }
+        element.add(contentsOf: JSONObject(setting))
+        return element
+    }
+}
+
+/// An array of kept and new elements.
+private struct JSONList: JSONWritable {
+    let elements: [any JSONWritable]
+
+    init(_ elements: [any JSONWritable]) { self.elements = elements }
+
+    var isEmptyJSON: Bool { elements.isEmpty }
+
+    func write(to writer: inout JSONWriter) {
+        writer.beginArray()
+        for element in elements { element.write(to: &writer) }
+        writer.endArray()
+    }
+}

@@ -1,0 +1,91 @@
+import CZlib
+import FoundationEssentials
+import Glibc
+import ImagingParser
+import NodeSupport
+
+/// DCMTK's data dictionary, zlib and glibc's iconv, for the DICOM reader.
+struct SystemLibraries: DICOMEnvironment {
+    /// DCMTK's folder has its version in its name.
+    private static let installed: DICOMDictionary? = ["/usr/share", "/usr/local/share"].lazy
+        .flatMap { parent in
+            ((try? FileManager.default.contentsOfDirectory(atPath: parent)) ?? [])
+                .filter { $0.contains("dcmtk") }.sorted().map { "\(parent)/\($0)/dicom.dic" }
+        }
+        .compactMap { FileManager.default.contents(atPath: $0) }.first { _ in true }
+        .map { DICOMDictionary(Array($0)) }
+
+    var dictionary: DICOMDictionary {
+        get throws {
+            guard let dictionary = Self.installed else { throw PixelTools.notInstalled }
+            return dictionary
+        }
+    }
+
+    func inflate(_ bytes: ArraySlice<UInt8>, limitBytes: Int) -> [UInt8]? {
+        // zlib keeps the address of its stream, so that must not move.
+        let stream = UnsafeMutablePointer<z_stream>.allocate(capacity: 1)
+        stream.initialize(to: z_stream())
+        defer { stream.deallocate() }
+        let size = Int32(MemoryLayout<z_stream>.size)
+        guard inflateInit2_(stream, -MAX_WBITS, ZLIB_VERSION, size) == Z_OK else { return nil }
+        defer { inflateEnd(stream) }
+        var (output, piece) = ([UInt8](), [UInt8](repeating: 0, count: 1 << 16))
+        return bytes.withUnsafeBufferPointer { input in
+            stream.pointee.next_in = UnsafeMutablePointer(mutating: input.baseAddress)
+            stream.pointee.avail_in = uInt(input.count)
+            var status = Z_OK
+            while status == Z_OK, output.count <= limitBytes {
+                status = piece.withUnsafeMutableBufferPointer {
+                    (stream.pointee.next_out, stream.pointee.avail_out) = ($0.baseAddress, uInt($0.count))
+                    return CZlib.inflate(stream, Z_NO_FLUSH)
+                }
+                output += piece.dropLast(Int(stream.pointee.avail_out))
+            }
+            return status == Z_STREAM_END && output.count <= limitBytes ? output : nil
+        }
+    }
+
+    /// A byte that is no character of the encoding becomes U+FFFD.
+    func decode(_ bytes: [UInt8], encoding: String) -> String? {
+        guard let converter = iconv_open("UTF-8", encoding), Int(bitPattern: converter) != -1 else {
+            return nil
+        }
+        defer { iconv_close(converter) }
+        var input = bytes.map { CChar(bitPattern: $0) }
+        var output = [CChar](repeating: 0, count: 4 * bytes.count)
+        var (left, room) = (input.count, output.count)
+        input.withUnsafeMutableBufferPointer { input in
+            output.withUnsafeMutableBufferPointer { output in
+                while left > 0, room > 0 {
+                    var source = input.baseAddress?.advanced(by: input.count - left)
+                    var target = output.baseAddress?.advanced(by: output.count - room)
+                    guard iconv(converter, &source, &left, &target, &room) == -1, room > 0 else {
+                        continue
+                    }
+                    output[output.count - room] = -1
+                    (left, room) = (left - 1, room - 1)
+                }
+            }
+        }
+        return String(decoding: output.dropLast(room).map(UInt8.init(bitPattern:)), as: UTF8.self)
+    }
+}
+
+extension DICOMFile {
+    /// - Throws: `unprocessable`, with the reason.
+    init(checking bytes: [UInt8]) throws {
+        do {
+            try self.init(bytes, SystemLibraries())
+            try checkPixels()
+        } catch let error as DICOMError { throw NodeError(malformed: error) }
+    }
+}
+
+extension NodeError {
+    init(malformed error: DICOMError) {
+        self.init(
+            .unprocessable, "invalid DICOM file: \(error)",
+            hint: "export the instance again as a DICOM Part 10 file")
+    }
+}
