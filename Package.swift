@@ -269,7 +269,9 @@ let api: [Target] = [
 
 let app: [Target] = [
     target(.app, "LocalEtcd", ["Identity"]),
-    target(.app, "Demo", ["CLIKit", "LocalEtcd", "SampleData", "SampleLogin", signals]),
+    target(
+        .app, "Demo",
+        ["CLIKit", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin", signals]),
     target(
         .app, "CairnServer",
         ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),

@@ -19,6 +19,7 @@ needed=(
     libzstd-dev:include/zstd.h
     libxml2-dev:include/libxml2/libxml/parser.h
     pkg-config:bin/pkg-config
+    dcmtk:bin/dcmj2pnm libgdcm-tools:bin/gdcmconv
     libp11-kit-dev:include/p11-kit-1/p11-kit/pkcs11.h
 )
 if [ "${1:-}" = --tests ]; then

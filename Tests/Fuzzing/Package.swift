@@ -74,6 +74,7 @@ let package = Package(
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
         shared("FHIR", []),
+        shared("ImagingParser", ["FHIR"], path: "Features/Imaging/Parser"),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
             "Identity",
@@ -88,7 +89,7 @@ let package = Package(
             dependencies: [
                 "SpreadsheetsParser",
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
-                protobuf,
+                "ImagingParser", protobuf,
             ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
@@ -103,5 +104,7 @@ let package = Package(
         fuzzer("envelope"),
         fuzzer("reads"),
         fuzzer("application"),
+        fuzzer("dicom"),
+        fuzzer("dicomweb"),
     ]
 )

@@ -73,6 +73,9 @@ package struct BenchCommand: AsyncParsableCommand {
               cohort  cohort queries per second at a member with 100,000 patients (or --prefill \
             N), each paid for on the ledger, with consent applied and its use logged. Also the \
             latency by code, by code and value, and with a breakdown. The bound is a FHIR count.
+              dicom   CT slices of 512 by 512 pixels stored per second by STOW-RS, 20 a request \
+            on two connections. Also one a request, and the time for the metadata of 600 slices \
+            (or --prefill N). The bound is Orthanc; needs orthanc and orthanc-dicomweb.
 
             Benchmarks run in a temporary folder, which is removed afterwards. Each result comes \
             with a bound measured in the same run: on a busy machine, the ratio is more \
@@ -100,13 +103,14 @@ package struct BenchCommand: AsyncParsableCommand {
         case vaultShare = "vault-share"
         case vaultErase = "vault-erase"
         case decision, timing, match, epcis, dispense, claims, views, cohort
+        case dicom
     }
 
     @Argument(
         help: """
             ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
             file, vault-small, vault-share, vault-erase, receipts, decision, timing, match, \
-            epcis, dispense, claims, views or cohort.
+            epcis, dispense, claims, views, cohort or dicom.
             """)
     var name: Name
 
@@ -123,7 +127,7 @@ package struct BenchCommand: AsyncParsableCommand {
         help: """
             With ledger: number of transactions in the ledger for the second measurement. With \
             decision: number of consents in force. With match and cohort: number of Patients. \
-            With epcis: number of packs.
+            With epcis: number of packs. With dicom: number of slices.
             """)
     var prefill = 0
 
@@ -156,9 +160,9 @@ package struct BenchCommand: AsyncParsableCommand {
         guard name == .ledger || writes == LedgerLoad.writesUsual else {
             throw ValidationError("--writes only applies to ledger")
         }
-        guard [.ledger, .decision, .match, .epcis, .cohort].contains(name) || prefill == 0 else {
+        guard [.ledger, .decision, .match, .epcis, .cohort, .dicom].contains(name) || prefill == 0 else {
             throw ValidationError(
-                "--prefill only applies to ledger, decision, match, epcis and cohort")
+                "--prefill only applies to ledger, decision, match, epcis, cohort and dicom")
         }
         guard (0...BenchCommand.prefillMax).contains(prefill), (1...16).contains(writes) else {
             throw ValidationError(
@@ -201,6 +205,7 @@ package struct BenchCommand: AsyncParsableCommand {
             case .epcis: try await EPCISBench.run(seconds: seconds, packs: prefill, folder: folder)
             case .dispense: try await DispenseBench.run(seconds: seconds, folder: folder)
             case .claims: try await ClaimsBench.run(seconds: seconds, folder: folder)
+            case .dicom: try await DICOMBench.run(slices: prefill, folder: folder)
             case .views: try ViewsBench.run(seconds: seconds, folder: folder)
             case .cohort:
                 try await CohortBench.run(seconds: seconds, patients: prefill, folder: folder)

@@ -6,6 +6,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
     case csv
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
     case reads, application
+    case dicom, dicomweb
 
     /// Longest input that a fuzzer makes; the limits themselves have tests of their own.
     package static let inputBytesMax = 64 * 1024
@@ -27,6 +28,8 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
         case .envelope: try EnvelopeEntry.run(bytes)
         case .reads: try ReadsEntry.run(bytes)
         case .application: try ApplicationEntry.run(bytes)
+        case .dicom: try DICOMEntry.run(bytes)
+        case .dicomweb: try DICOMwebEntry.run(bytes)
         }
     }
 
