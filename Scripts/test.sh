@@ -28,6 +28,7 @@ wait "$fetching"
 install_python_tools() {
     local code=0
     Scripts/verifier-python.sh >/dev/null || code=1
+    Scripts/dicomweb-python.sh >/dev/null || code=1
     for tool in check-openapi check-smart check-fhirclient s3-server; do
         "Scripts/$tool.sh" --prepare || code=1
     done
