@@ -1,6 +1,6 @@
 package import FHIR
 package import FeatureKit
-package import NodeSupport
+import NodeSupport
 package import RecordStore
 package import SearchIndex
 

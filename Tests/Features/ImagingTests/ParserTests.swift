@@ -62,7 +62,7 @@ import Testing
         let ranges = ParameterizedMediaType.accepted(
             #"*/*, a/b;q=0, c/d;q=0.2;x="1,2", Multipart/Related;type="image/x-jls; transfer-syntax=*""#)
         #expect(ranges.map(\.type) == ["multipart/related", "*/*", "c/d"])
-        #expect(ranges[0].includes(parts: "image/jls") && !ranges[0].includes(parts: "image/jpeg"))
+        #expect(ranges[0].includesParts(of: "image/jls") && !ranges[0].includesParts(of: "image/jpeg"))
         #expect(ranges[0].parameters["transfer-syntax"] == "*" && ranges[2].parameters["x"] == "1,2")
     }
 }

@@ -24,7 +24,9 @@ enum Tools {
     }
     static let sharedData = ConditionTrait.enabled(if: SharedData.isPresent, "\(SharedData.absence)")
 
-    static func path(_ name: String) -> String { VerifierPython.repository.appending(path: name).path }
+    static func path(_ name: String) -> String {
+        URL(filePath: #filePath).appending(path: "../../../../\(name)").standardized.path
+    }
 
     static func run(_ program: String, _ arguments: [String]) throws -> (status: Int32, output: String) {
         let (process, pipe) = (Process(), Pipe())

@@ -37,7 +37,7 @@ package struct ParameterizedMediaType: Sendable {
     package func includes(_ mediaType: String) -> Bool { Self.range(type, includes: mediaType) }
 
     /// Whether this range includes a `multipart/related` body with parts of a media type.
-    package func includes(parts mediaType: String) -> Bool {
+    package func includesParts(of mediaType: String) -> Bool {
         includes("multipart/related")
             && Self.range(parameters["type"]?.lowercased() ?? "*/*", includes: mediaType)
     }

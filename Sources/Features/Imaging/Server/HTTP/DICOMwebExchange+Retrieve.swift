@@ -30,7 +30,7 @@ extension DICOMwebExchange {
         var parts: [(choice: Choice, stored: StoredFile)] = []
         for instance in try await instances().instances {
             let choice = accepted.lazy.compactMap { range -> Choice? in
-                let isMultipart = range.includes(parts: type)
+                let isMultipart = range.includesParts(of: type)
                 guard isMultipart || call.arguments.count == 3 && range.includes(type) else {
                     return nil
                 }
@@ -103,14 +103,14 @@ extension DICOMwebExchange {
         }
         guard
             let range = accepted.first(where: {
-                $0.includes(parts: Response.octets) || $0.includes(Response.octets)
+                $0.includesParts(of: Response.octets) || $0.includes(Response.octets)
             })
         else { throw Self.notAcceptable(#"multipart/related; type="\#(Response.octets)""#) }
         let file = try DICOMFile(checking: try await bytes(try await stored(instance.file)))
         guard let value = file.bulkData(at: path) else {
             throw NodeError(.notFound, "the instance has no bulk data at this path")
         }
-        let isMultipart = range.includes(parts: Response.octets)
+        let isMultipart = range.includesParts(of: Response.octets)
         let choice = Choice(file: instance.file, isConverted: true, isMultipart: isMultipart)
         return respond([value], Response.octets, choice)
     }
@@ -151,7 +151,7 @@ extension DICOMwebExchange {
             let asked = range.parameters["transfer-syntax"]
             for isMultipart in count == 1 ? [true, false] : [true] {
                 func takes(_ type: String) -> Bool {
-                    isMultipart ? range.includes(parts: type) : range.includes(type)
+                    isMultipart ? range.includesParts(of: type) : range.includes(type)
                 }
                 let takesStored =
                     asked == nil

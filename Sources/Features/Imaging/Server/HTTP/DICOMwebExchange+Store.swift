@@ -74,7 +74,7 @@ extension DICOMwebExchange {
     private func multipartReader() throws -> MultipartReader? {
         let type = call.header(.contentType).flatMap(ParameterizedMediaType.init)
         if type?.type == InstanceFile.mediaType { return nil }
-        guard let type, type.type == "multipart/related", type.includes(parts: InstanceFile.mediaType)
+        guard let type, type.type == "multipart/related", type.includesParts(of: InstanceFile.mediaType)
         else {
             throw NodeError(
                 .unsupportedMediaType, "the body must consist of DICOM Part 10 files",

@@ -96,7 +96,7 @@ struct InstanceStore: Sendable {
     private func upload(_ instances: [IncomingInstance]) async throws
         -> [(IncomingInstance, content: String)]
     {
-        try await withThrowingTaskGroup { group in
+        try await withThrowingTaskGroup(of: Void.self) { group in
             for (place, instance) in instances.enumerated() {
                 if place >= Self.uploadsMax { try await group.next() }
                 group.addTask { try await upload(instance) }
