@@ -160,7 +160,8 @@ package struct BenchCommand: AsyncParsableCommand {
         guard name == .ledger || writes == LedgerLoad.writesUsual else {
             throw ValidationError("--writes only applies to ledger")
         }
-        guard [.ledger, .decision, .match, .epcis, .cohort, .dicom].contains(name) || prefill == 0 else {
+        guard [.ledger, .decision, .match, .epcis, .cohort, .dicom].contains(name) || prefill == 0
+        else {
             throw ValidationError(
                 "--prefill only applies to ledger, decision, match, epcis, cohort and dicom")
         }

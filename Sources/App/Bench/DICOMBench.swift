@@ -32,8 +32,10 @@ enum DICOMBench {
         let token = try await CairnHTTPClient.with(
             server: try server.address(), credentials: .wallet(try server.administrator())
         ) { try await $0.token().token }
-        let own = try await measure(slices, try server.address(), [("Authorization", "Bearer \(token)")])
-        let details = [("", "", own), ("orthanc_", "Orthanc, ", orthanc)].flatMap { key, name, figures in
+        let own = try await measure(
+            slices, try server.address(), [("Authorization", "Bearer \(token)")])
+        let details = [("", "", own), ("orthanc_", "Orthanc, ", orthanc)].flatMap {
+            key, name, figures in
             [
                 BenchResult.Detail(
                     name: "\(key)single", words: "\(name)one slice a request:",
@@ -46,19 +48,22 @@ enum DICOMBench {
         return BenchResult(
             name: "dicom", value: own.batched.perSecond, unit: "instances/s",
             bound: orthanc.batched.perSecond, boundName: "Orthanc",
-            p50Ms: own.batched.latencies.percentile(0.5), p99Ms: own.batched.latencies.percentile(0.99),
+            p50Ms: own.batched.latencies.percentile(0.5),
+            p99Ms: own.batched.latencies.percentile(0.99),
             fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 512 * 1024), sample: slices,
             seconds: own.batched.seconds, details: details)
     }
 
     /// With its default settings, which also sync each file.
-    private static func measureOrthanc(_ slices: Int, _ folder: BenchFolder) async throws -> Figures {
+    private static func measureOrthanc(_ slices: Int, _ folder: BenchFolder) async throws -> Figures
+    {
         let port = try LoopbackPorts.reserve()
         guard FileManager.default.fileExists(atPath: plugin),
             let address = ServerAddress("http://127.0.0.1:\(port)")
         else {
             throw CommandFailure.usage(
-                "Orthanc is not installed", hint: "install the packages orthanc and orthanc-dicomweb")
+                "Orthanc is not installed",
+                hint: "install the packages orthanc and orthanc-dicomweb")
         }
         let settings = """
             {"StorageDirectory": "\(folder.path)/orthanc", "IndexDirectory": "\(folder.path)/orthanc",
@@ -67,7 +72,8 @@ enum DICOMBench {
             """
         try FileWriting.write(Array(settings.utf8), to: folder.path + "/orthanc.json")
         let process = try LocalProcess(
-            ["/usr/sbin/Orthanc", folder.path + "/orthanc.json"], environment: ["LC_ALL": "C.UTF-8"],
+            ["/usr/sbin/Orthanc", folder.path + "/orthanc.json"],
+            environment: ["LC_ALL": "C.UTF-8"],
             log: folder.path + "/orthanc.log")
         defer { process.stop() }
         while !process.lines.contains(where: { $0.contains("Orthanc has started") }) {
@@ -77,21 +83,27 @@ enum DICOMBench {
         return try await measure(slices, address, [])
     }
 
-    private static func measure(_ slices: Int, _ server: ServerAddress, _ headers: [(String, String)])
+    private static func measure(
+        _ slices: Int, _ server: ServerAddress, _ headers: [(String, String)]
+    )
         async throws -> Figures
     {
         let accept = [("Accept", "application/dicom+json")] + headers
         let posts = PreparedRequests(
-            server: server, headers: accept + [("Content-Type", multipart.contentType(parts: type))])
+            server: server, headers: accept + [("Content-Type", multipart.contentType(parts: type))]
+        )
         let first = series(1, slices: slices)
         let batched = try await store(first, batch: batch, posts)
         let single = try await store(series(2, slices: slices), batch: 1, posts)
-        let (reads, results) = (Atomic(0), Results())
+        let reads = Atomic(0)
+        let results = Results()
         try await PreparedRequests(server: server, headers: accept).send(connections: 1) { _ in
             reads.add(1, ordering: .relaxed).oldValue < metadataReads
                 ? .init("/dicomweb/studies/\(first.study)/series/\(first.series)/metadata") : nil
         } take: { _, answer in
-            guard try JSONDocument(parsing: answer.body).root.elements.count(where: { _ in true }) == slices
+            guard
+                try JSONDocument(parsing: answer.body).root.elements.count(where: { _ in true })
+                    == slices
             else { throw failure("the metadata lacks instances (status \(answer.status))") }
             results.measured.withLock { $0.latencies.add(answer.took) }
         }
@@ -114,7 +126,8 @@ enum DICOMBench {
     private static func store(_ series: SampleCT, batch: Int, _ requests: PreparedRequests)
         async throws -> Measured
     {
-        let (next, results, pixels) = (Atomic(1), Results(), series.pixels(series.slices / 2))
+        let next = Atomic(1)
+        let (results, pixels) = (Results(), series.pixels(series.slices / 2))
         let start = ContinuousClock.now
         try await requests.send(connections: connections) { _ in
             let first = next.add(batch, ordering: .relaxed).oldValue
@@ -124,7 +137,9 @@ enum DICOMBench {
             }
             return .init("/dicomweb/studies", body: multipart.body(files, contentType: type))
         } take: { _, answer in
-            guard answer.status == 200 else { throw failure("STOW-RS gave status \(answer.status)") }
+            guard answer.status == 200 else {
+                throw failure("STOW-RS gave status \(answer.status)")
+            }
             results.measured.withLock { $0.latencies.add(answer.took) }
         }
         results.measured.withLock { $0.done = series.slices }

@@ -43,7 +43,9 @@ import Testing
             try await member.erase(patient: "ada")
             #expect(try await scanner.get(ct.path(1)).status == 404)
             #expect(try await scanner.qido("studies?PatientID=A1&AccessionNumber=ACC7").isEmpty)
-            for file in files { #expect(try await scanner.get("/fhir/\(file.reference)").status != 200) }
+            for file in files {
+                #expect(try await scanner.get("/fhir/\(file.reference)").status != 200)
+            }
         }
     }
 
@@ -91,7 +93,8 @@ import Testing
         #expect(single.status == 200)
         for (query, studies) in [
             ("", ["2.25.3", "2.25.1"]), ("PatientID=A1", ["2.25.1"]), ("PatientID=a1", []),
-            ("PatientName=love*", ["2.25.1"]), ("00100010=*J%3Frg", ["2.25.3"]), ("PatientName=Ada", []),
+            ("PatientName=love*", ["2.25.1"]), ("00100010=*J%3Frg", ["2.25.3"]),
+            ("PatientName=Ada", []),
             ("PatientName=m%C3%BCller%5Ej%C3%B6rg", ["2.25.3"]),
             ("PatientName=ada+lov&fuzzymatching=true", ["2.25.1"]),
             ("StudyDate=20240301-20240302", ["2.25.1"]), ("StudyDate=-20240301", []),
@@ -99,13 +102,16 @@ import Testing
             ("StudyInstanceUID=2.25.3,2.25.4&ModalitiesInStudy=MR,CT", ["2.25.3"]),
             ("limit=1&offset=1", ["2.25.1"]),
         ] {
-            #expect(try await scanner.qido("studies?\(query)").map { $0[.study] } == studies, "\(query)")
+            #expect(
+                try await scanner.qido("studies?\(query)").map { $0[.study] } == studies, "\(query)"
+            )
         }
         #expect(try await scanner.get("/dicomweb/studies?limit=1").header("warning") != nil)
         for query in ["Patient=1", "StudyDate=2024", "limit=-1", "Rows=16"] {
             #expect(try await scanner.get("/dicomweb/studies?\(query)").status == 400, "\(query)")
         }
-        #expect(try await scanner.qido("series?PatientID=A1").map { $0[.seriesInstances] } == ["12"])
+        #expect(
+            try await scanner.qido("series?PatientID=A1").map { $0[.seriesInstances] } == ["12"])
         let found = try await scanner.qido(
             "studies/2.25.1/instances?InstanceNumber=10&includefield=WindowWidth")
         #expect(found.map { [$0[.sopInstance], $0[.windowWidth]] } == [["2.25.1.1.10", "1600"]])
@@ -115,7 +121,8 @@ import Testing
         let compound =
             #"multipart/related; type="application/dicom"; transfer-syntax=1.2.840.10008.1.2.4.90, "#
             + #"multipart/related; type="application/dicom"; transfer-syntax=*; q=0.5"#
-        #expect(try await scanner.get(ct.studyPath, accept: compound).parts.map(\.bytes) == ct.files)
+        #expect(
+            try await scanner.get(ct.studyPath, accept: compound).parts.map(\.bytes) == ct.files)
         #expect(try await scanner.get(ct.path(3), accept: "application/dicom").bytes == ct.file(3))
         #expect(try await scanner.get(ct.studyPath, accept: "text/html").status == 406)
 
@@ -133,11 +140,13 @@ import Testing
         let png = try await scanner.get(rendered + "?viewport=64,32", accept: "image/png")
         #expect(Array(png.bytes[16..<24]) == [0, 0, 0, 32, 0, 0, 0, 32], "\(png.text)")
         let (usual, bone) = (
-            try await scanner.get(rendered), try await scanner.get(rendered + "?window=400,1800,linear")
+            try await scanner.get(rendered),
+            try await scanner.get(rendered + "?window=400,1800,linear")
         )
         #expect(bone.bytes.starts(with: [0xff, 0xd8]) && bone.bytes != usual.bytes)
         for (path, status) in [
-            ("frames/2", 404), ("frames/0", 400), ("frames/2/rendered", 404), ("bulk/00100030", 404),
+            ("frames/2", 404), ("frames/0", 400), ("frames/2/rendered", 404),
+            ("bulk/00100030", 404),
             ("rendered?window=nan,1", 400),
         ] { #expect(try await scanner.get("\(ct.path(5))/\(path)").status == status, "\(path)") }
     }
@@ -173,7 +182,8 @@ import Testing
         let (reading, searching) = (try await member.enrol(.nurse), try await member.enrol(.nurse))
         #expect(try await searching.qido("studies?PatientName=*rg").count == 1)
         #expect(try await reading.get(ct.path(1) + "/frames/1").status == 200)
-        let log = try await ada.wait("/fhir/AuditEvent?patient=ada&_count=500", for: "\(reading.id)")
+        let log = try await ada.wait(
+            "/fhir/AuditEvent?patient=ada&_count=500", for: "\(reading.id)")
         #expect(!log.shows("\(searching.id)"))
     }
 
@@ -182,11 +192,15 @@ import Testing
         try await scanner.member.put(
             "ImagingStudy", "announced",
             #","identifier":[{"system":"urn:dicom:uid","value":"urn:oid:2.25.5"}],"#
-                + #""status":"registered","subject":{"reference":"Patient/ada"},"description":"Ordered""#)
+                + #""status":"registered","subject":{"reference":"Patient/ada"},"description":"Ordered""#
+        )
         let series = SampleCT(study: "2.25.5", slices: 2, patient: "A1", name: "Lovelace^Ada")
         #expect(try await scanner.stow(series.files).status == 200)
         let study = try await scanner.get("/fhir/ImagingStudy/announced").json
-        #expect(["description", "status", "numberOfInstances"].map(study.at) == ["Ordered", "available", "2"])
+        #expect(
+            ["description", "status", "numberOfInstances"].map(study.at) == [
+                "Ordered", "available", "2",
+            ])
         #expect(try await scanner.send("DELETE", "/fhir/ImagingStudy/announced").status < 300)
         #expect(try await scanner.get(series.studyPath).status == 404)
         #expect(try await scanner.stow(series.files).status == 200)
@@ -198,7 +212,9 @@ import Testing
             let site = "https://viewer.example"
             var registry = ClientRegistry()
             registry.clients = [
-                OAuthClient(id: "v", name: "Viewer", redirects: [site + "/"], launch: nil, person: nil, keys: [])
+                OAuthClient(
+                    id: "v", name: "Viewer", redirects: [site + "/"], launch: nil, person: nil,
+                    keys: [])
             ]
             try Data(try registry.json()).write(to: URL(filePath: network[0].directory.clientsFile))
             for origin in [site, "https://other.example"] {
@@ -207,7 +223,11 @@ import Testing
                 for reply in [
                     try await doctor.get(ct.path(1), headers: headers),
                     try await doctor.send("OPTIONS", ct.path(1), headers: asking),
-                ] { #expect(reply.header("access-control-allow-origin") == (origin == site ? site : nil)) }
+                ] {
+                    #expect(
+                        reply.header("access-control-allow-origin") == (origin == site ? site : nil)
+                    )
+                }
             }
         }
     }

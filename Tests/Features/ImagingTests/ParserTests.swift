@@ -21,10 +21,12 @@ import Testing
     @Test func nestingAndShortPixelDataAreRefused() {
         let open: [UInt8] = [0x40, 0, 0x30, 0xa7, 0x53, 0x51, 0, 0, 255, 255, 255, 255]
         let item: [UInt8] = [0xfe, 0xff, 0, 0xe0, 255, 255, 255, 255]
-        #expect(reason(file() + repeatElement(open + item, count: 10_000).joined()).contains("nested"))
+        #expect(
+            reason(file() + repeatElement(open + item, count: 10_000).joined()).contains("nested"))
         let huge = file([
             (.rows, .us, "65535"), (.columns, .us, "65535"), (.bitsAllocated, .us, "65535"),
-            (.samplesPerPixel, .us, "65535"), (.numberOfFrames, .is, "99999"), (.pixelData, .ow, "ab"),
+            (.samplesPerPixel, .us, "65535"), (.numberOfFrames, .is, "99999"),
+            (.pixelData, .ow, "ab"),
         ])
         #expect(reason(huge).contains("pixel data is truncated"))
     }
@@ -45,7 +47,8 @@ import Testing
     }
 
     @Test(arguments: [1, 7, 1_000]) func partsDoNotDependOnPieces(_ size: Int) throws {
-        let body = Array("text\r\n--b\r\ncontent-TYPE: a/b\r\n\r\n1\r\n--bc\r\r\n--b \n\n2\r\n--b--".utf8)
+        let body = Array(
+            "text\r\n--b\r\ncontent-TYPE: a/b\r\n\r\n1\r\n--bc\r\r\n--b \n\n2\r\n--b--".utf8)
         var reader = try MultipartReader(boundary: "b")
         let parts = try stride(from: 0, to: body.count, by: size).flatMap {
             try reader.read(Array(body.dropFirst($0).prefix(size)))
@@ -60,9 +63,12 @@ import Testing
 
     @Test func acceptIsOrderedByWeightAndRespectsQuotes() {
         let ranges = ParameterizedMediaType.accepted(
-            #"*/*, a/b;q=0, c/d;q=0.2;x="1,2", Multipart/Related;type="image/x-jls; transfer-syntax=*""#)
+            #"*/*, a/b;q=0, c/d;q=0.2;x="1,2", Multipart/Related;type="image/x-jls; transfer-syntax=*""#
+        )
         #expect(ranges.map(\.type) == ["multipart/related", "*/*", "c/d"])
-        #expect(ranges[0].includesParts(of: "image/jls") && !ranges[0].includesParts(of: "image/jpeg"))
-        #expect(ranges[0].parameters["transfer-syntax"] == "*" && ranges[2].parameters["x"] == "1,2")
+        #expect(
+            ranges[0].includesParts(of: "image/jls") && !ranges[0].includesParts(of: "image/jpeg"))
+        #expect(
+            ranges[0].parameters["transfer-syntax"] == "*" && ranges[2].parameters["x"] == "1,2")
     }
 }

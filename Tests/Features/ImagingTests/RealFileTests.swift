@@ -32,7 +32,9 @@ import Threads
                 try? FileManager.default.contentsOfDirectory(
                     at: $0.appending(path: folder), includingPropertiesForKeys: nil)
             } ?? []
-        }.filter { $0.pathExtension == "dcm" }.map { ($0.deletingPathExtension().lastPathComponent, $0) })
+        }.filter { $0.pathExtension == "dcm" }.map {
+            ($0.deletingPathExtension().lastPathComponent, $0)
+        })
 
     @Test(Tools.sharedData) func everyValidFileLandsOnAPatientAndComesBackUnchanged() async throws {
         try await TestNetwork.with(["Hospital"]) { network in
@@ -43,21 +45,30 @@ import Threads
                 let reply =
                     place.isMultiple(of: 2)
                     ? try await doctor.stow([bytes])
-                    : try await doctor.send("POST", "/api/v1/imports", body: bytes, type: "application/octet-stream")
+                    : try await doctor.send(
+                        "POST", "/api/v1/imports", body: bytes, type: "application/octet-stream")
                 if let reason = Self.refused[name] {
                     #expect(reply.shows(reason), "\(name): \(reply.text)")
                     continue
                 }
                 let instance = try IncomingInstance(bytes)
-                let path = "studies/\(instance.study)/series/\(instance.series)/instances/\(instance.uid)"
+                let path =
+                    "studies/\(instance.study)/series/\(instance.series)/instances/\(instance.uid)"
                 let back = try await doctor.get("/dicomweb/\(path)", accept: "application/dicom")
-                try #require(back.bytes.count == bytes.count, "\(name): \(reply.text) \(back.status)")
+                try #require(
+                    back.bytes.count == bytes.count, "\(name): \(reply.text) \(back.status)")
                 #expect(back.bytes == bytes, "\(name)")
                 let study = try #require(
-                    try await doctor.find("ImagingStudy?identifier=urn:oid:\(instance.study)").first)
-                let patient = try await doctor.get("/fhir/\(study.at("subject.reference") ?? "")").json
-                #expect(patient.at("identifier.value") == instance.attributes[.patientID] ?? instance.study)
-                let found = [patient.at("name.family"), study.at("modality.code"), study.at("started")]
+                    try await doctor.find("ImagingStudy?identifier=urn:oid:\(instance.study)").first
+                )
+                let patient = try await doctor.get("/fhir/\(study.at("subject.reference") ?? "")")
+                    .json
+                #expect(
+                    patient.at("identifier.value") == instance.attributes[.patientID]
+                        ?? instance.study)
+                let found = [
+                    patient.at("name.family"), study.at("modality.code"), study.at("started"),
+                ]
                 #expect(found == Self.expected[name] ?? found, "\(name)")
             }
             #expect(try await doctor.qido("instances?PatientID=77654033").count == 6)
@@ -86,7 +97,8 @@ import Threads
     }
 
     @Test(Tools.sharedData) func aSequenceInheritsTheCharacterSet() throws {
-        let file = try DICOMFile(checking: try SharedData.bytes(try #require(Self.files["chrSQEncoding1"])))
+        let file = try DICOMFile(
+            checking: try SharedData.bytes(try #require(Self.files["chrSQEncoding1"])))
         let json = try JSONDocument(parsing: try DICOMJSON(file, base64: Base64.encode).bytes).root
         #expect(json.at("00321064.Value.00100010.Value.Ideographic") == "山田^太郎")
     }

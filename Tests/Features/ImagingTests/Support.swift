@@ -22,13 +22,16 @@ enum Tools {
     static var client: ConditionTrait {
         .enabled(if: python != nil || isCI, "Scripts/dicomweb-python.sh cannot install the client")
     }
-    static let sharedData = ConditionTrait.enabled(if: SharedData.isPresent, "\(SharedData.absence)")
+    static let sharedData = ConditionTrait.enabled(
+        if: SharedData.isPresent, "\(SharedData.absence)")
 
     static func path(_ name: String) -> String {
         URL(filePath: #filePath).appending(path: "../../../../\(name)").standardized.path
     }
 
-    static func run(_ program: String, _ arguments: [String]) throws -> (status: Int32, output: String) {
+    static func run(_ program: String, _ arguments: [String]) throws -> (
+        status: Int32, output: String
+    ) {
         let (process, pipe) = (Process(), Pipe())
         (process.executableURL, process.arguments) = (URL(filePath: program), arguments)
         (process.standardOutput, process.standardError) = (pipe, pipe)
@@ -81,7 +84,8 @@ extension TestReply {
     var parts: [MultipartReader.Part] {
         get throws {
             let type = header("content-type").flatMap(ParameterizedMediaType.init)
-            var reader = try MultipartReader(boundary: try #require(type?.parameters["boundary"], "\(text)"))
+            var reader = try MultipartReader(
+                boundary: try #require(type?.parameters["boundary"], "\(text)"))
             let parts = try reader.read(bytes)
             try reader.finish()
             return parts

@@ -7,9 +7,12 @@ enum DICOMwebEntry {
     static func run(_ bytes: [UInt8]) throws -> Bool {
         let line = bytes.prefix { $0 != 0x0a }
         let (field, body) = (String(decoding: line, as: UTF8.self), bytes.dropFirst(line.count + 1))
-        for range in ParameterizedMediaType.accepted(field) { _ = range.includesParts(of: "image/jls") }
+        for range in ParameterizedMediaType.accepted(field) {
+            _ = range.includesParts(of: "image/jls")
+        }
         for type in [ValueRepresentation.pn, .da, .tm, .dt, .ui, .is] {
-            let match = try? AttributeMatch(.patientName, type, field, isFuzzy: bytes.count % 2 == 0)
+            let match = try? AttributeMatch(
+                .patientName, type, field, isFuzzy: bytes.count % 2 == 0)
             _ = match?.matches([String(decoding: body.prefix(64), as: UTF8.self)])
         }
         func parts(pieceBytes: Int) throws -> [MultipartReader.Part] {

@@ -26,7 +26,8 @@ enum PixelTools {
         outputBytes: DICOMLimits.instanceBytesMax)
 
     /// The file in explicit little endian, without compression.
-    static func uncompressed(_ bytes: [UInt8], from syntax: TransferSyntax) async throws -> [UInt8] {
+    static func uncompressed(_ bytes: [UInt8], from syntax: TransferSyntax) async throws -> [UInt8]
+    {
         syntax.isNative
             ? try await run("dcmconv", ["+te"], bytes) : try await run("gdcmconv", ["--raw"], bytes)
     }
@@ -37,7 +38,8 @@ enum PixelTools {
         guard wanted.frame <= file.frameCount else {
             throw file.frameCount > 0
                 ? NodeError(.notFound, "the instance has only \(file.frameCount) frames")
-                : NodeError(.notAcceptable, "the instance is not an image", hint: "ask for its metadata")
+                : NodeError(
+                    .notAcceptable, "the instance is not an image", hint: "ask for its metadata")
         }
         var arguments = ["+F", "\(wanted.frame)"]
         arguments += wanted.isPNG ? ["+on", "-il"] : ["+oj", "+Jq", "\(wanted.quality)"]
@@ -45,7 +47,8 @@ enum PixelTools {
             arguments += window(wanted, file)
         }
         if let (width, height) = wanted.viewport {
-            let isWide = (file.integer(.columns) ?? 1) * height >= (file.integer(.rows) ?? 1) * width
+            let isWide =
+                (file.integer(.columns) ?? 1) * height >= (file.integer(.rows) ?? 1) * width
             arguments += isWide ? ["+Sxv", "\(width)"] : ["+Syv", "\(height)"]
         }
         let isDecodable =
@@ -57,7 +60,9 @@ enum PixelTools {
 
     private static func window(_ wanted: Rendering, _ file: DICOMFile) -> [String] {
         if let window = wanted.window {
-            return ["+Ww", "\(window.center)", "\(window.width)", window.isSigmoid ? "+Wfs" : "+Wfl"]
+            return [
+                "+Ww", "\(window.center)", "\(window.width)", window.isSigmoid ? "+Wfs" : "+Wfl",
+            ]
         }
         let width = file.text(.windowWidth).flatMap { Double($0) } ?? 0
         if width >= 1, file.text(.windowCenter) != nil { return ["+Wi", "1"] }

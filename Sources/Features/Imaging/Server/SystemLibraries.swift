@@ -37,7 +37,9 @@ struct SystemLibraries: DICOMEnvironment {
             var status = Z_OK
             while status == Z_OK, output.count <= limitBytes {
                 status = piece.withUnsafeMutableBufferPointer {
-                    (stream.pointee.next_out, stream.pointee.avail_out) = ($0.baseAddress, uInt($0.count))
+                    (stream.pointee.next_out, stream.pointee.avail_out) = (
+                        $0.baseAddress, uInt($0.count)
+                    )
                     return CZlib.inflate(stream, Z_NO_FLUSH)
                 }
                 output += piece.dropLast(Int(stream.pointee.avail_out))

@@ -5,7 +5,8 @@ extension FeatureRoutes {
 
     private static let dicomReads: [String] = [
         "/dicomweb/studies", "/dicomweb/series", "/dicomweb/instances", dicomStudy + "/series",
-        dicomStudy + "/instances", dicomSeries + "/instances", dicomStudy, dicomSeries, dicomInstance,
+        dicomStudy + "/instances", dicomSeries + "/instances", dicomStudy, dicomSeries,
+        dicomInstance,
         dicomStudy + "/metadata", dicomSeries + "/metadata", dicomInstance + "/metadata",
         dicomInstance + "/frames/{frames}", dicomInstance + "/bulk/{path...}",
         dicomInstance + "/rendered", dicomInstance + "/frames/{frames}/rendered",

@@ -23,7 +23,9 @@ extension DICOMFile {
             throw DICOMError("it has more than \(DICOMLimits.framesMax) frames")
         }
         let expected = (frameBits * frameCount + 7) / 8
-        guard pixels.fragments == nil, syntax.isNative, pixels.range.count < expected else { return }
+        guard pixels.fragments == nil, syntax.isNative, pixels.range.count < expected else {
+            return
+        }
         throw DICOMError(
             "the pixel data is truncated: it has \(pixels.range.count) bytes, "
                 + "but the image needs \(expected)")

@@ -23,7 +23,8 @@ package struct DICOMFile: Sendable {
         var reader = DataSetReader(file, from: Self.prefixEnd, environment)
         let stated = try reader.meta()[.transferSyntax].map { file[$0.range].trimmed } ?? []
         guard Self.isUID(stated) else {
-            throw DICOMError("TransferSyntaxUID \(DICOMTag.transferSyntax.text) is missing or invalid")
+            throw DICOMError(
+                "TransferSyntaxUID \(DICOMTag.transferSyntax.text) is missing or invalid")
         }
         syntax = TransferSyntax(String(decoding: stated, as: UTF8.self))
         if syntax == .deflated {
@@ -53,7 +54,8 @@ package struct DICOMFile: Sendable {
         guard let element = (item ?? dataSet)[tag] else { return nil }
         let first =
             element.type.wordBytes > 1
-            ? numbers(element).first : try? texts(element, characterSet(of: dataSet) ?? .ascii).first
+            ? numbers(element).first
+            : try? texts(element, characterSet(of: dataSet) ?? .ascii).first
         return first?.isEmpty == false ? first : nil
     }
 
@@ -65,7 +67,8 @@ package struct DICOMFile: Sendable {
     package func bulkData(at path: String) -> [UInt8]? {
         var steps = path.split(separator: "/")[...]
         var current = dataSet
-        while let element = steps.popFirst().flatMap({ DICOMTag(hex: $0) }).flatMap({ current[$0] }) {
+        while let element = steps.popFirst().flatMap({ DICOMTag(hex: $0) }).flatMap({ current[$0] })
+        {
             guard let step = steps.popFirst() else {
                 return element.type == .sq || element.fragments != nil ? nil : littleEndian(element)
             }

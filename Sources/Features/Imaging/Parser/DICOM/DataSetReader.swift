@@ -18,7 +18,8 @@ package struct DataSet: Sendable {
         var seen: Set<DICOMTag> = []
         let isOrdered = zip(read, read.dropFirst()).allSatisfy { $0.tag < $1.tag }
         elements =
-            isOrdered ? read : read.filter { seen.insert($0.tag).inserted }.sorted { $0.tag < $1.tag }
+            isOrdered
+            ? read : read.filter { seen.insert($0.tag).inserted }.sorted { $0.tag < $1.tag }
     }
 
     package subscript(tag: DICOMTag) -> DICOMElement? { elements.first { $0.tag == tag } }

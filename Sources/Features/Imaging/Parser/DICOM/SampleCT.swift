@@ -60,7 +60,8 @@ package struct SampleCT: Sendable {
                 let down = (Double(row) / half - 1 - shape.y) / shape.height
                 guard abs(down) < 1 else { continue }
                 let reach = shape.width * (1 - down * down).squareRoot()
-                for column in Int((shape.x - reach + 1) * half)..<Int((shape.x + reach + 1) * half) {
+                for column in Int((shape.x - reach + 1) * half)..<Int((shape.x + reach + 1) * half)
+                {
                     line[column] = shape.units
                 }
             }
@@ -91,7 +92,8 @@ package struct SampleCT: Sendable {
                 shapes.append((side * x, y, 0.035, 0.03, 650))
             }
             for (x, y) in [(-0.1, 0.05), (0.1, 0.2), (0.14, -0.1), (-0.02, 0.3), (0.02, -0.28)] {
-                shapes.append((side * (0.39 + x * lung), y * lung * (0.6 + depth / 2), 0.012, 0.012, 20))
+                shapes.append(
+                    (side * (0.39 + x * lung), y * lung * (0.6 + depth / 2), 0.012, 0.012, 20))
             }
         }
         let nodule = 0.04 * extent(around: 0.5, 0.06)

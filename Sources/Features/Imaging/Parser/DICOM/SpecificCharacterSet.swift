@@ -51,7 +51,8 @@ struct SpecificCharacterSet {
         while let first = rest.first {
             if first == Self.escape {
                 rest = rest.dropFirst()
-                if let set = LowerSet.allCases.first(where: { rest.starts(with: $0.rawValue.utf8) }) {
+                if let set = LowerSet.allCases.first(where: { rest.starts(with: $0.rawValue.utf8) })
+                {
                     (lower, rest) = (set, rest.dropFirst(set.rawValue.count))
                 } else if let set = Self.upperSets.values.first(where: {
                     rest.starts(with: $0.escape.utf8)

@@ -11,7 +11,9 @@ package struct AttributeMatch: Sendable {
 
     /// - Parameter isFuzzy: whether each word of a name may begin any word of the stored name.
     /// - Throws: `DICOMError` for a malformed date or time, or an overlong pattern.
-    package init(_ tag: DICOMTag, _ type: ValueRepresentation, _ value: String, isFuzzy: Bool) throws {
+    package init(_ tag: DICOMTag, _ type: ValueRepresentation, _ value: String, isFuzzy: Bool)
+        throws
+    {
         (self.tag, self.type, self.isFuzzy) = (tag, type, isFuzzy && type == .pn)
         let isList = type == .ui || type == .cs
         alternatives = value.split { isList && ($0 == "," || $0 == "\\") }.map(String.init)
@@ -26,7 +28,8 @@ package struct AttributeMatch: Sendable {
         }
         guard isValid, ends.count <= 2 else {
             let form = type == .da ? "YYYYMMDD" : "HHMMSS"
-            throw DICOMError("the value for \(tag.text) must be \(form), or a range \(form)-\(form)")
+            throw DICOMError(
+                "the value for \(tag.text) must be \(form), or a range \(form)-\(form)")
         }
     }
 

@@ -29,9 +29,12 @@ struct AttributeQuery {
     private static let keysMax = 50
 
     /// - Parameter uids: of the study and the series in the path.
-    init(_ parameters: [(name: String, value: String)], level: Level, within uids: [String]) throws {
+    init(_ parameters: [(name: String, value: String)], level: Level, within uids: [String]) throws
+    {
         limit = level == .study ? 1_000 : 10_000
-        isFuzzy = parameters.contains { $0 == ("fuzzymatching", "true") || $0 == ("fuzzymatching", "True") }
+        isFuzzy = parameters.contains {
+            $0 == ("fuzzymatching", "true") || $0 == ("fuzzymatching", "True")
+        }
         for (tag, uid) in zip([DICOMTag.study, .series], uids) {
             matches.append(try AttributeMatch(tag, .ui, uid, isFuzzy: false))
         }
@@ -42,10 +45,18 @@ struct AttributeQuery {
                 guard let number = Int32(value).map(Int.init), number >= 0 else {
                     throw NodeError(.badRequest, "\(name) must be a whole number from 0")
                 }
-                if name == "offset" { offset = number } else if number > 0 { limit = min(limit, number) }
+                if name == "offset" {
+                    offset = number
+                } else if number > 0 {
+                    limit = min(limit, number)
+                }
             case "includefield":
                 for field in value.split(separator: ",") {
-                    if field == "all" { included = nil } else { try include(field.prefix { $0 != "." }) }
+                    if field == "all" {
+                        included = nil
+                    } else {
+                        try include(field.prefix { $0 != "." })
+                    }
                 }
             default: try match(name, value, level)
             }

@@ -130,7 +130,9 @@ extension DICOMwebExchange {
     // MARK: Choosing and framing
 
     /// The newest file in a transfer syntax, or one that can be converted to it.
-    private func choose(_ instance: Study.Instance, _ syntax: String, _ isMultipart: Bool) -> Choice? {
+    private func choose(_ instance: Study.Instance, _ syntax: String, _ isMultipart: Bool)
+        -> Choice?
+    {
         if let file = instance.files.last(where: { syntax == "*" || $0.syntax.uid == syntax }) {
             return Choice(file: file, isConverted: false, isMultipart: isMultipart)
         }
@@ -168,11 +170,14 @@ extension DICOMwebExchange {
                 }
             }
         }
-        throw Self.notAcceptable(#"multipart/related; type="\#(Response.octets)"; transfer-syntax=*"#)
+        throw Self.notAcceptable(
+            #"multipart/related; type="\#(Response.octets)"; transfer-syntax=*"#)
     }
 
     /// - Parameter numbers: `nil` for the whole pixel data.
-    private func respond(frames numbers: [Int]?, of instance: Study.Instance) async throws -> Response {
+    private func respond(frames numbers: [Int]?, of instance: Study.Instance) async throws
+        -> Response
+    {
         let (choice, type) = try chooseFrames(instance.file, count: numbers?.count)
         let (stored, syntax) = (try await stored(choice.file), choice.file.syntax)
         let isDecoded = choice.isConverted && (!syntax.isNative || syntax == .explicitBigEndian)
@@ -185,7 +190,9 @@ extension DICOMwebExchange {
             for frame in pieces {
                 var bytes: [UInt8] = []
                 for range in frame {
-                    for try await piece in try reader.stream(stored, range: range) { bytes += piece }
+                    for try await piece in try reader.stream(stored, range: range) {
+                        bytes += piece
+                    }
                 }
                 frames.append(bytes)
             }
@@ -205,7 +212,9 @@ extension DICOMwebExchange {
     }
 
     private func respond(_ parts: [[UInt8]], _ type: String, _ choice: Choice) -> Response {
-        let (partType, multipart) = ("\(type); transfer-syntax=\(choice.syntax.uid)", Self.multipart())
+        let (partType, multipart) = (
+            "\(type); transfer-syntax=\(choice.syntax.uid)", Self.multipart()
+        )
         let body = choice.isMultipart ? multipart.body(parts, contentType: partType) : parts[0]
         return Response.file(
             mediaType: choice.isMultipart ? multipart.contentType(parts: type) : partType,
@@ -252,7 +261,9 @@ extension DICOMwebExchange {
                 else { throw invalid(name, "center,width,linear with a width of at least 1") }
                 // PS3.3 C.11.2.1.3.2: the exact function is the linear one, shifted by a half.
                 let shift = function == "linear-exact" ? 1.0 : 0
-                rendering.window = (numbers[0] + shift / 2, numbers[1] + shift, function == "sigmoid")
+                rendering.window = (
+                    numbers[0] + shift / 2, numbers[1] + shift, function == "sigmoid"
+                )
             case "viewport":
                 let sizes = parts.compactMap { Int($0) }.filter((1...Self.viewportMax).contains)
                 guard sizes.count == 2, parts.count == 2 else {

@@ -43,7 +43,8 @@ extension DICOMwebExchange {
         let type = try jsonType()
         let query = try AttributeQuery(try call.parameters(), level: level, within: call.arguments)
         var index = IndexQuery(
-            type: Study.type, clauses: StudyIndex.clauses(for: query.matches, isFuzzy: query.isFuzzy),
+            type: Study.type,
+            clauses: StudyIndex.clauses(for: query.matches, isFuzzy: query.isFuzzy),
             sort: .lastUpdatedDescending, limit: Self.pageRows)
         var results = Results(skipping: query.offset, room: query.limit)
         results.json.beginArray()
@@ -91,7 +92,9 @@ extension DICOMwebExchange {
         let byUID = query.matches.filter { $0.tag == .sopInstance }
         let kept = query.included?.union(Attributes.ofInstance)
         for (series, above) in series where !results.hasMore {
-            let instances = series.instances.filter { one in byUID.allSatisfy { $0.matches([one.uid]) } }
+            let instances = series.instances.filter { one in
+                byUID.allSatisfy { $0.matches([one.uid]) }
+            }
             try await forEachMetadata(instances, of: study) { instance, json in
                 var own = Attributes(json: json)
                 guard query.matches(own, at: .instance), results.admits() else { return }

@@ -17,7 +17,8 @@ extension DICOMwebExchange {
         let responseType = try jsonType()
         let services = handlers.node.services
         let store = InstanceStore(
-            importer: services[DICOMImporter.self], intake: services[IntakeService.self], reader: reader)
+            importer: services[DICOMImporter.self], intake: services[IntakeService.self],
+            reader: reader)
         var report = StoreReport(exchange: self)
         var (pending, pendingBytes, count) = ([IncomingInstance](), 0, 0)
         func flush() async throws {
@@ -74,11 +75,13 @@ extension DICOMwebExchange {
     private func multipartReader() throws -> MultipartReader? {
         let type = call.header(.contentType).flatMap(ParameterizedMediaType.init)
         if type?.type == InstanceFile.mediaType { return nil }
-        guard let type, type.type == "multipart/related", type.includesParts(of: InstanceFile.mediaType)
+        guard let type, type.type == "multipart/related",
+            type.includesParts(of: InstanceFile.mediaType)
         else {
             throw NodeError(
                 .unsupportedMediaType, "the body must consist of DICOM Part 10 files",
-                hint: #"send Content-Type: multipart/related; type="application/dicom"; boundary=…"#)
+                hint: #"send Content-Type: multipart/related; type="application/dicom"; boundary=…"#
+            )
         }
         return try MultipartReader(boundary: type.parameters["boundary"] ?? "")
     }
@@ -110,7 +113,9 @@ private struct StoreReport {
         do {
             let instance = try IncomingInstance(bytes)
             guard exchange.call.arguments.allSatisfy({ $0 == instance.study }) else {
-                add(.failed(NodeError(.conflict, "it belongs to another study than the URL's")), instance)
+                add(
+                    .failed(NodeError(.conflict, "it belongs to another study than the URL's")),
+                    instance)
                 return nil
             }
             return instance
@@ -128,7 +133,8 @@ private struct StoreReport {
         var item = Self.item(instance.sopClass, instance.uid)
         switch outcome {
         case .stored:
-            item.set(.retrieveURL, .ur, [exchange.url(instance.study, instance.series, instance.uid)])
+            item.set(
+                .retrieveURL, .ur, [exchange.url(instance.study, instance.series, instance.uid)])
             studies.insert(instance.study)
             accepted.append(item)
         case .queued(let reason):

@@ -34,7 +34,9 @@ struct DICOMwebExchange: Sendable {
     /// The media type under which the client takes DICOM JSON.
     func jsonType() throws -> String {
         for range in accepted {
-            if let type = [Self.json, "application/json"].first(where: range.includes) { return type }
+            if let type = [Self.json, "application/json"].first(where: range.includes) {
+                return type
+            }
         }
         throw Self.notAcceptable(Self.json)
     }
@@ -51,7 +53,8 @@ struct DICOMwebExchange: Sendable {
         let instances = study.series.filter { uids.count < 2 || $0.uid == uids[1] }
             .flatMap(\.instances).filter { uids.count < 3 || $0.uid == uids[2] }
         guard !instances.isEmpty else {
-            throw NodeError(.notFound, "the study has no such \(uids.count < 3 ? "series" : "instance")")
+            throw NodeError(
+                .notFound, "the study has no such \(uids.count < 3 ? "series" : "instance")")
         }
         return (study, instances)
     }
@@ -81,7 +84,8 @@ struct DICOMwebExchange: Sendable {
         let base = url(study.uid)
         for instance in instances {
             let name = instance.file.metadata
-            let file = if let file = open[name] { file } else { try await MetadataFile(name, reader) }
+            let file =
+                if let file = open[name] { file } else { try await MetadataFile(name, reader) }
             remaining[name, default: 0] -= 1
             open[name] = remaining[name] == 0 ? nil : file
             var json: [UInt8] = []

@@ -5,20 +5,24 @@ import Hummingbird
 import Identity
 
 extension ImagingFeature: EndpointProvider {
-    package static let endpoints: [Endpoint] = [storing, searching, retrieving, [viewer]].flatMap { $0 }
+    package static let endpoints: [Endpoint] = [storing, searching, retrieving, [viewer]].flatMap {
+        $0
+    }
 
     private static let study = "studies/{study}"
     private static let series = study + "/series/{series}"
     private static let instance = series + "/instances/{instance}"
 
-    private static let storing = [("studies", "storeInstances"), (study, "storeStudyInstances")].map {
+    private static let storing = [("studies", "storeInstances"), (study, "storeStudyInstances")].map
+    {
         path, name in
         let json = [(DICOMwebExchange.json, APISchema.any), (APIOperation.json, APISchema.any)]
         return Endpoint(
             .post, "/dicomweb/" + path, name: name, permission: .roles(Permissions.authors),
             traits: [.onRecords, .forApplications],
             documentation: APIOperation(
-                summary: "STOW-RS: stores DICOM files. 202: some failed or are queued; 409: all failed.",
+                summary:
+                    "STOW-RS: stores DICOM files. 202: some failed or are queued; 409: all failed.",
                 body: ["multipart/related", InstanceFile.mediaType].map { ($0, APISchema.binary) },
                 answers: [200, 202, 409].map { ($0, json) },
                 problems: [404, 406, 413, 415, 429, 503, 507])
@@ -26,7 +30,8 @@ extension ImagingFeature: EndpointProvider {
     }
 
     private static let searching = [
-        search("studies", "searchDICOMStudies", .study), search("series", "searchDICOMSeries", .series),
+        search("studies", "searchDICOMStudies", .study),
+        search("series", "searchDICOMSeries", .series),
         search("instances", "searchDICOMInstances", .instance),
         search(study + "/series", "searchStudySeries", .series),
         search(study + "/instances", "searchStudyInstances", .instance),
@@ -69,12 +74,14 @@ extension ImagingFeature: EndpointProvider {
         -> Endpoint
     {
         var documentation = APIOperation.json(
-            "QIDO-RS: searches at the \(level) level. Any attribute's keyword or tag is a parameter.")
+            "QIDO-RS: searches at the \(level) level. Any attribute's keyword or tag is a parameter."
+        )
         documentation.answers.append((204, []))
         documentation.query = [
             .init(name: "limit", summary: "The most results.", schema: APISchema.count),
             .init(name: "offset", summary: "Results to skip.", schema: APISchema.count),
-            .init(name: "includefield", summary: "More attributes, or all.", schema: APISchema.string),
+            .init(
+                name: "includefield", summary: "More attributes, or all.", schema: APISchema.string),
             .init(name: "fuzzymatching", summary: "Match names by word.", schema: APISchema.flag),
         ]
         return get(path, name, documentation) { try await $0.search(level) }

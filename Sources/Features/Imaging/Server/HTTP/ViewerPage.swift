@@ -38,13 +38,15 @@ extension ImagingFeature: PageContributor {
                 items.append(WorkItem(study.title, path: path, detail: study.summary))
             }
             guard !items.isEmpty else { return nil }
-            return { [items] in $0.section("Images", id: "images") { $0.worklist(items, empty: "") } }
+            return { [items] in $0.section("Images", id: "images") { $0.worklist(items, empty: "") }
+            }
         case .record(let stored, let patient) where stored.row.type == Study.type:
             let study = try Study(stored)
             guard study.isServed else { return nil }
             return { html in
                 html.element("p", [("class", "buttons")]) {
-                    $0.linkButton("View images", study.viewerPath(patient: patient), isPrimary: true)
+                    $0.linkButton(
+                        "View images", study.viewerPath(patient: patient), isPrimary: true)
                 }
             }
         default: return nil
@@ -119,7 +121,8 @@ extension Handlers {
             let report = try JSONDocument(parsing: try await reader.opened(found.row).served()).root
             guard report["status"]?.string != "entered-in-error",
                 references(report, "imagingStudy").contains(study.row.reference)
-                    || !references(report, "basedOn").isDisjoint(with: references(study.json, "basedOn")),
+                    || !references(report, "basedOn").isDisjoint(
+                        with: references(study.json, "basedOn")),
                 try reader.note(.opening, found)
             else { continue }
             reports.append((found.row, report))
@@ -131,7 +134,8 @@ extension Handlers {
 extension HTML {
     fileprivate mutating func viewer(_ study: Study) {
         let series = study.series.map { series in
-            let name = series.json["description"]?.filled ?? series.json["modality"]?["code"]?.filled
+            let name =
+                series.json["description"]?.filled ?? series.json["modality"]?["code"]?.filled
             return (series.uid, "\(name ?? "Series") (\(series.instances.count))")
         }
         element("div", [("id", "viewer"), ("data-study", study.uid)]) { html in
@@ -167,11 +171,16 @@ extension HTML {
         ]
         let texts = report.items("presentedForm").compactMap { form -> String? in
             guard form["contentType"]?.string?.hasPrefix("text/plain") == true else { return nil }
-            return form["data"]?.string.flatMap(Base64.decode).map { String(decoding: $0, as: UTF8.self) }
+            return form["data"]?.string.flatMap(Base64.decode).map {
+                String(decoding: $0, as: UTF8.self)
+            }
         }
         element("article") { html in
-            html.element("h3") { $0.element("a", [("href", path)], report["code"]?.concept ?? "Report") }
-            html.element("p", [("class", "quiet")], facts.compactMap { $0 }.joined(separator: " · "))
+            html.element("h3") {
+                $0.element("a", [("href", path)], report["code"]?.concept ?? "Report")
+            }
+            html.element(
+                "p", [("class", "quiet")], facts.compactMap { $0 }.joined(separator: " · "))
             for text in texts { html.element("p", text) }
             if let conclusion = report["conclusion"]?.filled {
                 html.element("p") { $0.element("strong", conclusion) }

@@ -36,7 +36,8 @@ struct MetadataFile: Sendable {
         writer.endObject()
         let data = Data(writer.bytes).base64EncodedString()
         return .creating(
-            "Binary", JSONObject(["contentType": "application/json", "data": data]), fullURL: fullURL)
+            "Binary", JSONObject(["contentType": "application/json", "data": data]),
+            fullURL: fullURL)
     }
 
     init(_ reference: String, _ reader: RecordReader) async throws {
@@ -44,7 +45,8 @@ struct MetadataFile: Sendable {
         let stored = try await reader.read(type: "Binary", id: id)
         guard let text = (try? JSONDocument(parsing: stored.content))?.root["data"]?.utf8,
             let data = Data(base64Encoded: Data(text)),
-            let document = try? JSONDocument(parsing: [UInt8](data), limits: JSONLimits(nodes: .max))
+            let document = try? JSONDocument(
+                parsing: [UInt8](data), limits: JSONLimits(nodes: .max))
         else { throw Self.damaged }
         entries = Dictionary(document.root.members.map { ($0.key.string ?? "", $0.value) }) { $1 }
     }

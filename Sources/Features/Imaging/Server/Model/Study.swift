@@ -44,7 +44,9 @@ struct Study: Sendable {
         series = ordered(json.items("series")).compactMap { series in
             let instances = ordered(series.json.items("instance")).compactMap { uid, json in
                 let files = json.extensions(InstanceFile.url).compactMap(InstanceFile.init)
-                return files.last.map { Instance(series: series.uid, uid: uid, file: $0, files: files) }
+                return files.last.map {
+                    Instance(series: series.uid, uid: uid, file: $0, files: files)
+                }
             }
             return instances.isEmpty
                 ? nil : Series(uid: series.uid, json: series.json, instances: instances)

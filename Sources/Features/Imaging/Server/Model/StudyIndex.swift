@@ -28,10 +28,13 @@ enum StudyIndex {
                 .modalitiesInStudy: "modality",
             ]
             if let name = standard[match.tag], match.isExact {
-                return .token(parameter: name, anyOf: match.alternatives.map { .anySystem(code: $0) })
+                return .token(
+                    parameter: name, anyOf: match.alternatives.map { .anySystem(code: $0) })
             }
             guard tags.contains(match.tag), !(isFuzzy && match.type == .pn) else { return nil }
-            let starts = match.alternatives.map { code(match.tag, literalStart(of: $0, match.type)) }
+            let starts = match.alternatives.map {
+                code(match.tag, literalStart(of: $0, match.type))
+            }
             return .token(
                 parameter: parameter,
                 anyOf: starts.map { match.isExact ? .noSystem(code: $0) : .prefix($0) })

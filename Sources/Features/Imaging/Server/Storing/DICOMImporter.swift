@@ -42,7 +42,8 @@ struct DICOMImporter: Importer {
                     throw Unmappable("The study with this UID is marked as entered in error.")
                 }
                 // After a merge, the study still names the Patient that was replaced.
-                guard study.patient == context.patient || !isChosen && study.hasPatient(of: instance)
+                guard
+                    study.patient == context.patient || !isChosen && study.hasPatient(of: instance)
                 else { throw Unmappable("The study with this UID belongs to another patient.") }
             }
             return try StudyUpdate(study, adding: [(instance, context.original)])?

@@ -38,7 +38,8 @@ struct IncomingInstance: Sendable {
             series = try uid(.series, "SeriesInstanceUID")
             metadata = try DICOMJSON(file, base64: Base64.encode)
             let summary = Attributes.ofStudy.union(Attributes.ofSeries)
-            attributes = Attributes(json: try DICOMJSON(file, only: summary, base64: Base64.encode).bytes)
+            attributes = Attributes(
+                json: try DICOMJSON(file, only: summary, base64: Base64.encode).bytes)
         } catch let error as DICOMError { throw NodeError(malformed: error) }
         (self.bytes, syntax, number) = (bytes, file.syntax, file.integer(.instanceNumber))
         digest = String("\(Digest.sha256(bytes))".prefix(32))
@@ -50,7 +51,8 @@ struct IncomingInstance: Sendable {
 
     /// The Patient that the file describes.
     var patient: JSONObject {
-        let names = attributes.byTag[.patientName]?.items("Value").first?.members
+        let names =
+            attributes.byTag[.patientName]?.items("Value").first?.members
             .compactMap { Self.name($0.value.string ?? "") } ?? []
         let birth = Self.date(attributes[.birthDate])
         var identifier = patientIdentifier
@@ -112,7 +114,9 @@ struct IncomingInstance: Sendable {
 
     /// From `YYYYMMDD`, or the older `YYYY.MM.DD`.
     private static func date(_ text: String?) -> String? {
-        guard let digits = text?.filter({ $0 != "." && $0 != "-" }), digits.count == 8 else { return nil }
+        guard let digits = text?.filter({ $0 != "." && $0 != "-" }), digits.count == 8 else {
+            return nil
+        }
         let date = "\(digits.prefix(4))-\(digits.dropFirst(4).prefix(2))-\(digits.suffix(2))"
         return FHIRTime.range(date) == nil ? nil : date
     }

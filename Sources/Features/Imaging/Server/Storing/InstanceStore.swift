@@ -34,7 +34,9 @@ struct InstanceStore: Sendable {
     /// How often a batch is planned anew after another write changed the study.
     private static let attemptsMax = 8
 
-    private var request: WriteRequest { WriteRequest(caller: reader.request.caller, reader: reader) }
+    private var request: WriteRequest {
+        WriteRequest(caller: reader.request.caller, reader: reader)
+    }
 
     /// The outcomes, in order.
     func store(_ instances: [IncomingInstance]) async throws -> [Outcome] {
@@ -84,7 +86,8 @@ struct InstanceStore: Sendable {
         var item = try await importer.item(instance)
         var outcome = try await intake.take(input, importer, item: item, as: reader)
         if outcome.status == .duplicate, outcome.provenance != nil,
-            try await reader.ownStudy(uid: instance.study)?.digests.contains(instance.digest) != true
+            try await reader.ownStudy(uid: instance.study)?.digests.contains(instance.digest)
+                != true
         {
             // It was imported before, but has been removed from its study since.
             item.key = RandomUUID.urn()
@@ -116,7 +119,9 @@ struct InstanceStore: Sendable {
         let (id, records) = (fileID(instance), reader.records)
         let turn = await importer.turns.take([id])
         defer { turn.end() }
-        guard try records.index.current(type: "Binary", fhirID: id)?.deleted != false else { return }
+        guard try records.index.current(type: "Binary", fhirID: id)?.deleted != false else {
+            return
+        }
         let upload = try await records.beginFile(id: id, mediaType: InstanceFile.mediaType, request)
         do {
             try await upload.append(instance.bytes)
@@ -132,13 +137,16 @@ struct InstanceStore: Sendable {
         let turn = await importer.turns.take([first.study])
         defer { turn.end() }
         for attempt in 1...Self.attemptsMax {
-            guard let study = try await reader.ownStudy(uid: first.study), study.hasPatient(of: first)
+            guard let study = try await reader.ownStudy(uid: first.study),
+                study.hasPatient(of: first)
             else { throw NodeError(.conflict, "the study was removed", hint: "send it again") }
             guard let update = StudyUpdate(study, adding: files) else { return }
             let entries =
                 try update.entries(patient: study.patient ?? "")
                 + [provenance(of: study, files.map(\.content))]
-            let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
+            let bundle = JSONObject([
+                "resourceType": "Bundle", "type": "transaction", "entry": entries,
+            ])
             do {
                 _ = try await reader.records.bundle(bundle.bytes, request)
                 return
@@ -150,7 +158,9 @@ struct InstanceStore: Sendable {
     }
 
     private func provenance(of study: Study, _ files: [String]) -> JSONObject {
-        let person = JSONObject(["system": Records.personSystem, "value": "\(request.caller.person)"])
+        let person = JSONObject([
+            "system": Records.personSystem, "value": "\(request.caller.person)",
+        ])
         let format = importer.format
         return .creating(
             "Provenance",
@@ -161,7 +171,9 @@ struct InstanceStore: Sendable {
                 "activity": JSONObject.concept("urn:cairn:import", format.name, format.title),
                 "agent": [JSONObject(["who": JSONObject(["identifier": person])])],
                 "entity": files.map {
-                    JSONObject(["role": "source", "what": JSONObject.reference($0, display: Self.source)])
+                    JSONObject([
+                        "role": "source", "what": JSONObject.reference($0, display: Self.source),
+                    ])
                 },
             ]))
     }

@@ -20,7 +20,8 @@ struct StudyUpdate {
         let metadata = RandomUUID.urn()
         added = instances.filter { known.insert($0.0.digest).inserted }.map { instance, content in
             let file = InstanceFile(
-                content: content, metadata: metadata, syntax: instance.syntax, digest: instance.digest)
+                content: content, metadata: metadata, syntax: instance.syntax,
+                digest: instance.digest)
             return (instance, file)
         }
         guard let first = added.first?.instance else { return nil }
@@ -73,14 +74,16 @@ struct StudyUpdate {
         throws -> JSONObject
     {
         let first = new[0].instance
-        let instances = try Self.merge(old?.items("instance") ?? [], new, by: \.instance.uid) { old, new in
+        let instances = try Self.merge(old?.items("instance") ?? [], new, by: \.instance.uid) {
+            old, new in
             let instance = new[0].instance
             let files: [any JSONWritable] = new.map(\.file.asExtension)
             return Self.element(
                 old,
                 defaults: [
                     "uid": instance.uid, "number": instance.number.flatMap { $0 < 0 ? nil : $0 },
-                    "sopClass": JSONObject.coding("urn:ietf:rfc:3986", "urn:oid:\(instance.sopClass)"),
+                    "sopClass": JSONObject.coding(
+                        "urn:ietf:rfc:3986", "urn:oid:\(instance.sopClass)"),
                 ], setting: ["extension": JSONList((old?.items("extension") ?? []) + files)])
         }
         let number = first.attributes[.seriesNumber].flatMap { Int32($0) }.map(Int.init)
@@ -131,7 +134,9 @@ struct StudyUpdate {
         var element = JSONObject([:])
         for (name, value) in defaults where old?[name] == nil { element.add(name, value) }
         for (key, value) in old?.members.map({ $0 }) ?? [] {
-            guard let name = key.string, !setting.contains(where: { $0.key == name }) else { continue }
+            guard let name = key.string, !setting.contains(where: { $0.key == name }) else {
+                continue
+            }
             element.add(name, value)
         }
         element.add(contentsOf: JSONObject(setting))
