@@ -1,4 +1,4 @@
-"""Stores, finds and retrieves DICOM files with unmodified dicomweb-client, and compares with pydicom.
+"""Stores, finds and retrieves DICOM files with dicomweb-client, and compares with pydicom.
 
 usage: dicomweb.py URL TOKEN [FILE...]
 
@@ -10,6 +10,7 @@ import math
 import sys
 import warnings
 from pathlib import Path
+from urllib.parse import urlsplit
 
 import numpy
 import pydicom
@@ -42,6 +43,7 @@ def compare(client: DICOMwebClient, served: dict, read: Dataset, is_plain: bool)
             for item, own in zip(attribute.get("Value", []), element.value, strict=True):
                 compare(client, item, own, is_plain)
         elif "BulkDataURI" in attribute:
+            assert attribute["BulkDataURI"].startswith(client.base_url + "/"), attribute
             if is_plain and isinstance(element.value, bytes):
                 bulk = client.retrieve_bulkdata(attribute["BulkDataURI"])
                 assert bulk == [element.value], f"bulk data {element.tag}"
@@ -73,8 +75,9 @@ def check_pixels(client: DICOMwebClient, uids: tuple[str, str, str], read: Datas
     png = client.retrieve_instance_frames_rendered(*uids, [count], media_types=("image/png",))
     picture = Image.open(io.BytesIO(png))
     assert picture.size == (read.Columns, read.Rows), "size of the rendered frame"
-    if read.PhotometricInterpretation == "RGB" and is_lossless and count == 1:
-        assert numpy.array_equal(numpy.asarray(picture), read.pixel_array), "rendered colours"
+    if read.PhotometricInterpretation == "RGB" and is_lossless and read.BitsAllocated == 8:
+        colours = read.pixel_array.reshape(count, read.Rows, read.Columns, 3)[-1]
+        assert numpy.array_equal(numpy.asarray(picture), colours), "rendered colours"
 
 
 def check(client: DICOMwebClient, path: Path) -> None:
@@ -87,7 +90,7 @@ def check(client: DICOMwebClient, path: Path) -> None:
     studies = client.search_for_studies(search_filters={"PatientID": read.get("PatientID", "")})
     assert uids[0] in [Dataset.from_json(study).StudyInstanceUID for study in studies], "study"
     series = client.search_for_series(uids[0], search_filters={"SeriesInstanceUID": uids[1]})
-    assert Dataset.from_json(series[0]).Modality == read.Modality, "series"
+    assert Dataset.from_json(series[0]).get("Modality") == read.get("Modality"), "series"
     assert len(client.search_for_instances(search_filters={"SOPInstanceUID": uids[2]})) == 1
 
     syntax = read.file_meta.TransferSyntaxUID
@@ -107,7 +110,10 @@ def check(client: DICOMwebClient, path: Path) -> None:
 def main() -> None:
     warnings.simplefilter("ignore")
     url, token, *names = sys.argv[1:]
-    client = DICOMwebClient(url, headers={"Authorization": f"Bearer {token}"})
+    # The client leaves the port out of Host, and a node on a port that the system chose cannot
+    # add it to its links.
+    headers = {"Authorization": f"Bearer {token}", "X-Forwarded-Host": urlsplit(url).netloc}
+    client = DICOMwebClient(url, headers=headers)
     bundled = Path(pydicom.__file__).parent / "data/test_files"
     paths = [Path(name) for name in names] or [bundled / f"{name}.dcm" for name in BUNDLED]
     for path in paths:

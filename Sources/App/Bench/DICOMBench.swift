@@ -66,7 +66,7 @@ enum DICOMBench {
                 hint: "install the packages orthanc and orthanc-dicomweb")
         }
         let settings = """
-            {"StorageDirectory": "\(folder.path)/orthanc", "IndexDirectory": "\(folder.path)/orthanc",
+            {"StorageDirectory": "\(folder.path)/orthanc",
             "HttpPort": \(port), "RemoteAccessAllowed": false, "DicomServerEnabled": false,
             "Plugins": ["\(plugin)"], "DicomWeb": {"Enable": true, "Root": "/dicomweb/"}}
             """

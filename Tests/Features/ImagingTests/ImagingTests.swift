@@ -119,7 +119,8 @@ import Testing
 
     private func retrieve(_ scanner: TestPerson) async throws {
         let compound =
-            #"multipart/related; type="application/dicom"; transfer-syntax=1.2.840.10008.1.2.4.90, "#
+            #"multipart/related; type="application/dicom"; "#
+            + "transfer-syntax=1.2.840.10008.1.2.4.90, "
             + #"multipart/related; type="application/dicom"; transfer-syntax=*; q=0.5"#
         #expect(
             try await scanner.get(ct.studyPath, accept: compound).parts.map(\.bytes) == ct.files)
@@ -192,7 +193,8 @@ import Testing
         try await scanner.member.put(
             "ImagingStudy", "announced",
             #","identifier":[{"system":"urn:dicom:uid","value":"urn:oid:2.25.5"}],"#
-                + #""status":"registered","subject":{"reference":"Patient/ada"},"description":"Ordered""#
+                + #""status":"registered","subject":{"reference":"Patient/ada"},"#
+                + #""description":"Ordered""#
         )
         let series = SampleCT(study: "2.25.5", slices: 2, patient: "A1", name: "Lovelace^Ada")
         #expect(try await scanner.stow(series.files).status == 200)

@@ -2,6 +2,7 @@ import FHIR
 import FHIRAPI
 @testable import Imaging
 import ImagingParser
+import HTTPTypes
 import LedgerCore
 import NodeSupport
 @testable import NodeTestSupport
@@ -61,9 +62,26 @@ import Testing
         #expect(throws: DICOMError.self) { try reader.finish() }
     }
 
+    @Test(arguments: [
+        ("http://node", "Accept", "*/*", "http://node:8080"),
+        ("http://[::1]", "Accept", "*/*", "http://[::1]:8080"),
+        ("http://node:9000", "Accept", "*/*", "http://node:9000"),
+        ("https://node", "X-Forwarded-Proto", "https", "https://node"),
+        ("https://node:8080", "Forwarded", #"proto=https; Host="a:1", host=b"#, "https://a:1"),
+        ("http://node:8080", "X-Forwarded-Host", "a, b", "http://a"),
+        ("http://node:8080", "X-Forwarded-Host", #"a"b"#, "http://node:8080"),
+    ])
+    func linksLeadWhereTheClientCame(origin: String, name: String, value: String, root: String)
+        throws
+    {
+        let fields: HTTPFields = [try #require(HTTPField.Name(name)): value]
+        #expect(ServiceRoot.url(origin: origin, fields: fields, port: 8080) == root)
+    }
+
     @Test func acceptIsOrderedByWeightAndRespectsQuotes() {
         let ranges = ParameterizedMediaType.accepted(
-            #"*/*, a/b;q=0, c/d;q=0.2;x="1,2", Multipart/Related;type="image/x-jls; transfer-syntax=*""#
+            #"*/*, a/b;q=0, c/d;q=0.2;x="1,2", "#
+                + #"Multipart/Related;type="image/x-jls; transfer-syntax=*""#
         )
         #expect(ranges.map(\.type) == ["multipart/related", "*/*", "c/d"])
         #expect(

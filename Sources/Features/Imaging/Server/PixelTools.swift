@@ -28,8 +28,10 @@ enum PixelTools {
     /// The file in explicit little endian, without compression.
     static func uncompressed(_ bytes: [UInt8], from syntax: TransferSyntax) async throws -> [UInt8]
     {
-        syntax.isNative
-            ? try await run("dcmconv", ["+te"], bytes) : try await run("gdcmconv", ["--raw"], bytes)
+        if syntax.isNative { return try await run("dcmconv", ["+te"], bytes) }
+        // GDCM fails on run-length encoded colour with several frames of more than 8 bits.
+        if syntax.frameMediaType == "image/dicom-rle" { return try await run("dcmdrle", [], bytes) }
+        return try await run("gdcmconv", ["--raw"], bytes)
     }
 
     /// One frame as JPEG or PNG.

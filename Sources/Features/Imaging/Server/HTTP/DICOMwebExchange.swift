@@ -11,11 +11,17 @@ struct DICOMwebExchange: Sendable {
     let handlers: Handlers
     let call: Call
     let reader: RecordReader
+    private let root: String
 
     static let json = "application/dicom+json"
 
     init(_ handlers: Handlers, _ call: Call) throws {
         (self.handlers, self.call, reader) = (handlers, call, try handlers.reader(call))
+        root =
+            call.address.said
+            ?? ServiceRoot.url(
+                origin: call.origin, fields: call.head.headerFields,
+                port: handlers.configuration.port)
         guard call.arguments.prefix(3).allSatisfy({ DICOMFile.isUID($0.utf8) }) else {
             throw NodeError(
                 .badRequest, "the path contains an invalid UID",
@@ -25,10 +31,10 @@ struct DICOMwebExchange: Sendable {
 
     var accepted: [ParameterizedMediaType] { ParameterizedMediaType.accepted(call.header(.accept)) }
 
-    /// The URL of a study, series or instance. Behind a proxy it begins with `--public-url`.
+    /// The URL of a study, series or instance.
     func url(_ uids: String...) -> String {
         zip(["studies", "series", "instances"], uids)
-            .reduce((call.address.said ?? call.origin) + "/dicomweb") { "\($0)/\($1.0)/\($1.1)" }
+            .reduce(root + "/dicomweb") { "\($0)/\($1.0)/\($1.1)" }
     }
 
     /// The media type under which the client takes DICOM JSON.

@@ -74,14 +74,14 @@ extension ImagingFeature: EndpointProvider {
         -> Endpoint
     {
         var documentation = APIOperation.json(
-            "QIDO-RS: searches at the \(level) level. Any attribute's keyword or tag is a parameter."
+            "QIDO-RS: searches at the \(level) level, by attributes' keywords or tags."
         )
         documentation.answers.append((204, []))
         documentation.query = [
             .init(name: "limit", summary: "The most results.", schema: APISchema.count),
             .init(name: "offset", summary: "Results to skip.", schema: APISchema.count),
             .init(
-                name: "includefield", summary: "More attributes, or all.", schema: APISchema.string),
+                name: "includefield", summary: "More attributes.", schema: APISchema.string),
             .init(name: "fuzzymatching", summary: "Match names by word.", schema: APISchema.flag),
         ]
         return get(path, name, documentation) { try await $0.search(level) }

@@ -155,10 +155,10 @@ extension HTML {
                 """
                 <div class="stage"><canvas tabindex="0" role="img" aria-label="Image"></canvas>\
                 <output></output><p class="message" role="status">Loading…</p></div>\
-                <input name="slice" type="range" min="0" max="0" value="0" aria-label="Image number">\
+                <input name="slice" type="range" min="0" max="0" aria-label="Image number">\
                 <p class="quiet hint">Scroll or use ↑ ↓ to move through the series. Drag to change \
-                window and level, and Shift-drag or use two fingers to pan. Ctrl-scroll or + − zooms. \
-                Not for primary diagnosis.</p>
+                window and level, and Shift-drag or use two fingers to pan. Ctrl-scroll or \
+                + − zooms. Not for primary diagnosis.</p>
                 """)
         }
     }
