@@ -152,7 +152,8 @@ import Testing
         ] { #expect(try await scanner.get("\(ct.path(5))/\(path)").status == status, "\(path)") }
     }
 
-    /// A patient reads their own images. Another one cannot tell them from images that do not exist.
+    /// A patient reads their own images. Another one cannot tell them from images that do not
+    /// exist.
     private func keepToThePatient(_ ada: TestPerson, study: String) async throws {
         let member = ada.member
         try await member.put(

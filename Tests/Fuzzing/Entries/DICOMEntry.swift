@@ -3,7 +3,7 @@ import ImagingParser
 
 /// A DICOM file: its structure, its JSON and its frames.
 enum DICOMEntry {
-    /// The system's libraries are not what is fuzzed: nothing is compressed, and all text is Latin-1.
+    /// The system's libraries are not fuzzed: nothing is compressed, and all text is Latin-1.
     private struct Environment: DICOMEnvironment {
         let dictionary = DICOMDictionary(
             Array(

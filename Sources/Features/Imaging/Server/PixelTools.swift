@@ -2,8 +2,8 @@ import ChildProcess
 import ImagingParser
 import NodeSupport
 
-/// Decodes and renders pixels with GDCM and DCMTK. They run in child processes, so a malformed image
-/// can end only the request that asks for it.
+/// Decodes and renders pixels with GDCM and DCMTK. They run in child processes, so a malformed
+/// image can end only the request that asks for it.
 enum PixelTools {
     /// What a rendered image should look like.
     struct Rendering {
@@ -28,6 +28,9 @@ enum PixelTools {
     /// The file in explicit little endian, without compression.
     static func uncompressed(_ bytes: [UInt8], from syntax: TransferSyntax) async throws -> [UInt8]
     {
+        if syntax == .explicitBigEndian {
+            try requireKnownByteOrder(try DICOMFile(checking: bytes))
+        }
         if syntax.isNative { return try await run("dcmconv", ["+te"], bytes) }
         // GDCM fails on run-length encoded colour with several frames of more than 8 bits.
         if syntax.frameMediaType == "image/dicom-rle" { return try await run("dcmdrle", [], bytes) }
@@ -43,6 +46,7 @@ enum PixelTools {
                 : NodeError(
                     .notAcceptable, "the instance is not an image", hint: "ask for its metadata")
         }
+        try requireKnownByteOrder(file)
         var arguments = ["+F", "\(wanted.frame)"]
         arguments += wanted.isPNG ? ["+on", "-il"] : ["+oj", "+Jq", "\(wanted.quality)"]
         if file.text(.photometricInterpretation)?.hasPrefix("MONOCHROME") == true {
@@ -58,6 +62,20 @@ enum PixelTools {
             || ["image/jpeg", "image/dicom-rle"].contains(file.syntax.frameMediaType)
         let input = isDecodable ? bytes : try await uncompressed(bytes, from: file.syntax)
         return try await run("dcmj2pnm", arguments, input)
+    }
+
+    /// Writers disagree on whether big endian swaps such a pixel as a whole, or each half.
+    private static func requireKnownByteOrder(_ file: DICOMFile) throws {
+        guard file.syntax == .explicitBigEndian, file.integer(.bitsAllocated) ?? 0 > 16 else {
+            return
+        }
+        throw undecodable("the byte order of big-endian pixels of more than 16 bits is ambiguous")
+    }
+
+    private static func undecodable(_ cause: String) -> NodeError {
+        NodeError(
+            .notAcceptable, "the image cannot be decoded: \(cause)",
+            hint: "retrieve the instance as stored, with transfer-syntax=*")
     }
 
     private static func window(_ wanted: Rendering, _ file: DICOMFile) -> [String] {
@@ -89,8 +107,6 @@ enum PixelTools {
             case .crashed: cause = "it is damaged, or needs too much memory"
             }
         }
-        throw NodeError(
-            .notAcceptable, "the image cannot be decoded: \(cause)",
-            hint: "retrieve it as stored, with transfer-syntax=*")
+        throw undecodable(cause)
     }
 }

@@ -76,7 +76,8 @@ struct SpecificCharacterSet {
         return text
     }
 
-    /// EUC-JP has the codes of JIS X 0208 with the high bit set, and those of JIS X 0212 after 0x8F.
+    /// EUC-JP has the codes of JIS X 0208 with the high bit set, and those of JIS X 0212 after
+    /// 0x8F.
     private static func eucJP(_ run: [UInt8], _ set: LowerSet) -> [UInt8] {
         var (bytes, isFirst) = ([UInt8](), true)
         for byte in run {

@@ -1,5 +1,5 @@
-/// Cuts a multipart body (RFC 2046 section 5.1) into parts as it arrives. It also accepts lines that
-/// end in LF alone.
+/// Cuts a multipart body (RFC 2046 section 5.1) into parts as it arrives. It also accepts lines
+/// that end in LF alone.
 package struct MultipartReader: Sendable {
     /// One part.
     package struct Part: Equatable, Sendable {

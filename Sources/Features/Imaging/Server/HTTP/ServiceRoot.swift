@@ -1,7 +1,7 @@
 import HTTPTypes
 
-/// The URL that links in a response begin with, where the operator has stated none. Like `Host`, the
-/// fields that it is made of affect only the response to the client that sent them.
+/// The URL that links in a response begin with, where the operator has stated none. Like `Host`,
+/// the fields that it is made of affect only the response to the client that sent them.
 enum ServiceRoot {
     /// - Parameters:
     ///   - origin: the scheme, and the request's `Host`.

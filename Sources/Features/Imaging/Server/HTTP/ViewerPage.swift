@@ -102,8 +102,8 @@ extension Handlers {
         }
     }
 
-    /// The reports that name the study or answer its order. FHIR R4 cannot search for the former, so
-    /// the patient's reports are looked through, and only those that are shown are audited.
+    /// The reports that name the study or answer its order. FHIR R4 cannot search for the former,
+    /// so the patient's reports are looked through, and only those that are shown are audited.
     private func reports(of study: Study, _ reader: RecordReader) async throws
         -> [(VersionRow, JSONView)]
     {

@@ -5,8 +5,8 @@ import NodeSupport
 import RecordStore
 import SearchIndex
 
-/// Finds studies by their DICOM attributes. The index narrows the candidates by the literal start of
-/// a value, and `AttributeMatch` decides.
+/// Finds studies by their DICOM attributes. The index narrows the candidates by the literal start
+/// of a value, and `AttributeMatch` decides.
 enum StudyIndex {
     private static let parameter = "cairn-dicom"
     private static let tags: [DICOMTag] = [

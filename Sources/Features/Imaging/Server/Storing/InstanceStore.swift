@@ -11,8 +11,8 @@ import RecordStore
 
 /// Stores the instances of a STOW-RS request.
 ///
-/// A study's first instance goes through the intake, which finds the patient. Further instances that
-/// describe the patient in the same way follow in batches: their files side by side, then one
+/// A study's first instance goes through the intake, which finds the patient. Further instances
+/// that describe the patient in the same way follow in batches: their files side by side, then one
 /// transaction with the ImagingStudy, the metadata and a Provenance.
 struct InstanceStore: Sendable {
     let importer: DICOMImporter
