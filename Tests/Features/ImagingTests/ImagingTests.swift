@@ -11,7 +11,7 @@ import NodeSupport
 import RecordStore
 import Testing
 
-/// A generated series, from STOW-RS to its erasure. The steps share one node.
+/// A generated series, from STOW-RS to its erasure. The steps share one network.
 @Suite(Tools.dicom) struct ImagingTests {
     private static let mrn = #",{"system":"urn:mrn","value":"A1"}"#
     private let ct: SampleCT = {
@@ -25,7 +25,7 @@ import Testing
     }()
 
     @Test func aSeriesIsStoredFoundReadAndErased() async throws {
-        try await TestNetwork.with(["Hospital"]) { network in
+        try await TestNetwork.with(["Hospital", "Clinic"]) { network in
             let member = network[0]
             let ada = try await member.enrolPatient(
                 "ada", #","name":[{"family":"Lovelace","given":["Ada"]}]"#, identifiers: Self.mrn)
@@ -36,6 +36,7 @@ import Testing
             try await retrieve(scanner)
             try await keepToThePatient(ada, study: study)
             try await keepWhatOthersWrote(scanner)
+            try await share(from: member, with: network[1])
 
             let files = try await member.node.records.erasureScope(.subject("ada"))
                 .filter { $0.type == "Binary" }
@@ -208,6 +209,18 @@ import Testing
         #expect(try await scanner.get(series.studyPath).status == 404)
         #expect(try await scanner.stow(series.files).status == 200)
         #expect(try await scanner.get(series.studyPath).parts.map(\.bytes) == series.files)
+    }
+
+    private func share(from hospital: TestMember, with clinic: TestMember) async throws {
+        let doctor = clinic.administrator
+        #expect(try await doctor.qido("studies").isEmpty)
+        try await hospital.share(patient: "ada", with: clinic)
+        try await doctor.wait(ct.seriesPath + "/metadata", for: "2.25.1.1.12")
+        _ = try await TestNetwork.value("the files have arrived") {
+            try await doctor.get(ct.studyPath).status == 200 ? true : nil
+        }
+        #expect(try await doctor.get(ct.studyPath).parts.map(\.bytes) == ct.files)
+        #expect(try await doctor.qido("studies?AccessionNumber=ACC7").count == 1)
     }
 
     @Test func registeredSitesMayReadErrors() async throws {

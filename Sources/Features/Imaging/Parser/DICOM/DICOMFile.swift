@@ -47,11 +47,13 @@ package struct DICOMFile: Sendable {
             }
     }
 
-    /// The first value of an attribute without padding; `nil` if it is absent or empty.
+    /// The first value of an attribute without padding; `nil` if it is absent, empty or bulk.
     ///
     /// - Parameter item: where to look, if not at the top level.
     package func text(_ tag: DICOMTag, in item: DataSet? = nil) -> String? {
-        guard let element = (item ?? dataSet)[tag] else { return nil }
+        guard let element = (item ?? dataSet)[tag],
+            element.range.count <= DICOMLimits.inlineValueBytesMax
+        else { return nil }
         let first =
             element.type.wordBytes > 1
             ? numbers(element).first
@@ -102,7 +104,7 @@ package struct DICOMFile: Sendable {
     /// The values of a binary number, as decimal text.
     func numbers(_ element: DICOMElement) -> [String] {
         let size = element.type.wordBytes
-        return (0..<min(element.range.count, DICOMLimits.inlineValueBytesMax) / size).map { place in
+        return (0..<element.range.count / size).map { place in
             let word = bytes.word(
                 at: element.range.lowerBound + place * size, size: size,
                 isBigEndian: element.isBigEndian)
