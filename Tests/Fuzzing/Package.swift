@@ -75,6 +75,7 @@ let package = Package(
             ]),
         shared("FHIR", []),
         shared("HL7v2Parser", ["FHIR"], path: "Features/HL7v2/Parser"),
+        shared("ImagingParser", ["FHIR"], path: "Features/Imaging/Parser"),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
             "Identity",
@@ -89,7 +90,7 @@ let package = Package(
             dependencies: [
                 "SpreadsheetsParser",
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
-                "HL7v2Parser", protobuf,
+                "HL7v2Parser", "ImagingParser", protobuf,
             ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
@@ -105,5 +106,7 @@ let package = Package(
         fuzzer("reads"),
         fuzzer("hl7"),
         fuzzer("application"),
+        fuzzer("dicom"),
+        fuzzer("dicomweb"),
     ]
 )

@@ -7,6 +7,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
     case reads, application
     case hl7
+    case dicom, dicomweb
 
     /// Longest input that a fuzzer makes; the limits themselves have tests of their own.
     package static let inputBytesMax = 64 * 1024
@@ -29,6 +30,8 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
         case .hl7: try HL7Entry.run(bytes)
         case .reads: try ReadsEntry.run(bytes)
         case .application: try ApplicationEntry.run(bytes)
+        case .dicom: try DICOMEntry.run(bytes)
+        case .dicomweb: try DICOMwebEntry.run(bytes)
         }
     }
 
