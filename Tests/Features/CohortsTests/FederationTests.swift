@@ -38,6 +38,9 @@ import Testing
         let cases: [([String], [String], (Subject) -> Bool)] = [
             ([], [], { _ in true }), ([diabetes], [], { $0.hasDiabetes }),
             (["Condition?code=none"], [], { _ in false }),
+            (["Patient?gender:not=male"], [], { $0.gender != "male" }),
+            (["Observation?patient=p1,p2"], ["Patient?_id:not=p2,p3"], { $0.number == 2 }),
+            ([diabetes], [diabetes], { _ in false }),
             ([diabetes], ["Condition?code=59621000"], { $0.hasDiabetes && !$0.hasHypertension }),
             (
                 [
@@ -58,6 +61,8 @@ import Testing
         }
         let beyond = try await people.send(.init(criteria: ["Procedure?code=1"]))
         #expect(beyond.status == 403 && beyond.shows("not approved for Procedure"))
+        let hidden = try await people.send(.init(by: ["violence"]))
+        #expect(hidden.status == 403 && hidden.shows("--sensitive sdv"))
     }
 
     /// Of the member's patients, p1 consents and p13 does not.

@@ -67,6 +67,7 @@ import Testing
 
     @Test(arguments: [
         ["Patient?gender=male&birthdate=eq1980", "Condition?code=b,a,a&_count=5&_sort=code"],
+        ["Condition?code=a, b", " GET http://x/fhir/Patient?gender=male&birthdate=1980 "],
         ["/fhir/Condition?code=%61,b", "Patient?birthdate=1980", "Patient?gender=male", "Patient"],
         ["Condition?patient.gender=male&code=a,b&subject:Patient.birthdate=1980", "Condition"],
         ["Patient?_has:Condition:patient:code=a,b&gender=male&birthdate=1980&gender=male"],
@@ -77,8 +78,72 @@ import Testing
         #expect(try Cohort(criteria: criteria, exclude: []) != Cohort(criteria: [], exclude: plain))
     }
 
+    /// Criteria with blanks between them, and a minus before each exclusion.
+    private func cohort(_ text: String) throws -> Cohort {
+        let words = text.split(separator: " ").map(String.init)
+        return try Cohort(
+            criteria: words.filter { !$0.hasPrefix("-") },
+            exclude: words.filter { $0.hasPrefix("-") }.map { String($0.dropFirst()) })
+    }
+
+    @Test(arguments: [
+        ("Patient?family=OduYA", "Patient?family=oduya"),
+        ("Condition?code:text=Gout", "Condition?code:text=gout"),
+        ("Condition?code=a,urn:s|a", "Condition?code=a"),
+        ("Condition?code=a Condition?code=a,b", "Condition?code=a"),
+        ("Condition?code=a&code=a,b", "Condition?code=a"),
+        ("Condition?subject=Patient/p", "Condition Patient?_id=p"),
+        ("Condition?patient=p", "Condition?subject:Patient=Patient/p"),
+        ("Observation?value-quantity=>7.00||", "Observation?value-quantity=gt0.7e1"),
+        ("Observation?date=lt2020", "Observation?date=<2020-01-01"),
+        ("Observation?date=gt2020-01-01T13:00:00+01:00", "Observation?date=gt2020-01-01T12:00:00Z"),
+        ("Patient?birthdate=ge1980", "Patient?birthdate=gt1979-12"),
+        ("Patient?birthdate=le1980-05-06", "Patient?birthdate=lt1980-05-07"),
+        ("Patient?gender=male -Patient?gender:not=male", "Patient?gender=male"),
+        ("Patient?gender:not=male", "-Patient?gender=male"),
+        ("-Patient?gender:missing=true", "Patient?gender:missing=false"),
+        ("-Condition?code=a -Condition?code=b", "-Condition?code=b,a"),
+        ("-Condition?code=a -Condition?code=a&severity=s", "-Condition?code=a"),
+        ("Goal -Goal?patient.gender=male", "Goal -Patient?gender=male"),
+        (
+            "MedicationRequest?medication:Medication.code=b,a",
+            "MedicationRequest?medication.code=a,b"
+        ),
+    ])
+    func spellingsOfOneCohortAreEqual(one: String, other: String) throws {
+        #expect(try cohort(one) == cohort(other))
+        _ = try cohort(one).types()
+    }
+
+    @Test(arguments: [
+        ("Patient?family:exact=Oduya", "Patient?family:exact=oduya"),
+        ("Condition?code=urn:s|a", "Condition?code=a"), ("Condition?code=A", "Condition?code=a"),
+        ("Condition?code:not=a", "-Condition?code=a"),
+        ("Condition?code:not=a&code:not=a,b", "Condition?code:not=a"),
+        ("Observation?value-quantity=7.0", "Observation?value-quantity=7"),
+        ("Observation?date=ge2020", "Observation?date=gt2019"),
+        ("Patient?birthdate=ge1980-05-31", "Patient?birthdate=gt1980-05-30"),
+        ("-Patient?gender:not=male&active=true", "Patient?gender=male -Patient?active=true"),
+    ])
+    func cohortsThatDataCanTellApartDiffer(one: String, other: String) throws {
+        #expect(try cohort(one) != cohort(other))
+    }
+
+    @Test func tooManyValuesAreRefusedBeforeThePayment() throws {
+        let lists = (0..<4).map { list in (0..<256).map { "\(list)\($0)" }.joined(separator: ",") }
+        let long = try cohort("Condition?code=" + lists.joined(separator: "&code="))
+        #expect(throws: NodeError.self) { try long.types() }
+        #expect(throws: NodeError.self) {
+            try cohort("Condition?code=0" + (1...128).map { "&code=\($0)" }.joined())
+        }
+    }
+
     @Test(arguments: [
         (#"{"criteria":["Conditon?code=1"]}"#, "resource type"),
+        (#"{"criteria":["not Condition?code=1"]}"#, "resource type"),
+        (#"{"criteria":["Patient/1/Condition"]}"#, "resource type"),
+        (#"{"regions":["North"]}"#, "breakdown by region"),
+        (#"{"measure":"1-1","min":0,"max":1e-9}"#, "0.01 wide"),
         (#"{"criteria":["Condition?cod=1"]}"#, "cod"),
         (#"{"criteria":["Condition?code="]}"#, "empty"),
         (#"{"criteria":["Condition?code:in=http://example.org/set"]}"#, "value set"),

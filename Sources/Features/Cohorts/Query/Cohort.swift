@@ -1,9 +1,12 @@
+import FHIRSearch
 import NodeSupport
 
 /// The patients who meet all criteria and none of the exclusions, in canonical form.
 package struct Cohort: Hashable, Codable, Sendable {
     /// Each is a pass over the index, and a member has seconds to answer.
     static let criteriaMax = 32
+    /// The canonical form compares each with each.
+    private static let parametersMax = 128
 
     /// Empty for all consenting patients.
     package private(set) var include: [Criterion] = []
@@ -14,14 +17,42 @@ package struct Cohort: Hashable, Codable, Sendable {
 
     package init(criteria: [String], exclude: [String]) throws {
         try Self.check(count: criteria.count + exclude.count)
-        func conjunction(_ texts: [String]) throws -> [Criterion] {
-            let criteria = try texts.flatMap(Criterion.all)
-            try Self.check(count: criteria.count)
-            return Criterion.conjunction(criteria)
+        let wanted = try criteria.flatMap(Criterion.all).flatMap(\.parts)
+        let unwanted = try exclude.map { try Criterion.all(of: $0).flatMap(\.parts) }
+        guard (wanted + unwanted.joined()).flatMap(\.parameters).count <= Self.parametersMax else {
+            throw NodeError(
+                .badRequest, "a query can have at most \(Self.parametersMax) search parameters")
         }
-        include = try conjunction(criteria)
-        self.exclude = Set(try exclude.map { try conjunction([$0]) })
-            .sorted { $0.lexicographicallyPrecedes($1) }
+        // A negation about the Patient changes sides.
+        var required = wanted.filter { $0.opposite == nil }
+        var lists = wanted.compactMap(\.opposite).map { [$0] }
+        for list in unwanted {
+            if list.count == 1, let opposite = list[0].opposite {
+                required.append(opposite)
+            } else {
+                lists.append(list)
+            }
+        }
+        include = Criterion.conjunction(required)
+        // An exclusion need not repeat what every included patient meets.
+        lists = lists.map { $0.filter { part in !required.contains { $0.implies(part) } } }
+        self.exclude = Self.joined(lists.map(Criterion.conjunction)).dropping { narrow, wide in
+            wide.allSatisfy { criterion in narrow.contains { $0.implies(criterion) } }
+        }.sorted { $0.lexicographicallyPrecedes($1) }
+    }
+
+    /// Makes one exclusion of those that are alternatives of one parameter.
+    private static func joined(_ exclusions: [[Criterion]]) -> [[Criterion]] {
+        let groups = Dictionary(grouping: exclusions) { list -> [String] in
+            let all = list.flatMap(\.parameters)
+            guard list.count == 1, all.count == 1, all[0].alternatives != nil else { return [] }
+            return [list[0].type, all[0].name]
+        }
+        return groups.flatMap { key, lists -> [[Criterion]] in
+            let terms = Set(lists.joined().flatMap(\.parameters).flatMap { $0.alternatives ?? [] })
+            guard !key.isEmpty, terms.count <= SearchCriterion.termsMax else { return lists }
+            return [[Criterion(type: key[0], parameters: [.init(name: key[1], terms: terms)])]]
+        }
     }
 
     /// The resource types that it looks at.

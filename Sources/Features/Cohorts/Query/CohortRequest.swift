@@ -74,6 +74,11 @@ extension CohortRequest {
                 .badRequest, "the measure needs a range",
                 hint: "give the lowest and highest plausible value, as in --range 0:200")
         }
+        guard max <= min || max - min >= Measure.widthMin else {
+            throw NodeError(
+                .badRequest, "the range must be at least \(Measure.widthMin) wide",
+                hint: "convert the values to a smaller unit with --unit")
+        }
         return Measure(code: code, min: min, max: max, unit: unit ?? known?.unit)
     }
 }

@@ -17,6 +17,8 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
     private static let textBytesMax = 16 * 1_024
     /// Several steps of a chain.
     private static let nameBytesMax = 200
+    /// Well below what the index refuses, which a member would find out only after the payment.
+    private static let valuesMax = 1_000
 
     package let type: String
     /// Sorted, as are the alternatives of each.
@@ -39,8 +41,11 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
         guard text.utf8.count <= textBytesMax else {
             throw NodeError(.tooLarge, "a criterion exceeds \(textBytesMax) bytes")
         }
+        let text = text.trimmedBlanks
         let path = text.prefix { $0 != "?" }
-        let type = path.split { $0 == "/" || $0.isWhitespace }.last.map(String.init) ?? ""
+        // Anything else before the type, such as `not` or `Patient/1/`, would change the meaning.
+        let start = /(?:GET )?(?:https?:\/\/[^\/\s]+)?\/?(?:fhir\/)?(\w+)\/?/
+        let type = path.wholeMatch(of: start).map { String($0.1) } ?? ""
         // A unit such as % is seldom escaped by hand.
         let query = text.dropFirst(path.count + 1).replacing(/%(?![0-9A-Fa-f]{2})/, with: "%25")
         do {
@@ -65,39 +70,58 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
                 let has = name.wholeMatch(of: /_has:(\w+):(?:patient|subject):(.+)/)
             {
                 others += try split(String(has.1), [(String(has.2), value)])
+            } else if let ids = patientIDs(name, value) {
+                others += try split("Patient", [("_id", ids)])
             } else {
-                own.append(Parameter(name: name, value: canonical(value, of: name, type)))
+                own.append(.canonical(name, value, of: type))
             }
         }
         return [Criterion(type: type, parameters: own)] + others
     }
 
-    private static func canonical(_ value: String, of name: String, _ type: String) -> String {
-        let code = String(name.prefix { $0 != ":" })
-        guard let kind = SearchParameters.standard.parameter(code, of: type)?.kind,
-            !value.contains("\\")
-        else { return value }
-        let hasPrefix = [.date, .number, .quantity].contains(kind)
-        let terms = value.split(separator: ",").map { hasPrefix ? $0.trimmingPrefix("eq") : $0 }
-        return Set(terms).sorted().joined(separator: ",")
+    /// The ids in a reference parameter that names nothing but patients.
+    private static func patientIDs(_ name: String, _ value: String) -> String? {
+        guard name.wholeMatch(of: /(?:patient|subject)(?::Patient)?/) != nil else { return nil }
+        let terms = value.split(separator: ",")
+        let ids = terms.map { String($0.trimmingPrefix("Patient/")) }
+        guard ids.allSatisfy(ReferenceTarget.isID),
+            name != "subject" || terms.allSatisfy({ $0.hasPrefix("Patient/") })
+        else { return nil }
+        return ids.joined(separator: ",")
     }
 
-    /// A conjunction in canonical form: sorted, with one criterion on the Patient at most.
+    /// The same, with a criterion for each parameter of a Patient, since a patient has only one.
+    var parts: [Criterion] {
+        type == "Patient" ? parameters.map { Criterion(type: type, parameters: [$0]) } : [self]
+    }
+
+    /// For a negation about the Patient, the criterion that exactly the other patients meet.
+    var opposite: Criterion? {
+        guard type == "Patient", parameters.count == 1 else { return nil }
+        return parameters[0].opposite.map { Criterion(type: type, parameters: [$0]) }
+    }
+
+    /// Whether each patient who meets this also meets the other.
+    func implies(_ other: Criterion) -> Bool {
+        type == other.type
+            && other.parameters.allSatisfy { wide in parameters.contains { $0.implies(wide) } }
+    }
+
+    /// A conjunction in canonical form: sorted, with one criterion on the Patient at most, and
+    /// without what follows from the rest.
     static func conjunction(_ criteria: [Criterion]) -> [Criterion] {
         let patient = criteria.filter { $0.type == "Patient" }.flatMap(\.parameters)
         let merged = patient.isEmpty ? [] : [Criterion(type: "Patient", parameters: patient)]
-        let all = Set(criteria.filter { $0.type != "Patient" } + merged)
-        // A criterion adds nothing to a narrower one.
-        return all.filter { wide in
-            !all.contains {
-                $0 != wide && $0.type == wide.type
-                    && Set(wide.parameters).isSubset(of: $0.parameters)
-            }
-        }.sorted()
+        return (criteria.filter { $0.type != "Patient" } + merged).map {
+            Criterion(type: $0.type, parameters: $0.parameters.dropping { $1.implies($0) })
+        }.dropping { $1.implies($0) }.sorted()
     }
 
     /// What the index is asked, and the resource types that this looks at.
     package func compiled() throws -> (clauses: [IndexClause], types: Set<String>) {
+        guard parameters.flatMap({ $0.value.split(separator: ",") }).count <= Self.valuesMax else {
+            throw NodeError(.badRequest, "a criterion can have at most \(Self.valuesMax) values")
+        }
         let query = try Self.parse(type, parameters.map { ($0.name, $0.value) })
         guard query.codeSets.isEmpty else {
             throw NodeError(
@@ -125,6 +149,14 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
                 .badRequest, "a criterion must start with a FHIR R4 resource type",
                 hint: "write it as a search, such as Condition?code=44054006")
         }
+    }
+}
+
+extension Array where Element: Hashable {
+    /// Each element once and in any order, without those that another makes redundant.
+    func dropping(_ isRedundant: (Element, _ other: Element) -> Bool) -> [Element] {
+        let all = Set(self)
+        return all.filter { one in !all.contains { $0 != one && isRedundant(one, $0) } }
     }
 }
 

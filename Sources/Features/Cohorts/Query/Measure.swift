@@ -8,6 +8,8 @@ package struct Measure: Hashable, Codable, Sendable {
     static let binsDefault = 10
     /// Narrower bins would hold little but noise.
     static let binsMax = 100
+    /// Means and the edges of bins have six decimals.
+    static let widthMin = 0.01
     /// Far beyond any measurement, and far from overflow.
     private static let boundMax = 1e12
 
@@ -18,7 +20,8 @@ package struct Measure: Hashable, Codable, Sendable {
     package let unit: String?
 
     package init(code: String, min: Double, max: Double, unit: String?) {
-        (self.code, self.min, self.max, self.unit) = (code, min, max, unit)
+        // Adding zero turns -0 into 0, which JSON would tell apart.
+        (self.code, self.min, self.max, self.unit) = (code, min + 0, max + 0, unit)
     }
 
     /// Common LOINC codes, which need no range.

@@ -1,3 +1,4 @@
+import Contracts
 import FoundationEssentials
 import NodeSupport
 import RecordStore
@@ -30,6 +31,12 @@ struct CohortQuestion: Codable {
             statistics.count <= Self.statisticsMax
         else { throw NodeError(.badRequest, "the query's epsilon or size is out of range") }
         for statistic in statistics {
+            // Abuse would otherwise be reported as not recorded.
+            guard !statistic.by.contains(.violence) || study.classes.contains(.sdv) else {
+                throw NodeError(
+                    .forbidden, "the study is not approved for records of abuse and violence",
+                    hint: "the breakdown violence needs a study proposed with --sensitive sdv")
+            }
             guard
                 let type = try statistic.types().sorted().first(where: { !study.covers(type: $0) })
             else { continue }

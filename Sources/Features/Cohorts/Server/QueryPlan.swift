@@ -1,3 +1,5 @@
+import NodeSupport
+
 /// The statistics that answer a request.
 struct QueryPlan {
     let total: Statistic
@@ -12,7 +14,12 @@ struct QueryPlan {
         groups = total
         groups.by = try Breakdown.all(named: request.by ?? [])
         if groups.by.contains(.ageBand) { groups.day = day }
-        if groups.by.contains(.region) { groups.regions = Self.canonical(request.regions ?? []) }
+        groups.regions = Self.canonical(request.regions ?? [])
+        guard groups.regions.isEmpty || groups.by.contains(.region) else {
+            throw NodeError(
+                .badRequest, "regions require the breakdown by region",
+                hint: "to count one region alone, add a criterion such as Patient?address-state=MA")
+        }
         measure = try request.resolvedMeasure()
         bins = request.bins ?? Measure.binsDefault
         milliEpsilon = try request.milliEpsilon()

@@ -57,7 +57,7 @@ private enum QueryBuilder {
     private static let codeFields = [
         (name: "diagnosis", label: "Diagnosis codes", type: "Condition", example: "44054006"),
         (
-            name: "medication", label: "Medication codes", type: "MedicationRequest",
+            name: "medication", label: "Prescribed drug codes", type: "MedicationRequest",
             example: "860975"
         ),
     ]
