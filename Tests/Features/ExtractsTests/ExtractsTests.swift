@@ -27,6 +27,7 @@ import Testing
             try await manifest(study)
             try await accessLogs(study)
             try await withdrawalAndSilence(study)
+            try await aLoggedUseCoversNoLaterRead(study)
         }
     }
 
@@ -187,5 +188,20 @@ import Testing
         try await study.network.stop(study.hospital)
         let missing = try await study.extract().manifest.missing
         #expect(missing.map(\.reason) == ["Hospital cannot be reached"])
+    }
+
+    private func aLoggedUseCoversNoLaterRead(_ study: ExtractStudy) async throws {
+        let member = study.network[0]
+        var question = PageQuestion(
+            permit: .init(study: "\(study.id)", height: 0), extract: "x", types: ["Patient"])
+        _ = try await member.node.extractSource.page(question, for: member.id)
+        question.cursor.after = "0"
+        #expect(
+            try await !member.node.extractSource.page(question, for: member.id).resources.isEmpty)
+        member.clock.pass(120_000)
+        let error = await #expect(throws: NodeError.self) {
+            try await member.node.extractSource.page(question, for: member.id)
+        }
+        #expect(error?.code == .conflict)
     }
 }

@@ -20,10 +20,13 @@ final class ExtractSource: MemberCallHandler {
     private struct Session {
         let id: [String]
         let subjects: [Identifier]
+        let endMs: UInt64
     }
 
     /// Each takes 16 bytes for a patient.
     private static let sessionsMax = 16
+    /// Longer than an extract may take. One entry in the audit log covers no later reads.
+    private static let sessionMs: UInt64 = 120_000
     /// A page ends after either, well within what a call between members may take.
     private static let (pageBytes, pageTime) = (512 << 10, Duration.seconds(1))
     private static let blockWaitMs = 3_000
@@ -121,7 +124,10 @@ final class ExtractSource: MemberCallHandler {
         of question: PageQuestion, _ participants: Participants, _ key: PseudonymKey
     ) async throws -> [Identifier] {
         let id = ["\(participants.study.id)", question.extract] + question.types
-        if let known = sessions.withLock({ $0.first { $0.id == id } }) { return known.subjects }
+        let nowMs = clock()
+        if let known = sessions.withLock({ $0.first { $0.id == id && nowMs < $0.endMs } }) {
+            return known.subjects
+        }
         guard question.cursor == PageQuestion.Cursor() else {
             throw NodeError(.conflict, "the member's node no longer knows this extract")
         }
@@ -130,9 +136,8 @@ final class ExtractSource: MemberCallHandler {
         }
         try await studies.recordUse(
             of: participants, query: .sha256(Array(question.extract.utf8)), isExport: true)
-        sessions.withLock {
-            $0 = $0.suffix(Self.sessionsMax - 1) + [Session(id: id, subjects: subjects)]
-        }
+        let session = Session(id: id, subjects: subjects, endMs: nowMs + Self.sessionMs)
+        sessions.withLock { $0 = $0.suffix(Self.sessionsMax - 1) + [session] }
         return subjects
     }
 }
