@@ -60,6 +60,10 @@ struct Subject {
                 "MedicationRequest",
                 takesSecond ? coded(drug, "310490") + active + #","intent":"order""# : nil
             ),
+            (
+                "MedicationStatement",
+                number % 4 == 1 ? coded(drug, "860975") + #","status":"not-taken""# : nil
+            ),
         ]
         return [("Patient", id, person)]
             + records.enumerated().compactMap { place, record in

@@ -91,6 +91,13 @@ struct SecondOpinionSteps {
             #expect(found?.data.sensitivity.codes == ["psy"], "\(name)")
         }
         #expect(try await doctor.find("Device").count == 2)
+
+        #expect(stored.at("note.text")?.contains("linked registrations") == false)
+        try await member.put(
+            "Patient", "duplicate",
+            #","link":[{"type":"replaced-by","other":{"reference":"Patient/\#(patient.id)"}}]"#)
+        let third = try await opinion(try await ask(risk, patient.id, as: doctor))
+        #expect(third.at("note.text")?.contains("linked registrations were not used") == true)
     }
 
     private func refusals(_ patient: Subject) async throws {

@@ -19,6 +19,8 @@ struct Variable: Hashable, Codable, Sendable {
     private static let agesAllowed = 0.0...150
     /// Where a drug's code is looked for.
     private static let drugTypes = ["MedicationRequest", "MedicationStatement"]
+    /// Records with these statuses do not say that the patient had the drug.
+    private static let untaken = "cancelled,draft,entered-in-error,intended,not-taken"
 
     var name: String
     let source: Source
@@ -99,7 +101,8 @@ extension Variable {
         }
         let read =
             isDrug && !body.contains("?")
-            ? try Self.indicator(Self.drugTypes.map { "\($0)?code=\(body)" }, name: body)
+            ? try Self.indicator(
+                Self.drugTypes.map { "\($0)?code=\(body)&status:not=\(Self.untaken)" }, name: body)
             : try Self.read(body)
         let given = isNamed ? Self.trimmed(head) : ""
         self.init(name: Self.shortened(given.isEmpty ? read.name : given), source: read.source)

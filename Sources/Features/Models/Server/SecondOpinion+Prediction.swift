@@ -42,10 +42,12 @@ extension SecondOpinion {
             "\(variable.name): "
                 + (variable.isIndicator ? value > 0 ? "yes" : "no" : value.significant)
         }
+        let isLinked = try reader.combined(patient.row.record).patients.count > 1
         let statement =
             "\(isRisk ? "Probability" : "Expected value") \(figures.value.significant)\(unit) "
             + "(95% interval: \(figures.low.significant) to \(figures.high.significant)\(unit)). "
             + "Based on \(inputs.joined(separator: "; "))."
+            + (isLinked ? " Records under the patient's linked registrations were not used." : "")
         return SecondOpinion(
             software: .init(
                 id: model.id, name: "\(model.title) (study: \(model.studyTitle))", version: model.id
