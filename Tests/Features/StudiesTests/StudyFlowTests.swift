@@ -140,6 +140,10 @@ struct StudyFlowTests {
                 ("di2", link("replaced-by", "di")),
             ] { try await hospital.put("Patient", id, more) }
             #expect(try stage.patients(study) == ["ann", "cy", "di"])
+            for (id, takesPart) in [("di", true), ("di2", false), ("bob2", false)] {
+                let standing = try await stage.nurse.get("/api/v1/patients/\(id)/research").json
+                #expect(standing.items("studies").map { $0["takesPart"]?.bool } == [takesPart])
+            }
             try await hospital.erase(patient: "cy")
             #expect(try stage.participants(study).subjects.count == 2)
 

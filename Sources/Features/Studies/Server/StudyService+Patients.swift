@@ -7,6 +7,7 @@ package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import SearchIndex
 package import StudiesContract
 
 /// What a patient can say.
@@ -150,15 +151,23 @@ extension StudyService {
             try state.basis(id).flatMap { try ResearchObjection(id, $0, access) }
         }
         let used = try uses.uses(of: subject)
+        // Only the roster follows links, and it is too slow to ask for every patient.
+        let isLinked = try records.index.ask { try $0.entries(patient.row.record) }
+            .contains { $0.parameter == "link" }
         let lines = try all().compactMap { study -> ResearchStanding.Line? in
             guard let verdict = study.verdict(of: member) else { return nil }
             let specific = try answer(of: subject, study.id)
             let isOpen = verdict == .approved && !study.isOver
+            var takesPart =
+                isOpen && patient.sensitivity.isPermitted(by: study.classes)
+                && PatientAnswer.resolve(general: general, specific: specific) ?? isOptOut
+                && !objections.contains { $0.holds(against: study, atMs: nowMs) }
+            if takesPart, isLinked {
+                takesPart = try roster.participants(of: study, atMs: nowMs).subjects
+                    .contains(subject)
+            }
             let line = ResearchStanding.Line(
-                study: study, answer: specific,
-                takesPart: isOpen && patient.sensitivity.isPermitted(by: study.classes)
-                    && PatientAnswer.resolve(general: general, specific: specific) ?? isOptOut
-                    && !objections.contains { $0.holds(against: study, atMs: nowMs) },
+                study: study, answer: specific, takesPart: takesPart,
                 isEnrolled: try isEnrolled(subject, in: study),
                 usesMs: used[study.id]?.map(\.atMs) ?? [])
             let isChosen = specific != nil && !study.isOver
