@@ -145,10 +145,17 @@ extension JSONView {
         #expect(try await doctor.page("/patients/stranger").contains("1 variant, GRCh38"))
         let again = try await doctor.upload(file, to: "stranger")
         #expect(again.status == 200 && again.shows(#""created":false"#))
-        let imported = try await doctor.send(
-            "POST", "/api/v1/imports?patient=stranger",
-            body: try Gzip.compress(vcf(["3 77 . C T . . . GT 0/1"])),
-            type: "application/octet-stream")
+        func load(_ file: [UInt8], _ query: String) async throws -> TestReply {
+            try await doctor.send(
+                "POST", "/api/v1/imports" + query, body: file, type: "application/octet-stream")
+        }
+        let other = try Gzip.compress(vcf(["3 77 . C T . . . GT 0/1"]))
+        let unnamed = try await load(other, "")
+        #expect(unnamed.status == 422 && unnamed.shows("--patient"))
+        #expect(try await load(file, "?patient=stranger").shows(#""queued":0"#))
+        #expect(try await doctor.positions("stranger") == [5])
+        #expect(try await doctor.find("Task").isEmpty)
+        let imported = try await load(other, "?patient=stranger")
         #expect(try await doctor.positions("stranger", "region=3") == [77], "\(imported.text)")
         // Whoever may read the Provenance may read the file.
         let records =
@@ -156,7 +163,7 @@ extension JSONView {
             .map(member.node.records.index.found(ofSubject:)) ?? []
         #expect(
             records.filter { $0.data.sensitivity.contains(.gdis) }.map(\.row.type).sorted() == [
-                "DocumentReference", "DocumentReference", "Provenance",
+                "DocumentReference", "DocumentReference", "Provenance", "Provenance",
             ])
     }
 
@@ -212,13 +219,14 @@ extension JSONView {
             let query = "referenceName=9&start=\(start)&alternateBases=T&epsilon=0.001"
             let answer = try await researcher.beacon(query)
             let count = try #require(answer.carriers)
-            #expect(answer.exists == (count > 0) && answer.spent == "0.001")
+            #expect(answer.exists == (answer.at("info.interval.low") != "0"))
+            #expect(answer.spent == "0.001")
             guard count > 0 else { continue }
             let again = try await researcher.beacon(
                 query.replacing("=9&start", with: "=chr9&start"))
             #expect(again.carriers == count && again.spent == "0")
-            #expect(
-                try await researcher.beacon(query + "&requestedGranularity=boolean").exists == true)
+            let boolean = try await researcher.beacon(query + "&requestedGranularity=boolean")
+            #expect(boolean.exists == answer.exists)
             return
         }
         Issue.record("absent variants were always counted as absent")
@@ -240,7 +248,8 @@ extension JSONView {
         for (query, test) in cases {
             let answer = try await researcher.beacon("assemblyId=GRCh38&referenceName=7&" + query)
             #expect(answer.carriers == expected(test), "\(query)")
-            #expect(answer.exists == (expected(test) > 0) && answer.spent == "0.5")
+            // So few carriers are within the noise of this epsilon.
+            #expect(answer.exists == false && answer.spent == "0.5")
         }
         #expect(try await researcher.beacon(snp.replacing("GRCh38", with: "hg19")).carriers == 1)
         let respelt = try await researcher.post(
@@ -256,11 +265,12 @@ extension JSONView {
                 "study": respelt.at("info.study") ?? "", "variant": "chr7:100A>G",
                 "assemblyId": "GRCh38",
             ])
-        #expect(page.shows("About \(expected(\.hasSNP)) carriers", "0.0 spent"))
+        #expect(page.shows("About \(expected(\.hasSNP)) carriers", "within the noise", "0.0 spent"))
     }
 
     private func protocolDetails(_ researcher: TestPerson) async throws {
-        let boolean = try await researcher.beacon(snp + "&requestedGranularity=boolean")
+        let boolean = try await researcher.beacon(
+            "referenceName=7&start=99&end=201&epsilon=1&requestedGranularity=boolean")
         #expect(
             boolean.exists == true && boolean.carriers == nil && boolean["info"]?["total"] == nil)
         for bad in [

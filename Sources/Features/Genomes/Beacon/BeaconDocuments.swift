@@ -143,7 +143,7 @@ struct BeaconDocuments {
         return JSONObject([
             "meta": meta(requested: request.granularity, returned: isBoolean ? "boolean" : "count"),
             "responseSummary": JSONObject([
-                "exists": count.total ?? 0 > 0, "numTotalResults": shown.total.map { Int($0) },
+                "exists": count.exceedsNoise, "numTotalResults": shown.total.map { Int($0) },
             ]), "info": Raw(bytes: try shown.jsonBytes),
         ])
     }

@@ -34,11 +34,15 @@ struct CarrierCount: Codable, Sendable {
     let members, missing: [String]
     let privacy: Privacy
 
+    /// Whether the interval excludes zero. Without any carrier, that happens once in 40 at most.
+    var exceedsNoise: Bool { interval?.low ?? 0 > 0 }
+
     var headline: String { "About \(total ?? 0) carrier\(total == 1 ? "" : "s")" }
 
     var details: [String] {
         [
             interval.map { "95% interval: \($0.low) to \($0.high)" },
+            exceedsNoise ? nil : "The count is within the noise: there may be no carrier.",
             "Members: " + members.joined(separator: ", "),
             missing.isEmpty ? nil : "Not counted: " + missing.joined(separator: ", "),
             "Privacy budget: \(privacy.epsilonSpent) spent, \(privacy.epsilonLeft) left",

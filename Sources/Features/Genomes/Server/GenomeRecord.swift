@@ -65,7 +65,7 @@ struct GenomeRecord: Sendable {
         else {
             throw NodeError(
                 .conflict, "\(binary.row.reference) is no longer a block of variants",
-                hint: "delete the genome's DocumentReference, and add the file again")
+                hint: "erase the genome's DocumentReference, and add the file again")
         }
         return Lines(text[...]).compactMap { Variant(line: $0.text, in: region) }
     }

@@ -1,3 +1,4 @@
+import AccessPolicy
 import CZlib
 import FHIR
 import FHIRAPI
@@ -5,11 +6,9 @@ import Intake
 import NodeSupport
 import RecordStore
 
-/// VCF files for `cairn load`. One waits in the queue until a person names its patient, unless a
-/// Patient has the sample's name as an identifier.
+/// VCF files for `cairn load`. All staff can read the import queue, so nothing here sends a file
+/// there: the sender names the patient, and the sample's name is not matched.
 extension GenomeService: Importer {
-    static let sampleSystem = "urn:cairn:sample"
-
     var format: ImportFormat {
         ImportFormat(
             name: "vcf", title: "VCF file", mediaType: "application/octet-stream", isText: false)
@@ -41,6 +40,11 @@ extension GenomeService: Importer {
 
     /// The intake keeps the file as it came, so `Genome.read` must refuse several samples.
     func read(_ input: ImportInput) async throws -> ImportItem {
+        guard input.patient != nil else {
+            throw NodeError(
+                .unprocessable, "a VCF file needs its patient; name one with --patient",
+                hint: "genetic data cannot wait in the import queue, which all staff can read")
+        }
         let turn = await turns.take(["files"])
         defer { turn.end() }
         let genome: Genome
@@ -49,13 +53,16 @@ extension GenomeService: Importer {
         } catch let error as NodeError where error.hint == VCFFile.sampleHint {
             throw NodeError(error.code, error.message, hint: "use `cairn genome add --sample`")
         }
-        let identifier = JSONObject(["system": Self.sampleSystem, "value": genome.sample])
-        let patient = JSONObject(["resourceType": "Patient", "identifier": [identifier]])
+        let patient = JSONObject(["resourceType": "Patient"])
         var item = ImportItem(patient: patient.bytes, title: "Genetic variants") { context in
-            if let known = context.existing,
-                try await !context.reader.genomes(of: known, digest: genome.digest).isEmpty
+            let reader = context.reader
+            if let patient = context.existing,
+                let known = try await reader.genomes(of: patient, digest: genome.digest).first
             {
-                throw Unmappable("The patient has this genome already.")
+                // Written back unchanged, so that the import's Provenance takes its genetic class.
+                let stored = try await reader.read(type: "DocumentReference", id: known.id)
+                let resource = try JSONDocument(parsing: try stored.served()).root
+                return [.updating(stored.row.reference, with: resource, etag: stored.row.etag)]
             }
             return try GenomeRecord.entries(
                 of: genome, patient: context.patient, original: context.original)
