@@ -4,6 +4,7 @@ import FeatureKit
 import LedgerCore
 import NodeSupport
 @testable import NodeTestSupport
+@testable import PeerSupport
 import Testing
 
 /// Patients at two members. The steps share one network.
@@ -12,6 +13,7 @@ import Testing
         try await TestNetwork.with(["Northside", "Southside"]) { network in
             var stage = try await PeerStage(network)
             try await stage.finding()
+            try await stage.posing()
             try await stage.writing()
             try await stage.blocking()
             try await stage.limits()
@@ -105,6 +107,23 @@ private struct PeerStage {
             let path = "/api/v1" + ann.page + (method == "GET" ? "/peers" : "")
             #expect(try await cy.person.send(method, path).status == 404)
         }
+    }
+
+    /// The other member gives Di the pseudonym of Cy, who is at Ann's.
+    func posing() async throws {
+        let store = network[1].node.services[PeerStore.self]
+        let real = try #require(store.profiles { $0.pseudonym == di.pseudonym }.first)
+        try store.add(
+            Profile(
+                pseudonym: cy.pseudonym, person: real.person, patient: real.patient,
+                condition: real.condition, codes: ["http://snomed.info/sct|44054006"],
+                conditionName: "", about: "", joinedMs: 0))
+        var impostor = di
+        impostor.pseudonym = cy.pseudonym
+        #expect(try await impostor.send("I am Cy", to: ann) == 409)
+        #expect(try await ann.peers() == [bob.pseudonym])
+        #expect(try await ann.send("For Cy alone", to: cy) == 404)
+        try store.remove(cy.pseudonym)
     }
 
     func writing() async throws {

@@ -6,6 +6,7 @@ import LedgerCore
 import LedgerRuntime
 import MemberCalls
 import NodeSupport
+import Ordering
 import RecordStore
 import Synchronization
 
@@ -27,10 +28,17 @@ final class PeerExchange: Sendable {
         var isClosed = false
     }
 
+    /// A peer, and the member that lists them.
+    private typealias Listing = (peer: Peer, member: String)
+
     /// Messages that a patient can send at once; after that, one a minute.
     static let burstMax = 20
     /// The newest of one member: more than anybody reads through.
     private static let peersMax = 200
+    /// For a member with several nodes to try.
+    private static let searchTime = Duration.seconds(15)
+    /// Well within the time that the sender's member waits.
+    private static let checkTime = Duration.seconds(2)
     private static let callName = "peer-support"
 
     let store: PeerStore
@@ -132,37 +140,50 @@ final class PeerExchange: Sendable {
             hint: "`cairn peer-support find` lists them")
     }
 
-    private func search(_ profile: Profile) async throws
-        -> (found: [String: (peer: Peer, member: String)], missing: Int)
+    /// A pseudonym that two members list is left out: one of them poses as the other's patient.
+    private func search(_ profile: Profile) async throws -> (found: [String: Listing], missing: Int)
     {
+        let (all, missing) = try await listings(profile.codes)
+        var found = Dictionary(grouping: all, by: \.peer.pseudonym)
+            .compactMapValues { $0.count == 1 ? $0.first : nil }
+        found[profile.pseudonym] = nil
+        return (found, missing)
+    }
+
+    private func listings(
+        _ codes: [String], except skipped: String? = nil, within limit: Duration = searchTime
+    ) async throws -> (all: [Listing], missing: Int) {
         let members = try access.state.members().filter(access.state.overlay.takesPart)
         return await withTaskGroup(of: (String, Answer?).self) { group in
-            for member in members.map({ "\($0)" }) {
-                group.addTask { (member, await self.ask(member, .peers(codes: profile.codes))) }
-            }
-            var (found, missing) = ([String: (peer: Peer, member: String)](), 0)
-            for await (member, answer) in group {
-                if answer == nil { missing += 1 }
-                for peer in answer?.peers ?? [] where Pseudonym.isValid(peer.pseudonym) {
-                    found[peer.pseudonym] = (peer, member)
+            for member in members.map({ "\($0)" }) where member != skipped {
+                group.addTask {
+                    let answer = try? await withTimeout(limit) {
+                        await self.ask(member, .peers(codes: codes))
+                    }
+                    return (member, answer)
                 }
             }
-            found[profile.pseudonym] = nil
-            return (found, missing)
+            var (all, missing) = ([Listing](), 0)
+            for await (member, answer) in group {
+                if answer == nil { missing += 1 }
+                all += (answer?.peers ?? []).filter { Pseudonym.isValid($0.pseudonym) }
+                    .map { ($0, member) }
+            }
+            return (all, missing)
         }
     }
 
     /// `nil` for any failure, whose words would name the member.
     private func ask(_ member: String, _ question: Question) async -> Answer? {
         guard let id = Identifier(hex: member) else { return nil }
-        guard id != access.member else { return try? answer(question, of: member) }
+        guard id != access.member else { return try? await answer(question, of: member) }
         return try? await access.services[MemberCalls.self].ask(id, Self.callName, question)
             as Answer
     }
 
     // MARK: For a member
 
-    private func answer(_ question: Question, of member: String) throws -> Answer {
+    private func answer(_ question: Question, of member: String) async throws -> Answer {
         switch question {
         case .peers(let codes):
             let codes = Array(codes.prefix(Profile.codesMax))
@@ -175,6 +196,13 @@ final class PeerExchange: Sendable {
                 profile.contacts[sender] != nil || profile.contacts.count < Profile.contactsMax,
                 !profile.contacts.values.contains(where: { $0.isBlocked && $0.token == token })
             else { return Answer(isClosed: true) }
+            // The first message ties the pseudonym to a member, so no other may have it.
+            if profile.contacts[sender] == nil, member != "\(access.member)",
+                try await listings(profile.codes, except: member, within: Self.checkTime).all
+                    .contains(where: { $0.peer.pseudonym == sender })
+            {
+                return Answer(isClosed: true)
+            }
             let nowMs = access.clock()
             try store.update(recipient) {
                 try $0.note(sender, at: member, nowMs: nowMs) {
@@ -199,8 +227,8 @@ final class PeerExchange: Sendable {
 }
 
 extension PeerExchange: MemberCallHandler {
-    func answer(_ call: MemberCall) throws -> (any Encodable)? {
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         guard call.name == Self.callName else { return nil }
-        return try answer(call.question(), of: "\(call.member)")
+        return try await answer(call.question(), of: "\(call.member)")
     }
 }
