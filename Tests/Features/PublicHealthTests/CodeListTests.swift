@@ -1,3 +1,4 @@
+import FHIR
 import FHIRAPI
 import NodeSupport
 @testable import PublicHealth
@@ -26,6 +27,14 @@ import Testing
         let list = try read(
             #""expansion":{"contains":[{"contains":[{"system":"urn:s","code":"1"}]}]}"#)
         #expect(list.included == [.init(system: "urn:s", code: "1")])
+    }
+
+    @Test(arguments: [("260373001", true), ("LA11882-0", true), ("LA11883-8", false)])
+    func onlyAPositiveResultIsACase(code: String, isCase: Bool) throws {
+        let json =
+            #"{"resourceType":"Observation","valueCodeableConcept":{"coding":[{"code":"\#(code)"}]}}"#
+        let record = try JSONDocument(parsing: Array(json.utf8)).root
+        #expect((CaseReport.objection(to: record) == nil) == isCase)
     }
 
     @Test func theDefaultListReadsBack() throws {

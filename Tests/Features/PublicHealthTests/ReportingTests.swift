@@ -22,6 +22,7 @@ import Testing
             try await story.onlyOfficersSeeReports()
             try await story.reportsWaitAndAreNotRepeated()
             try await story.outbreak()
+            try await story.countsAreLoggedOnce()
             try await story.retractions()
             try await story.silence()
         }
@@ -91,9 +92,12 @@ private struct ReportingStory {
         }
     }
 
-    private func disclosures() async throws -> Int {
-        try await ada.find("AuditEvent?patient=ada&_count=100").count {
+    /// A patient's audit events: of case reports, or of counts.
+    private func disclosures(of patient: String = "ada", counts: Bool = false) async throws -> Int {
+        let reader = patient == "ada" ? ada : privacy
+        return try await reader.find("AuditEvent?patient=\(patient)&_count=100").count {
             $0.at("purposeOfEvent.coding.code") == "PUBHLTH"
+                && ($0.at("subtype.code")?.hasPrefix("search") == true) == counts
         }
     }
 
@@ -204,6 +208,17 @@ private struct ReportingStory {
         #expect(dashboard.current.contains { $0.title == "Gastrointestinal, South" })
         #expect(try await officer.get("/surveillance").shows("Gastrointestinal, South", "<rect"))
         #expect(try await officer.get("/home").shows("Gastrointestinal, South"))
+    }
+
+    /// The patient has a Condition and an Encounter, which were counted several times.
+    func countsAreLoggedOnce() async throws {
+        #expect(try await disclosures(of: "p0", counts: true) == 2)
+        try await network.restart(hospital)
+        try await diagnose("fever", "386661006", of: "p0")
+        try await network.eventually("the hospital answers") {
+            (try await get("/counts") as Dashboard).missing.isEmpty
+        }
+        #expect(try await disclosures(of: "p0", counts: true) == 3)
     }
 
     func retractions() async throws {

@@ -16,8 +16,8 @@ struct CaseReport: Codable, Equatable, Sendable {
 
     /// Keeps a report to a few KiB.
     private static let textBytesMax = 256
-    /// SNOMED CT's "detected" and "positive".
-    private static let positive: Set = ["260373001", "10828004"]
+    /// "Detected" and "positive", in SNOMED CT and as LOINC answers.
+    private static let positive: Set = ["260373001", "10828004", "LA11882-0", "LA6576-8"]
 
     init(_ record: JSONView, _ condition: CodeList.Code, patient person: JSONView) {
         func reference(_ resource: JSONView) -> String {

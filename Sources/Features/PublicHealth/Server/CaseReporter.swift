@@ -153,15 +153,9 @@ final class CaseReporter: Sendable {
         try await access.log.keep(
             batch.compactMap { finding in
                 guard let subject = finding.subject else { return nil }
-                var receipt = WireAccessReceipt()
-                (receipt.atMs, receipt.salt) = (access.clock(), WireAccessReceipt.freshSalt())
-                (receipt.member, receipt.basis) = (duty.authority.bytes.field, duty.id.bytes.field)
-                (receipt.rule, receipt.kind) =
-                    (AccessStep.duty.rawValue, AccessNote.Kind.export.rawValue)
-                receipt.purpose = PurposeOfUse.pubhlth.rawValue
+                var receipt = duty.receipt(
+                    .export, of: subject, finding.records, atMs: access.clock())
                 receipt.evidence = Digest.sha256(try encoded(finding.update)).bytes.field
-                receipt.subject = subject.bytes.field
-                receipt.records = finding.records.map(\.bytes.field)
                 return receipt
             })
         let updates = batch.map(\.update)

@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 import CairnClient
 import Contracts
@@ -31,6 +32,19 @@ struct ReportingDuty: Sendable {
             let authority = Identifier(basis.opened.grantee)
         else { return nil }
         (self.id, self.member, self.authority, self.basis) = (id, member, authority, basis)
+    }
+
+    /// The audit event of a use of a patient's records for the authority.
+    func receipt(
+        _ kind: AccessNote.Kind, of subject: Identifier, _ records: [Identifier], atMs: UInt64
+    ) -> WireAccessReceipt {
+        var receipt = WireAccessReceipt()
+        (receipt.atMs, receipt.salt) = (atMs, WireAccessReceipt.freshSalt())
+        (receipt.member, receipt.basis) = (authority.bytes.field, id.bytes.field)
+        (receipt.rule, receipt.kind) = (AccessStep.duty.rawValue, kind.rawValue)
+        receipt.purpose = PurposeOfUse.pubhlth.rawValue
+        (receipt.subject, receipt.records) = (subject.bytes.field, records.map(\.bytes.field))
+        return receipt
     }
 
     /// The command that opens one.

@@ -1,4 +1,6 @@
+import AccessAudit
 import AccessPolicy
+import Contracts
 import FeatureKit
 import LedgerCore
 import MemberCalls
@@ -7,6 +9,7 @@ import NodeSupport
 import RecordStore
 import SearchIndex
 import Synchronization
+import Threads
 
 /// Counts this member's patients by syndrome, region and day for an authority.
 final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
@@ -16,11 +19,19 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
         let day: Int
     }
 
+    /// Records by subject.
+    private typealias Counted = [Identifier: Set<Identifier>]
+
     private let access: AccessControl
     private let duties: ReportingDuties
     /// By the locator of a Patient's version, so that each is decrypted once.
     private let regions = Mutex<[Identifier: String]>([:])
+    /// By authority, the counted records that are known to be in the access log.
+    private let logged = Mutex<[Identifier: Set<Identifier>]>([:])
+    private let turns = KeyedMutex()
 
+    /// Audit events that are stored at once.
+    private static let receiptsMax = 500
     /// The smaller regions beyond these are counted together.
     static let regionsMax = 200
     /// Patients whose region is remembered.
@@ -37,7 +48,7 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
 
     func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         guard call.name == CaseMessage.counts else { return nil }
-        guard try duties.outgoing().contains(where: { $0.authority == call.member }) else {
+        guard let duty = try duties.outgoing().last(where: { $0.authority == call.member }) else {
             throw NodeError(.forbidden, "this member does not report to yours")
         }
         let firstDay: Int64 = try call.question()
@@ -46,14 +57,17 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
         guard (0...2).map({ today - Int64(Dashboard.countedDays) + $0 }).contains(firstDay) else {
             throw NodeError(.badRequest, "only the latest days are counted")
         }
-        return try await counts(fromMs: firstDay * Dashboard.dayMs)
+        let fromMs = firstDay * Dashboard.dayMs
+        let (all, counted) = try await BlockingPool.run { try self.sightings(fromMs: fromMs) }
+        try await log(counted, under: duty, fromMs: fromMs)
+        return try await counts(of: all)
     }
 
     func erase(_ records: [Identifier], for erasure: Digest) { regions.withLock { $0 = [:] } }
 
-    private func counts(fromMs: Int64) async throws -> [DailyCounts] {
+    private func counts(of sightings: Set<Sighting>) async throws -> [DailyCounts] {
         var byRegion: [String: [Sighting]] = [:]
-        for (subject, own) in Dictionary(grouping: try sightings(fromMs: fromMs), by: \.subject) {
+        for (subject, own) in Dictionary(grouping: sightings, by: \.subject) {
             byRegion[try await region(of: subject), default: []] += own
         }
         let largestFirst = byRegion.sorted { ($0.value.count, $0.key) > ($1.value.count, $1.key) }
@@ -71,11 +85,11 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
     }
 
     /// A patient counts once for a syndrome and day, however many records say so.
-    private func sightings(fromMs: Int64) throws -> Set<Sighting> {
+    private func sightings(fromMs: Int64) throws -> (Set<Sighting>, Counted) {
         let lists = Syndrome.allCases.map { (syndrome: $0, codes: $0.codes) }
         let all = CodeList(included: lists.flatMap(\.codes.included))
         let period = fromMs..<fromMs + Int64(Dashboard.countedDays) * Dashboard.dayMs
-        var sightings = Set<Sighting>()
+        var (sightings, counted) = (Set<Sighting>(), Counted())
         for source in Self.sources {
             let stands = IndexClause.token(
                 parameter: source.status, anyOf: Self.void.map { .anySystem(code: $0) },
@@ -91,10 +105,42 @@ final class SyndromeCounter: MemberCallHandler, ErasureParticipant {
                 let day = Int((found.data.dataMs - fromMs) / Dashboard.dayMs)
                 for list in lists where list.codes.match(codes) != nil {
                     sightings.insert(Sighting(syndrome: list.syndrome, subject: subject, day: day))
+                    counted[subject, default: []].insert(found.row.record)
                 }
             }
         }
-        return sightings
+        return (sightings, counted)
+    }
+
+    /// Enters each record in its patient's access log once, before the first count with it leaves.
+    private func log(_ counted: Counted, under duty: ReportingDuty, fromMs: Int64) async throws {
+        let authority = duty.authority
+        let turn = await turns.take(["\(authority)"])
+        defer { turn.end() }
+        let known = logged.withLock { $0[authority] } ?? []
+        let receipts = try await BlockingPool.run {
+            try counted.filter { !$1.isSubset(of: known) }.flatMap { subject, records in
+                try records.subtracting(self.entered(subject, for: authority, fromMs: fromMs)).map {
+                    duty.receipt(.listing, of: subject, [$0], atMs: self.access.clock())
+                }
+            }
+        }
+        for start in stride(from: 0, to: receipts.count, by: Self.receiptsMax) {
+            try await access.log.keep(Array(receipts[start...].prefix(Self.receiptsMax)))
+        }
+        logged.withLock { $0[authority] = Set(counted.values.joined()) }
+    }
+
+    /// The records of which a patient's log says that they were counted. Blocking.
+    private func entered(_ subject: Identifier, for authority: Identifier, fromMs: Int64) throws
+        -> [Identifier]
+    {
+        try access.log.receipts(of: subject, newest: .max) {
+            Int64(clamping: $0.atMs) < fromMs - Dashboard.dayMs
+        } where: {
+            Identifier($0.member) == authority && $0.rule == AccessStep.duty.rawValue
+                && $0.kind == AccessNote.Kind.listing.rawValue && !$0.hasTold
+        }.receipts.flatMap(\.records).compactMap { Identifier($0) }
     }
 
     private func region(of subject: Identifier) async throws -> String {
