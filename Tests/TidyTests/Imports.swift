@@ -63,7 +63,7 @@ enum Imports {
         ],
         "NIOPosix": [
             "Threads", "ChildProcess", "Vault", "S3Backend", "Etcd", "CairnClient", "API", "HL7v2",
-            "Genomes", "App",
+            "App",
         ],
         "NIOHTTP1": ["S3Backend", "Etcd", "CairnClient", "API"],
         "NIOSSL": ["Identity", "Etcd", "CairnClient", "PeerAPI", "HL7v2"],

@@ -125,10 +125,10 @@ final class SumResponder: MemberCallHandler {
         switch use(key, of: id, for: digest) {
         case .used(digest, let part?): return part
         case .offered(let secret):
-            let (participants, plain) = try await BlockingPool.run {
-                let participants = try self.studies.participants(of: study)
-                return (participants, try source.summand(order.question, of: study, participants))
+            let participants = try await BlockingPool.run {
+                try self.studies.participants(of: study)
             }
+            let plain = try await source.summand(order.question, of: study, participants)
             try await studies.recordUse(of: participants, query: digest)
             let masked = try PairwiseMasks.masked(
                 plain.values, by: try .init(rawRepresentation: secret),

@@ -1,6 +1,7 @@
 import FoundationEssentials
 import LedgerCore
 package import Studies
+import Threads
 
 /// A member's part of a sum.
 package struct Summand: Codable, Sendable {
@@ -19,12 +20,27 @@ package protocol SummandSource: Sendable {
     /// `SumQuestion.name` of its questions.
     var sumName: String { get }
 
-    /// Computes the part with its noise. It may block, and is called once for each payment.
+    /// Computes the part with its noise. It is called once for each payment.
     ///
     /// It MUST refuse a question whose privacy loss exceeds `question.milliEpsilon`, which is what
     /// the ledger shows as paid.
-    func summand(_ question: SumQuestion, of study: Study, _ participants: Participants) throws
+    func summand(_ question: SumQuestion, of study: Study, _ participants: Participants)
+        async throws -> Summand
+}
+
+/// A source that computes from the index, on a thread that may block.
+package protocol BlockingSummandSource: SummandSource {
+    /// As `summand`.
+    func compute(_ question: SumQuestion, of study: Study, _ participants: Participants) throws
         -> Summand
+}
+
+extension BlockingSummandSource {
+    package func summand(_ question: SumQuestion, of study: Study, _ participants: Participants)
+        async throws -> Summand
+    {
+        try await BlockingPool.run { try self.compute(question, of: study, participants) }
+    }
 }
 
 /// What all members are asked.

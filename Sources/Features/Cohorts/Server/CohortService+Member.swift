@@ -47,11 +47,11 @@ struct CohortQuestion: Codable {
     }
 }
 
-extension CohortService: SummandSource {
+extension CohortService: BlockingSummandSource {
     var sumName: String { CohortQuestion.name }
 
     /// Each member adds the whole noise, so its patients' privacy depends on no other member.
-    func summand(_ sum: SumQuestion, of study: Study, _ participants: Participants) throws
+    func compute(_ sum: SumQuestion, of study: Study, _ participants: Participants) throws
         -> Summand
     {
         guard

@@ -1,37 +1,27 @@
 import Cohorts
 import FoundationEssentials
 import LedgerCore
-import NIOCore
-import NIOPosix
 import NodeSupport
 import RecordStore
 import SearchIndex
 import Studies
 import Synchronization
+import Threads
 
 extension BeaconService: SummandSource {
-    /// Each holds a thread of the blocking pool while the vault reads with the others.
-    private static let runningMax = 8
-
     var sumName: String { "beacon" }
 
     /// A patient changes the count by one at most, however many genomes and variants they have.
     /// Each member adds the whole noise.
-    func summand(_ question: SumQuestion, of study: Study, _ participants: Participants) throws
-        -> Summand
+    func summand(_ question: SumQuestion, of study: Study, _ participants: Participants)
+        async throws -> Summand
     {
         try Self.requireGenomes(in: study)
         guard Self.milliEpsilons.contains(question.milliEpsilon),
             let query = try? JSONDecoder().decode(VariantQuery.self, from: Data(question.body.utf8))
         else { throw NodeError(.badRequest, "the query is not in the expected format") }
-        defer { running.subtract(1, ordering: .relaxed) }
-        guard running.add(1, ordering: .relaxed).newValue <= Self.runningMax else {
-            throw NodeError(.busy, "the member is answering other queries")
-        }
-        let genomes = try genomes(of: participants)
-        // This thread may block, and the vault is asynchronous.
-        let count = try MultiThreadedEventLoopGroup.singleton.any()
-            .makeFutureWithTask { try await self.carriers(query, among: genomes) }.wait()
+        let genomes = try await BlockingPool.run { try self.genomes(of: participants) }
+        let count = try await carriers(query, among: genomes)
         var random = SystemRandomNumberGenerator()
         let noise = DiscreteLaplace(sensitivity: 1, milliEpsilon: Int(question.milliEpsilon))
         return Summand(

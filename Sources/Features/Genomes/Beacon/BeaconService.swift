@@ -67,8 +67,6 @@ final class BeaconService: Sendable {
 
     /// Only tests change it. No request or setting does.
     let addsNoise = Mutex(true)
-    /// Counts that this member is computing.
-    let running = Atomic(0)
     let records: Records
     private unowned let services: FeatureServices
     private let kept: SealedFolder

@@ -25,11 +25,11 @@ struct FitQuestion: Codable {
     }
 }
 
-extension FitService: SummandSource {
+extension FitService: BlockingSummandSource {
     var sumName: String { FitQuestion.name }
 
     /// The noise follows from what was paid. Each member adds all of it.
-    func summand(_ sum: SumQuestion, of study: Study, _ participants: Participants) throws
+    func compute(_ sum: SumQuestion, of study: Study, _ participants: Participants) throws
         -> Summand
     {
         guard let question = try? JSONDecoder().decode(FitQuestion.self, from: Data(sum.body.utf8)),
