@@ -1,3 +1,4 @@
+import AccessPolicy
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -5,6 +6,7 @@ import Foundation
 import Identity
 @testable import Imaging
 import ImagingParser
+import Intake
 import LedgerCore
 import NodeSupport
 @testable import NodeTestSupport
@@ -36,18 +38,76 @@ import Testing
             try await retrieve(scanner)
             try await keepToThePatient(ada, study: study)
             try await keepWhatOthersWrote(scanner)
+            let unnamed = try await failAfterTheFiles(scanner)
             try await share(from: member, with: network[1])
+            try await listOnlyWhatIsServed(network[1].administrator)
 
             let files = try await member.node.records.erasureScope(.subject("ada"))
                 .filter { $0.type == "Binary" }
-            #expect(files.count > ct.slices)
+            #expect(files.count > ct.slices && files.map(\.fhirID).contains(unnamed))
             try await member.erase(patient: "ada")
             #expect(try await scanner.get(ct.path(1)).status == 404)
             #expect(try await scanner.qido("studies?PatientID=A1&AccessionNumber=ACC7").isEmpty)
             for file in files {
                 #expect(try await scanner.get("/fhir/\(file.reference)").status != 200)
             }
+            #expect(try await scanner.stow(ct.files).status == 200)
+            #expect(try await scanner.get(ct.studyPath).parts.map(\.bytes) == ct.files)
+            try await tellIssuersApart(scanner)
+            try await acceptControlCharacters(scanner)
         }
+    }
+
+    /// The study is deleted while a request writes its files. Returns the id of the file.
+    private func failAfterTheFiles(_ scanner: TestPerson) async throws -> String {
+        let series = SampleCT(study: "2.25.6", slices: 2, patient: "A1", name: "Lovelace^Ada")
+        #expect(try await scanner.stow([series.file(1)]).status == 200)
+        let services = scanner.member.node.services
+        let intake = services[IntakeService.self]
+        let reader = try intake.reader(for: try scanner.caller, workstation: "test")
+        let store = InstanceStore(
+            importer: services[DICOMImporter.self], intake: intake, reader: reader)
+        let study = try #require(try await reader.ownStudy(uid: series.study))
+        #expect(try await scanner.send("DELETE", "/fhir/\(study.row.reference)").status < 300)
+        let late = try IncomingInstance(series.file(2))
+        await #expect(throws: NodeError.self) { try await store.extend(study, with: [late]) }
+        let index = reader.records.index
+        let file = try #require(try index.current(type: "Binary", fhirID: store.fileID(late)))
+        #expect(try index.found(naming: file).isEmpty)
+        return file.fhirID
+    }
+
+    /// The clinic has a copy of Ada's study, and gets another patient's with the same UID.
+    private func listOnlyWhatIsServed(_ doctor: TestPerson) async throws {
+        let other = SampleCT(study: ct.study, slices: 1, patient: "B2", name: "Hopper^Grace")
+        #expect(try await doctor.stow(other.files).status == 200)
+        #expect(try await doctor.get(ct.studyPath).parts.map(\.bytes) == other.files)
+        #expect(try await doctor.qido("studies?PatientID=B2").count == 1)
+        #expect(try await doctor.qido("studies?PatientID=A1&StudyInstanceUID=2.25.1").isEmpty)
+    }
+
+    private func tellIssuersApart(_ scanner: TestPerson) async throws {
+        for (study, issuer, name) in [("2.25.20", "St A", "Ash^Jo"), ("2.25.21", "B", "Elm^Jo")] {
+            var series = SampleCT(study: study, slices: 1, patient: "77", name: name)
+            series.attributes.set(.issuerOfPatientID, .lo, issuer)
+            #expect(try await scanner.stow(series.files).status == 200)
+        }
+        let systems = try await scanner.find("Patient?identifier=77").map {
+            $0.at("identifier.system")
+        }
+        #expect(Set(systems) == ["urn:cairn:authority:St%20A", "urn:cairn:authority:B"])
+    }
+
+    private func acceptControlCharacters(_ scanner: TestPerson) async throws {
+        var series = SampleCT(study: "2.25.22", slices: 2, patient: "D\u{1}4", name: "Ko\u{2}^Al")
+        series.attributes.set(.modality, .cs, "\tCT")
+        for tag in [DICOMTag.studyDescription, .seriesDescription, .accessionNumber] {
+            series.attributes.set(tag, .lo, "a\0\u{1}b\u{7f}\u{85}")
+        }
+        let reply = try await scanner.stow(series.files)
+        #expect(reply.status == 200, "\(reply.text)")
+        let study = try await scanner.find("ImagingStudy?identifier=urn:oid:2.25.22").first
+        #expect(study?.at("description") == "a b" && study?.at("modality.code") == "CT")
     }
 
     private func store(_ scanner: TestPerson) async throws -> String {

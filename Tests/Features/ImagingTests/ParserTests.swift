@@ -32,6 +32,20 @@ import Testing
         #expect(reason(huge).contains("pixel data is truncated"))
     }
 
+    @Test func aDICOMDIRIsNamed() {
+        let directory = file([(.directoryRecords, .sq, "")])
+        let error = #expect(throws: NodeError.self) { try IncomingInstance(directory) }
+        #expect(error?.message.contains("DICOMDIR") == true)
+    }
+
+    /// The last word happens to be valid UTF-8 too.
+    @Test func aValueWithoutACharacterSetIsDecodedAsAWhole() throws {
+        var writer = DICOMWriter()
+        writer.set(.studyDescription, .lo, bytes: [0xe9, 0x20, 0xc9, 0xb0])
+        let read = try DICOMFile(checking: writer.file(sopClass: "1.2", instance: "1.3"))
+        #expect(read.text(.studyDescription) == "é É°")
+    }
+
     @Test func numbersBecomeJSONNumbers() throws {
         let read = try DICOMFile(checking: file([(.windowCenter, .ds, #"+1.5\ .5\007\\1e2\x"#)]))
         let json = try DICOMJSON(read, only: [.windowCenter], base64: Base64.encode).bytes

@@ -11,6 +11,7 @@ import Threads
 
 /// Files that modalities and other programs wrote.
 @Suite(Tools.dicom) struct RealFileTests {
+    private static let multipart = #"multipart/related; type="application/dicom""#
     private static let refused = [
         "no_meta": "prefix DICM", "MR_truncated": "(7FE0,0010) is truncated",
         "nested_priv_SQ": "SOPInstanceUID", "empty_charset_LEI": "SOPInstanceUID",
@@ -54,7 +55,8 @@ import Threads
                 let instance = try IncomingInstance(bytes)
                 let path =
                     "studies/\(instance.study)/series/\(instance.series)/instances/\(instance.uid)"
-                let back = try await doctor.get("/dicomweb/\(path)", accept: "application/dicom")
+                let back = try await doctor.get(
+                    "/dicomweb/\(path)", accept: "application/dicom; transfer-syntax=*")
                 try #require(
                     back.bytes.count == bytes.count, "\(name): \(reply.text) \(back.status)")
                 #expect(back.bytes == bytes, "\(name)")
@@ -66,15 +68,23 @@ import Threads
                 #expect(
                     patient.at("identifier.value") == instance.attributes[.patientID]
                         ?? instance.study)
+                guard let expected = Self.expected[name] else { continue }
                 let found = [
                     patient.at("name.family"), study.at("modality.code"), study.at("started"),
                 ]
-                #expect(found == Self.expected[name] ?? found, "\(name)")
+                #expect(found == expected, "\(name)")
             }
             #expect(try await doctor.qido("instances?PatientID=77654033").count == 6)
             #expect(try await doctor.qido("studies?PatientName=%E5%B1%B1%E7%94%B0*").count == 1)
             try await oneImageInFiveEncodings(doctor)
+            try await lossyImagesStayAsStored(doctor)
         }
+    }
+
+    private func lossyImagesStayAsStored(_ doctor: TestPerson) async throws {
+        let bytes = try SharedData.bytes(try #require(Self.files["JPEG-lossy"]))
+        let path = "/dicomweb/studies/\(try IncomingInstance(bytes).study)"
+        #expect(try await doctor.get(path, accept: Self.multipart).parts.map(\.bytes) == [bytes])
     }
 
     private func oneImageInFiveEncodings(_ doctor: TestPerson) async throws {
@@ -87,6 +97,10 @@ import Threads
         // The newest file is in lossless JPEG 2000.
         let decoded = try await doctor.get(url + "/frames/1", accept: "application/octet-stream")
         #expect([decoded.bytes] == (try DICOMFile(checking: plain)).frames([1]))
+        let usual = try #require(try await doctor.get(url, accept: Self.multipart).parts.first)
+        let converted = try DICOMFile(checking: usual.bytes)
+        #expect(usual.contentType == asked && converted.syntax == .explicitLittleEndian)
+        #expect(converted.frames([1]) == [decoded.bytes])
 
         var damaged = try SharedData.bytes(try #require(Self.files["MR_small_jp2klossless"]))
         let frame = try #require(try DICOMFile(checking: damaged).frameRanges?.first?.first)
@@ -94,6 +108,27 @@ import Threads
         #expect(try await doctor.stow([damaged]).status == 200)
         let rendered = try await doctor.get(url + "/rendered")
         #expect(rendered.status == 406 && rendered.shows("cannot be decoded"))
+        let stored = try #require(try await doctor.get(url, accept: Self.multipart).parts.first)
+        #expect(stored.bytes == damaged && stored.contentType?.hasSuffix(".4.90") == true)
+    }
+
+    /// Its transfer syntax says explicit VR, and DCMTK stops at the first implicit element.
+    @Test(Tools.sharedData) func anIrregularJPEGIsRendered() async throws {
+        let file = try SharedData.bytes(try #require(Self.files["SC_rgb_jpeg_dcmtk"]))
+        let start = 144 + Int(file[140]) + Int(file[141]) << 8
+        let pixels = try #require(file.firstRange(of: [0xe0, 0x7f, 0x10, 0, 0x4f, 0x42, 0, 0]))
+        func element(_ number: UInt8, _ value: [UInt8]) -> [UInt8] {
+            [0x28, 0, number, 0, UInt8(value.count), 0, 0, 0] + value
+        }
+        var irregular = Array(file[..<start])
+        irregular += element(2, [3, 0]) + element(4, Array("YBR_FULL".utf8)) + element(6, [0, 0])
+        irregular += element(0x10, [100, 0]) + element(0x11, [100, 0])
+        for (number, value) in [UInt8(8), 8, 7, 0].enumerated() {
+            irregular += [0x28, 0, UInt8(number), 1, 2, 0, 0, 0, value, 0]
+        }
+        irregular += [0xe0, 0x7f, 0x10, 0] + file[pixels.upperBound...]
+        let png = try await PixelTools.render(irregular, .init(isPNG: true))
+        #expect(Array(png[16..<24]) == [0, 0, 0, 100, 0, 0, 0, 100])
     }
 
     @Test(Tools.sharedData) func aSequenceInheritsTheCharacterSet() throws {

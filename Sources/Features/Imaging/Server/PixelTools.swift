@@ -57,11 +57,15 @@ enum PixelTools {
                 (file.integer(.columns) ?? 1) * height >= (file.integer(.rows) ?? 1) * width
             arguments += isWide ? ["+Sxv", "\(width)"] : ["+Syv", "\(height)"]
         }
-        let isDecodable =
-            file.syntax.isNative
-            || ["image/jpeg", "image/dicom-rle"].contains(file.syntax.frameMediaType)
-        let input = isDecodable ? bytes : try await uncompressed(bytes, from: file.syntax)
-        return try await run("dcmj2pnm", arguments, input)
+        if file.syntax.isNative { return try await run("dcmj2pnm", arguments, bytes) }
+        // DCMTK decodes only these, and refuses some irregular files that GDCM reads.
+        if ["image/jpeg", "image/dicom-rle"].contains(file.syntax.frameMediaType),
+            let picture = try? await run("dcmj2pnm", arguments, bytes)
+        {
+            return picture
+        }
+        return try await run(
+            "dcmj2pnm", arguments, try await uncompressed(bytes, from: file.syntax))
     }
 
     /// Writers disagree on whether big endian swaps such a pixel as a whole, or each half.

@@ -31,6 +31,7 @@ package struct DICOMTag: Hashable, Comparable, Sendable, ExpressibleByIntegerLit
     var element: UInt32 { value & 0xffff }
 
     package static let transferSyntax: Self = 0x0002_0010
+    package static let directoryRecords: Self = 0x0004_1220
     package static let characterSet: Self = 0x0008_0005
     package static let sopClass: Self = 0x0008_0016
     package static let sopInstance: Self = 0x0008_0018
@@ -123,6 +124,13 @@ package struct TransferSyntax: Hashable, Sendable {
     /// Whether pixels are stored without compression of their own.
     package var isNative: Bool {
         [.implicitLittleEndian, .explicitLittleEndian, .deflated, .explicitBigEndian].contains(self)
+    }
+
+    /// Whether its compression, if any, is always lossless.
+    package var isLossless: Bool {
+        isNative
+            || ["5", "4.57", "4.70", "4.80", "4.90", "4.201", "4.202"]
+                .contains(uid.drop(prefix: "1.2.840.10008.1.2."))
     }
 
     /// The media type of a stored frame (PS3.18 table 8.7.3-5).

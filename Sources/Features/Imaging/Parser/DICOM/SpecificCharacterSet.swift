@@ -61,7 +61,10 @@ struct SpecificCharacterSet {
                 }
                 continue
             }
-            let run = Array(rest.prefix { $0 != Self.escape && ($0 < 0x80) == (first < 0x80) })
+            // ASCII is converted with the upper half, but Shift_JIS would change its backslash.
+            let isMixed = first >= 0x80 && lower == .ascii && upper != "Shift_JIS"
+            let run = Array(
+                rest.prefix { $0 != Self.escape && (isMixed || ($0 < 0x80) == (first < 0x80)) })
             rest = rest.dropFirst(run.count)
             if first >= 0x80 {
                 // Text without a stated character set is mostly UTF-8, and otherwise Latin-1.

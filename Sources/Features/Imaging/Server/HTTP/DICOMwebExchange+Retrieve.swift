@@ -18,8 +18,10 @@ extension DICOMwebExchange {
     /// An instance's file as it will be sent.
     private struct Choice: Sendable {
         let file: InstanceFile
-        let isConverted: Bool
+        var isConverted: Bool
         let isMultipart: Bool
+        /// Whether the request names no transfer syntax, so that the stored one will do as well.
+        var isDefault = false
 
         var syntax: TransferSyntax { isConverted ? .explicitLittleEndian : file.syntax }
     }
@@ -34,7 +36,7 @@ extension DICOMwebExchange {
                 guard isMultipart || call.arguments.count == 3 && range.includes(type) else {
                     return nil
                 }
-                return choose(instance, range.parameters["transfer-syntax"] ?? "*", isMultipart)
+                return choose(instance, range, isMultipart)
             }.first { _ in true }
             guard let choice else {
                 throw Self.notAcceptable(#"multipart/related; type="\#(type)"; transfer-syntax=*"#)
@@ -45,17 +47,20 @@ extension DICOMwebExchange {
             choice.isConverted || !choice.isMultipart
         {
             // While nothing has been sent, a failed conversion can still be the status.
-            return respond([try await content(choice, stored)], type, choice)
+            let (bytes, sent) = try await content(choice, stored)
+            return respond([bytes], type, sent)
         }
         let largest = parts.filter(\.choice.isConverted).map(\.stored.sizeBytes).max() ?? 0
         try await call.sight.lease?.reserve(2 * largest)
         let multipart = Self.multipart()
         let body = ResponseBody { [parts] writer in
             for (choice, stored) in parts {
-                let head = multipart.head("\(type); transfer-syntax=\(choice.syntax.uid)")
+                let converted = choice.isConverted ? try await content(choice, stored) : nil
+                let syntax = (converted?.sent ?? choice).syntax
+                let head = multipart.head("\(type); transfer-syntax=\(syntax.uid)")
                 try await writer.write(ByteBuffer(bytes: head))
-                if choice.isConverted {
-                    try await writer.write(ByteBuffer(bytes: try await content(choice, stored)))
+                if let converted {
+                    try await writer.write(ByteBuffer(bytes: converted.bytes))
                 } else {
                     for try await piece in try reader.stream(stored, range: 0..<stored.sizeBytes) {
                         try await writer.write(ByteBuffer(bytes: piece))
@@ -130,9 +135,18 @@ extension DICOMwebExchange {
     // MARK: Choosing and framing
 
     /// The newest file in a transfer syntax, or one that can be converted to it.
-    private func choose(_ instance: Study.Instance, _ syntax: String, _ isMultipart: Bool)
-        -> Choice?
-    {
+    private func choose(
+        _ instance: Study.Instance, _ range: ParameterizedMediaType, _ isMultipart: Bool
+    ) -> Choice? {
+        guard let syntax = range.parameters["transfer-syntax"] else {
+            // PS3.18 makes Explicit VR Little Endian the default, except for lossy images.
+            let stored = instance.file.syntax
+            let isConverted =
+                range.type != "*/*" && stored.isLossless && stored != .explicitLittleEndian
+            return Choice(
+                file: instance.file, isConverted: isConverted, isMultipart: isMultipart,
+                isDefault: true)
+        }
         if let file = instance.files.last(where: { syntax == "*" || $0.syntax.uid == syntax }) {
             return Choice(file: file, isConverted: false, isMultipart: isMultipart)
         }
@@ -140,10 +154,20 @@ extension DICOMwebExchange {
         return Choice(file: instance.file, isConverted: true, isMultipart: isMultipart)
     }
 
-    private func content(_ choice: Choice, _ stored: StoredFile) async throws -> [UInt8] {
+    private func content(_ choice: Choice, _ stored: StoredFile) async throws
+        -> (bytes: [UInt8], sent: Choice)
+    {
         let bytes = try await bytes(stored)
-        guard choice.isConverted else { return bytes }
-        return try await PixelTools.uncompressed(bytes, from: choice.file.syntax)
+        guard choice.isConverted else { return (bytes, choice) }
+        do {
+            let converted = try await PixelTools.uncompressed(bytes, from: choice.file.syntax)
+            try await call.sight.lease?.reserve(2 * converted.count)
+            return (converted, choice)
+        } catch is NodeError where choice.isDefault {
+            var unconverted = choice
+            unconverted.isConverted = false
+            return (bytes, unconverted)
+        }
     }
 
     /// How to send frames: as they are stored, or uncompressed.
@@ -199,7 +223,7 @@ extension DICOMwebExchange {
             return respond(frames, type, choice)
         }
         let file = try DICOMFile(
-            checking: isDecoded ? try await content(choice, stored) : try await bytes(stored))
+            checking: isDecoded ? try await content(choice, stored).bytes : try await bytes(stored))
         if numbers == nil, isDecoded, let pixels = file.bulkData(at: DICOMTag.pixelData.hex) {
             return respond([pixels], type, choice)
         }

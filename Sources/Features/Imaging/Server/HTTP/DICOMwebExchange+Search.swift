@@ -55,7 +55,7 @@ extension DICOMwebExchange {
                 let study = try Study(try await reader.records.open(found.row, isDecided: true))
                 let attributes = attributes(of: study)
                 guard study.isServed, query.matches(attributes, at: .study),
-                    seen.insert(study.uid).inserted
+                    try await reader.serves(study), seen.insert(study.uid).inserted
                 else { continue }
                 try await add(study, found, attributes, query, level, to: &results)
             }

@@ -53,6 +53,17 @@ struct Attributes: JSONWritable, Sendable {
 
     subscript(tag: DICOMTag) -> String? { values(tag).first }
 
+    /// The first value as FHIR accepts it in a string or a code; `nil` if nothing is left.
+    func line(_ tag: DICOMTag) -> String? { self[tag].flatMap { Self.line($0[...]) } }
+
+    /// With one space for each run of whitespace and control characters, and none at the ends.
+    static func line(_ text: Substring) -> String? {
+        let words = text.unicodeScalars.split {
+            $0.properties.isWhitespace || $0.properties.generalCategory == .control
+        }
+        return words.isEmpty ? nil : words.map { String($0) }.joined(separator: " ")
+    }
+
     mutating func set(_ tag: DICOMTag, _ type: ValueRepresentation, _ values: [some JSONWritable]) {
         let attribute = JSONObject(["vr": type.code, "Value": values])
         byTag[tag] = try? JSONDocument(parsing: attribute.bytes).root

@@ -78,11 +78,25 @@ extension RecordReader {
         throw NodeError(.notFound, "there is no study with this UID")
     }
 
+    /// Whether `study(uid:)` gives this study, and not another one with the same UID.
+    func serves(_ study: Study) async throws -> Bool {
+        for found in try records.studies(uid: study.uid, in: scope) {
+            if found.row.record == study.row.record { return true }
+            if try Study(try await records.open(found.row, isDecided: true)).isServed { break }
+        }
+        return false
+    }
+
     /// This member's study to which the caller adds instances.
-    func ownStudy(uid: String) async throws -> Study? {
+    ///
+    /// - Parameter known: what an earlier call gave. It is not read again if it is still current.
+    func ownStudy(uid: String, known: Study? = nil) async throws -> Study? {
         guard let found = try records.studies(uid: uid, in: scope).first, found.data.share == nil,
             try note(.listing, found)
         else { return nil }
+        if known?.row.record == found.row.record, known?.row.version == found.row.version {
+            return known
+        }
         return try Study(try await records.open(found.row, isDecided: true))
     }
 }

@@ -34,8 +34,8 @@ struct DICOMImporter: Importer {
     /// - Parameter isChosen: whether a person chose the patient.
     func item(_ instance: IncomingInstance, isChosen: Bool = false) async throws -> ImportItem {
         let patient = try await studyPatient(instance) ?? instance.patient.bytes
-        var item = ImportItem(patient: patient, title: instance.attributes[.modality] ?? "OT") {
-            context in
+        let modality = instance.attributes.line(.modality) ?? "OT"
+        var item = ImportItem(patient: patient, title: modality) { context in
             let study = try await context.reader.ownStudy(uid: instance.study)
             if let study {
                 guard !study.isWithdrawn else {

@@ -16,11 +16,13 @@ struct IncomingInstance: Sendable {
     let attributes: Attributes
     /// Empty where frames are not ranges of the file's bytes.
     let frames: [[Range<Int>]]
-    /// The system of its PatientID, if the issuer is named by a URI or an OID.
+    /// The system of its PatientID, if it names an issuer.
     private let issuer: String?
 
     /// Identifies a patient of whom the files say too little, by the study.
     private static let unidentified = "urn:cairn:dicom-study"
+    /// Precedes an issuer's name that is no URI or OID, as it does an HL7 v2 assigning authority.
+    private static let authorityPrefix = "urn:cairn:authority:"
 
     /// - Throws: `unprocessable`, with the reason.
     init(_ bytes: [UInt8]) throws {
@@ -32,6 +34,9 @@ struct IncomingInstance: Sendable {
             return uid
         }
         do {
+            guard file.dataSet[.directoryRecords] == nil else {
+                throw DICOMError("it is a DICOMDIR, which only lists the files of the instances")
+            }
             self.uid = try uid(.sopInstance, "SOPInstanceUID")
             sopClass = try uid(.sopClass, "SOPClassUID")
             study = try uid(.study, "StudyInstanceUID")
@@ -67,8 +72,8 @@ struct IncomingInstance: Sendable {
     }
 
     private var patientIdentifier: JSONObject? {
-        attributes[.patientID].map { value in
-            let assigner = JSONObject(["display": attributes[.issuerOfPatientID]])
+        attributes.line(.patientID).map { value in
+            let assigner = JSONObject(["display": attributes.line(.issuerOfPatientID)])
             return JSONObject(["system": issuer, "value": value, "assigner": assigner])
         }
     }
@@ -88,23 +93,24 @@ struct IncomingInstance: Sendable {
     private static func issuer(_ file: DICOMFile) -> String? {
         let qualifiers = file.dataSet[.issuerQualifiers]?.items.first
         let universal = qualifiers.flatMap { file.text(.universalEntityID, in: $0) }
-        for name in [universal, file.text(.issuerOfPatientID)] {
-            guard let name, !name.contains(where: \.isWhitespace) else { continue }
+        let names = [universal, file.text(.issuerOfPatientID)]
+            .compactMap { Attributes.line(Substring($0 ?? "")) }
+        for name in names where !name.contains(" ") {
             if name.hasPrefix("urn:") || name.contains("://") { return name }
             if name.contains("."), name.allSatisfy({ "0123456789.".contains($0) }) {
                 return "urn:oid:\(name)"
             }
         }
-        return nil
+        // Without a system, equal numbers of two hospitals would identify one patient.
+        return names.last.map { authorityPrefix + SearchLinks.encoded($0) }
     }
 
     /// From `family^given^middle^prefix^suffix`.
     private static func name(_ group: String) -> JSONObject? {
-        let parts = group.split(separator: "^", omittingEmptySubsequences: false).map {
-            $0.split(whereSeparator: \.isWhitespace).joined(separator: " ")
-        }
+        let parts = group.split(separator: "^", omittingEmptySubsequences: false).map(
+            Attributes.line)
         func part(_ places: Int...) -> [String] {
-            places.filter { $0 < parts.count }.map { parts[$0] }.filter { !$0.isEmpty }
+            places.filter { $0 < parts.count }.compactMap { parts[$0] }
         }
         let name = JSONObject([
             "family": part(0).first, "given": part(1, 2), "prefix": part(3), "suffix": part(4),

@@ -8,6 +8,7 @@ import Intake
 import LedgerCore
 import NodeSupport
 import RecordStore
+import Threads
 
 /// Stores the instances of a STOW-RS request.
 ///
@@ -29,8 +30,6 @@ struct InstanceStore: Sendable {
     static let source = "STOW-RS"
     /// Files and metadata of one batch, unless one instance has more.
     static let batchBytesMax = 24 << 20
-    /// Files that one request writes at once. Their commits share a block.
-    private static let uploadsMax = 8
     /// How often a batch is planned anew after another write changed the study.
     private static let attemptsMax = 8
 
@@ -72,13 +71,56 @@ struct InstanceStore: Sendable {
         if study?.hasPatient(of: first) != true {
             let turn = await importer.turns.take([first.study])
             defer { turn.end() }
-            study = try await reader.ownStudy(uid: first.study)
+            study = try await reader.ownStudy(uid: first.study, known: study)
             if study?.hasPatient(of: first) != true { return [try await file(first)] }
         }
         var known = study?.digests ?? []
         let new = batch.filter { known.insert($0.digest).inserted }
-        if !new.isEmpty { try await add(try await upload(new)) }
+        if let study, !new.isEmpty { try await extend(study, with: new) }
         return batch.map { _ in .stored }
+    }
+
+    /// Writes the files of new instances, and then the version of the study that names them.
+    func extend(_ study: Study, with instances: [IncomingInstance]) async throws {
+        // It throws for a sender who may only read the study, before any file is written.
+        _ = try reader.hides(study.row, for: .update)
+        let files = instances.map { ($0, content: "Binary/\(fileID($0))") }
+        do {
+            // All at once, so that their commits share a block.
+            try await withThrowingTaskGroup(of: Void.self) { group in
+                for instance in instances { group.addTask { try await upload(instance) } }
+                try await group.waitForAll()
+            }
+            // Another sender may have added some of them meanwhile.
+            if try await add(files, to: study) == files.count { return }
+        } catch {
+            await keepErasable(instances, of: study)
+            throw error
+        }
+        await keepErasable(instances, of: study)
+    }
+
+    /// Erasure finds a file only through a version of a patient's record that names it. This names
+    /// the files that no record does in a Provenance, and deletes that so that it grants no access.
+    private func keepErasable(_ instances: [IncomingInstance], of study: Study) async {
+        // If the node cannot write now, the sender's retry finds the files.
+        try? await withCancellationShield { [self] in
+            let (records, index) = (reader.records, reader.records.index)
+            let unnamed = try instances.map(fileID)
+                .compactMap { try index.current(type: "Binary", fhirID: $0) }
+                .filter { try index.found(naming: $0).isEmpty }.map(\.reference)
+            guard !unnamed.isEmpty else { return }
+            let entry = provenance(of: study, unnamed, asAttachments: true)
+            let result = try await records.bundle(Self.transaction([entry]), request)
+            guard case .written(let outcome)? = result.entries.first, let row = outcome.row else {
+                return
+            }
+            _ = try await records.delete(type: row.type, id: row.fhirID, request)
+        }
+    }
+
+    private static func transaction(_ entries: [JSONObject]) -> [UInt8] {
+        JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries]).bytes
     }
 
     private func file(_ instance: IncomingInstance) async throws -> Outcome {
@@ -96,21 +138,8 @@ struct InstanceStore: Sendable {
         return outcome.queued.map { .queued(reason: $0.reason) } ?? .stored
     }
 
-    private func upload(_ instances: [IncomingInstance]) async throws
-        -> [(IncomingInstance, content: String)]
-    {
-        try await withThrowingTaskGroup(of: Void.self) { group in
-            for (place, instance) in instances.enumerated() {
-                if place >= Self.uploadsMax { try await group.next() }
-                group.addTask { try await upload(instance) }
-            }
-            try await group.waitForAll()
-        }
-        return instances.map { ($0, "Binary/\(fileID($0))") }
-    }
-
     /// It follows from the content and the sender, so a request that is repeated finds its files.
-    private func fileID(_ instance: IncomingInstance) -> String {
+    func fileID(_ instance: IncomingInstance) -> String {
         let name = Digest.sha256(Array(instance.digest.utf8) + request.caller.person.bytes)
         return "dicom-" + "\(name)".prefix(32)
     }
@@ -132,32 +161,45 @@ struct InstanceStore: Sendable {
         _ = try await upload.finish()
     }
 
-    private func add(_ files: [(IncomingInstance, content: String)]) async throws {
+    /// - Returns: how many of them the study did not have yet.
+    private func add(_ files: [(IncomingInstance, content: String)], to known: Study) async throws
+        -> Int
+    {
         let first = files[0].0
         let turn = await importer.turns.take([first.study])
         defer { turn.end() }
-        for attempt in 1...Self.attemptsMax {
-            guard let study = try await reader.ownStudy(uid: first.study),
+        var attempt = 1
+        while true {
+            guard let study = try await reader.ownStudy(uid: first.study, known: known),
                 study.hasPatient(of: first)
             else { throw NodeError(.conflict, "the study was removed", hint: "send it again") }
-            guard let update = StudyUpdate(study, adding: files) else { return }
+            guard let update = StudyUpdate(study, adding: files) else { return 0 }
             let entries =
                 try update.entries(patient: study.patient ?? "")
-                + [provenance(of: study, files.map(\.content))]
-            let bundle = JSONObject([
-                "resourceType": "Bundle", "type": "transaction", "entry": entries,
-            ])
+                + [provenance(of: study, update.contents)]
             do {
-                _ = try await reader.records.bundle(bundle.bytes, request)
-                return
+                _ = try await reader.records.bundle(Self.transaction(entries), request)
+                return update.contents.count
             } catch let error as NodeError
                 where [.conflict, .preconditionFailed].contains(error.code)
                 && attempt < Self.attemptsMax
-            { continue }
+            { attempt += 1 }
         }
     }
 
-    private func provenance(of study: Study, _ files: [String]) -> JSONObject {
+    /// - Parameter asAttachments: whether the files are read and erased with the Provenance.
+    private func provenance(of study: Study, _ files: [String], asAttachments: Bool = false)
+        -> JSONObject
+    {
+        func entity(_ file: String) -> JSONObject {
+            let attachment = JSONObject([
+                "url": "urn:cairn:extension:original", "valueAttachment": JSONObject(["url": file]),
+            ])
+            return JSONObject([
+                "extension": asAttachments ? [attachment] : [], "role": "source",
+                "what": JSONObject.reference(file, display: Self.source),
+            ])
+        }
         let person = JSONObject([
             "system": Records.personSystem, "value": "\(request.caller.person)",
         ])
@@ -170,11 +212,7 @@ struct InstanceStore: Sendable {
                 "recorded": Instant.format(Int64(clamping: reader.records.clock())),
                 "activity": JSONObject.concept("urn:cairn:import", format.name, format.title),
                 "agent": [JSONObject(["who": JSONObject(["identifier": person])])],
-                "entity": files.map {
-                    JSONObject([
-                        "role": "source", "what": JSONObject.reference($0, display: Self.source),
-                    ])
-                },
+                "entity": files.map(entity),
             ]))
     }
 }

@@ -28,6 +28,9 @@ struct StudyUpdate {
         (self.study, self.first, metadataURL) = (study, first, metadata)
     }
 
+    /// The references to the Binaries that it adds.
+    var contents: [String] { added.map(\.file.content) }
+
     /// The entries of the transaction.
     func entries(patient: String) throws -> [JSONObject] {
         let metadata = MetadataFile.entry(added.map(\.instance), fullURL: metadataURL)
@@ -50,7 +53,7 @@ struct StudyUpdate {
         for code in added.map({ Self.modality($0.instance) }) where codes.insert(code).inserted {
             modalities.append(JSONObject.coding(Self.modalities, code))
         }
-        let accession = attributes[.accessionNumber].map { number in
+        let accession = attributes.line(.accessionNumber).map { number in
             let type = JSONObject.concept("http://terminology.hl7.org/CodeSystem/v2-0203", "ACSN")
             return JSONObject(["type": type, "value": number])
         }
@@ -61,7 +64,7 @@ struct StudyUpdate {
             defaults: [
                 "resourceType": Study.type, "identifier": [uid, accession].compactMap { $0 },
                 "subject": JSONObject.reference(patient), "started": first.started,
-                "description": attributes[.studyDescription],
+                "description": attributes.line(.studyDescription),
             ],
             setting: [
                 "extension": Self.extensions(old, attributes.keeping(Attributes.ofStudy)),
@@ -92,7 +95,7 @@ struct StudyUpdate {
             defaults: [
                 "uid": first.series, "number": number.flatMap { $0 < 0 ? nil : $0 },
                 "modality": JSONObject.coding(Self.modalities, Self.modality(first)),
-                "description": first.attributes[.seriesDescription],
+                "description": first.attributes.line(.seriesDescription),
             ],
             setting: [
                 "extension": Self.extensions(old, first.attributes.keeping(Attributes.ofSeries)),
@@ -102,7 +105,7 @@ struct StudyUpdate {
 
     /// FHIR requires one, and DICOM calls an unknown one "other".
     private static func modality(_ instance: IncomingInstance) -> String {
-        instance.attributes[.modality] ?? "OT"
+        instance.attributes.line(.modality) ?? "OT"
     }
 
     /// The old elements in their order, each changed by what has its UID; then new elements.
