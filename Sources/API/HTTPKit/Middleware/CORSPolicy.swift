@@ -25,7 +25,8 @@ package struct CORSPolicy {
             head.method == .options && origin != nil
             && head.headerFields[.accessControlRequestMethod] != nil
         let isForAll = routes.openPaths.contains(target.path)
-        varies = !isForAll && (target.isFHIR || routes.applicationPaths.contains(target.path))
+        let isAPI = target.isFHIR || target.path.hasPrefix("/dicomweb/")
+        varies = !isForAll && (isAPI || routes.applicationPaths.contains(target.path))
         if isForAll {
             reader = "*"
         } else if varies, let origin, (try? clients())?.hasSite(origin) == true {

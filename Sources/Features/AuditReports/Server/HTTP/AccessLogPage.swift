@@ -38,7 +38,11 @@ extension Handlers {
             if place == lookers.count { lookers.append(looker) }
             let queries = StudyQueries(receipt)
             let use = receipt.kind == "export" ? "extract" : StudyQueries.rule
-            let kind = queries == nil ? receipt.kind : use
+            // No person lists records for an authority: the node counts them.
+            let isCount =
+                receipt.kind == "listing" && receipt.rule == AccessStep.duty.rawValue
+                && receipt.person.isEmpty
+            let kind = isCount ? "count" : queries == nil ? receipt.kind : use
             lookers[place].counts[kind, default: 0] += Int(clamping: queries?.count ?? 1)
             if receipt.rule == AccessStep.emergency.rawValue {
                 lookers[place].usedBreakGlass = true
@@ -96,6 +100,7 @@ private struct Looker {
         ("erasure", "had records permanently erased"),
         (StudyQueries.rule, "used them for research in an approved study"),
         ("extract", "received them de-identified for an approved study"),
+        ("count", "received a public-health count that includes them, without names"),
     ]
 
     static func lead(_ found: AccessLog.Page) -> String {
