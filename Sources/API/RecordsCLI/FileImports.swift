@@ -125,6 +125,7 @@ struct FileImports: Sendable {
         case .refused(let status, let answer):
             if status == 401 { summary.stopped = error }
             if !answer.hint.isEmpty { message += "; \(answer.hint)" }
+            if status == 413 || status == 422 { message += "; --as-document stores it unread" }
         case .file(_, let cause): message = cause
         case .notFound, .follows, .unexpected: break
         }

@@ -73,7 +73,15 @@ struct RegisterImporter: Importer {
             entry = try register.entry(register.rows[0], number: settings.row, today: today)
         } catch {
             let text = [error.message, error.hint].compactMap { $0 }.joined(separator: "; ")
-            throw Unmappable("R\(text.dropFirst()).")
+            let problem = Unmappable("R\(text.dropFirst()).")
+            // As an item it has a patient while it waits.
+            guard let about = register.patient(of: register.rows[0], today: today) else {
+                throw problem
+            }
+            return ImportItem(
+                patient: RowResources(entry: about, settings: settings).patient.bytes,
+                title: register.hasObservations ? "observations" : "patient"
+            ) { _ in throw problem }
         }
         let resources = RowResources(entry: entry, settings: settings)
         var item = ImportItem(

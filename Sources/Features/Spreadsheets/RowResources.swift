@@ -16,9 +16,10 @@ struct RowResources: Sendable {
         "kg": "kg", "cm": "cm", "kg/m²": "kg/m2", "iu/l": "[IU]/L",
     ]
     /// Cell counts. To UCUM they are gauss and tesla.
-    private static let counts = [
-        "G/l": "10*9/L", "G/L": "10*9/L", "T/l": "10*12/L", "T/L": "10*12/L",
-    ]
+    private static let counts = ["G/l": "10*9/L", "T/l": "10*12/L", "T/L": "10*12/L"]
+    /// Units in capitals that mean the same in UCUM. To it MG is a megagauss, and G/L may be a
+    /// count or grams.
+    private static let capitals = ["U/L", "U", "L", "L/L"]
 
     var patient: JSONObject {
         let cells = entry.patient
@@ -82,10 +83,12 @@ struct RowResources: Sendable {
     }
 
     private static func quantity(_ result: RegisterEntry.Result) -> JSONObject {
-        let code = result.unit.flatMap { unit in
-            let code =
-                units[unit.lowercased()] ?? counts[unit]
-                ?? String(unit.map { "µμ".contains($0) ? "u" : $0 })
+        let code = result.unit.flatMap { unit -> String? in
+            if let known = units[unit.lowercased()] ?? counts[unit] { return known }
+            let letters = unit.prefix { $0 != "/" }.filter(\.isLetter)
+            let isCapitals = !letters.isEmpty && unit == unit.uppercased()
+            guard !isCapitals || capitals.contains(unit) || unit.first == "[" else { return nil }
+            let code = String(unit.map { "µμ".contains($0) ? "u" : $0 })
             return UCUM.canonical(ExactDecimal(1), unit: code) == nil ? nil : code
         }
         return JSONObject([

@@ -19,6 +19,7 @@ import Testing
                 try await stay.bookAndDocument()
                 try await stay.merge()
                 try await stay.refuseAndQueue()
+                try await stay.tellPatientsApart()
             }
             try await Feed.with(member.node, try await member.enrol(.auditor).mllp) { feed in
                 let reason = try await feed.send(
@@ -85,6 +86,9 @@ private struct Stay {
         let stale = try await feed.send(
             report("P", at: "202603010900", potassium + "7|mmol/L|||||P"), expecting: "AE")
         #expect(stale.contains("later version"))
+        let undated = try await feed.send(
+            report("P", at: "", potassium + "7|mmol/L|||||P"), expecting: "AE")
+        #expect(undated.contains("already final"))
 
         let corrected = try await only("Observation?code=2823-3")
         #expect(corrected.at("valueQuantity.value") == "4.1" && corrected["interpretation"] == nil)
@@ -139,6 +143,37 @@ private struct Stay {
         #expect(duplicate.at("link.other.reference") == "Patient/\(survivor)")
         try await feed.send(Messages.text("ADT^A03", pid, emergency))
         #expect(try await only("Encounter?identifier=V9").at("status") == "finished")
+    }
+
+    func tellPatientsApart() async throws {
+        let (ana, eva) = (
+            "PID|1||21^^^HIS^MR~77^^^INS^SN||Sand^Ana||20260101|F",
+            "PID|1||22^^^HIS^MR~77^^^INS^SN||Sand^Eva||20260101|F"
+        )
+        try await feed.send(
+            Messages.text("ORU^R01", pid, "OBX|1|NM|TWO||1", ana, "OBX|1|NM|TWO||2"))
+        for (number, value) in [("4711", "1"), ("21", "2")] {
+            let result = try await only("Observation?code=TWO&patient.identifier=\(number)")
+            #expect(result.at("valueQuantity.value") == value)
+        }
+        let twin = Messages.text("ADT^A04", eva)
+        #expect(try await feed.send(twin, expecting: "AE").contains("differs in another"))
+        let id = try await only("Patient?identifier=21&given=Ana").at("id") ?? ""
+
+        func load(_ text: String) async throws -> String {
+            try await doctor.send("POST", "/api/v1/imports?patient=\(id)", body: Array(text.utf8))
+                .text
+        }
+        let other = Messages.text("ADT^A04", "PID|1||23^^^LAB^MR||Berg^Ola||19500101|M")
+        #expect(try await load(other).contains("would change the chosen patient"))
+        #expect(try await load(other + twin).contains("several patients"))
+
+        let unmappable = Messages.text("ADT^A08", "PID|1||21^^^HIS^MR||Sand^Ana||1/1/26")
+        let before = try await doctor.find("Task?status=on-hold").count
+        for text in [unmappable, unmappable.replacing("20260301120000", with: "20260301120500")] {
+            #expect(try await feed.send(text, expecting: "AE").contains("PID-7"))
+        }
+        #expect(try await doctor.find("Task?status=on-hold").count == before + 1)
     }
 
     func refuseAndQueue() async throws {

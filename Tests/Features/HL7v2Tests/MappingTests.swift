@@ -14,6 +14,15 @@ import Testing
             #""valueQuantity":{"code":"mmol/L","system":"http://unitsofmeasure.org","unit":"mmol/L","value":4.10}"#
         ),
         ("NM||.5|10^9/L", #""valueQuantity":{"unit":"10^9/L","value":0.5}"#),
+        ("NM||24|kg/m^2", #""valueQuantity":{"unit":"kg/m^2","value":24}"#),
+        ("NM||7|10^3/mm^3", #""valueQuantity":{"unit":"10^3/mm^3","value":7}"#),
+        (
+            "NM||7|10*3/uL^10^3/uL^UCUM",
+            #"{"code":"10*3/uL","system":"http://unitsofmeasure.org","unit":"10^3/uL","value":7}"#
+        ),
+        ("ST||5.2|mg/dL", #""valueString":"5.2 mg/dL""#),
+        ("NM||4,06|mmol/L", #""valueString":"4,06 mmol/L""#),
+        ("NM||1\rTCD|X\rNTE|1||Diluted", #""note":[{"text":"Diluted"}]"#),
         ("NM||4,06", #""valueString":"4,06""#),
         ("SN||<^5", #""valueQuantity":{"comparator":"<","value":5}"#),
         ("SN||^1^:^128", #""valueRatio":{"denominator":{"value":128},"numerator":{"value":1}}"#),
@@ -28,6 +37,25 @@ import Testing
         let json = try #require(observations.first).json
         #expect(observations.count == 1 && ResourceValidator().validate(bytes: json).isEmpty)
         #expect(String(decoding: json, as: UTF8.self).contains(expected))
+    }
+
+    @Test func emptySegmentsAreNoRecordsAndDocumentsAreNotLost() throws {
+        let admission = Messages.text(
+            "ADT^A28", "PID|1||1||A^B|||female", "AL1|1", "DG1|1|||", "IN1|1|^^", "OBX|1")
+        let mapped = try Messages.map(admission)
+        #expect(mapped.drafts.isEmpty && mapped.resources("Patient")[0].text("gender") == "female")
+        let report = try result("OBX|1|ED|X||^PDF^^Base64^QUJD").resources("DiagnosticReport")[0]
+        #expect(report.text("presentedForm.contentType") == "application/pdf")
+        #expect(throws: HL7Error.self) {
+            try result("OBX|1|ED|X||^PDF^Base64^" + String(repeating: "QUJD", count: 50))
+        }
+    }
+
+    @Test func resultsWithoutACodeAreToldApartByName() throws {
+        let keys = try ["Sodium", "Urea"].map {
+            try result("OBX|1|NM|^\($0)||5").resources("Observation")[0].text("identifier.value")
+        }
+        #expect(keys[0] != keys[1])
     }
 
     @Test func anInvalidValueIsReportedAndNothingStandsInForIt() throws {

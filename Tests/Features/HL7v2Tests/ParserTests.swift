@@ -33,6 +33,7 @@ import Testing
                 "PID"]?[5].text
         }
         #expect(try name("") == "Mü¤")
+        #expect(try name("CP1252") == "Mü¤")
         #expect(try name("8859/15") == "Mü€")
         #expect(throws: HL7Error.self) { try name("UNICODE UTF-8") }
         #expect(throws: HL7Error.self) { try name("8859/5") }
@@ -60,6 +61,14 @@ import Testing
         let file = Array("FHS|^~\\&\rBHS|^~\\&\r\(admission)\(second)BTS|2\rFTS|1\r".utf8)
         #expect(HL7File.recognises(file) && !HL7File.recognises(Array("MSH,name,born\n".utf8)))
         #expect(HL7File.messages(in: file) == [admission, second].map { Array($0.utf8) })
+    }
+
+    @Test func aMessageIsCutByPatientOnlyWhereNothingElseIsShared() throws {
+        let head = Array(Messages.text("ORU^R01").utf8)
+        let (one, two) = ("PID|1||1||M".utf8 + [0xFC, 0x0D], Array("PID|2||2\rZXY|a\r".utf8))
+        #expect(try HL7Message(parsing: head + one + two).byPatient() == [head + one, head + two])
+        #expect(try HL7Message(parsing: head + one + one).byPatient() == nil)
+        #expect(try HL7Message(parsing: head + "OBX|1\r".utf8 + one + two).byPatient() == nil)
     }
 
     @Test func framesSurviveEverySplit() {

@@ -193,6 +193,14 @@ extension TestPerson {
         try await nurse.save("/intake/\(id)/discard", ["reason": "A total"])
         #expect(try await nurse.waiting().isEmpty)
         #expect(try await nurse.get("/api/v1/intake/\(id)").shows("discarded", "A total"))
+
+        // These are the patient's from now on, and the erasure at the end must take them.
+        let (bad, likely) = ("\(Self.ada),2024-03-11,x", "Z\(Self.ada),2024-03-12,x")
+        for (row, choice) in [(bad, ""), (bad, ""), (likely, #","patient":"ada""#)] {
+            let path = "/api/v1/intake/\(try await nurse.queue(row).id)/discard"
+            let reply = try await nurse.post(path, json: #"{"reason":"Unreadable"\#(choice)}"#)
+            #expect(try reply.json.at("patient") == "ada", "\(reply.text)")
+        }
     }
 
     private func othersSeeNothing(_ member: TestMember, _ nurse: TestPerson) async throws {

@@ -43,6 +43,10 @@ private func problem(_ file: String, _ options: RegisterOptions = RegisterOption
         #expect(first.results.map { [$0.code, $0.value, $0.unit] } == [["29463-7", "81.5", "kg"]])
     }
 
+    @Test func anMBesideAnHIsNotTakenForMale() {
+        #expect(problem("mrn,name,sexo\n1,Eva,M\n2,Luis,H").contains("mujer"))
+    }
+
     @Test func everyWayToSaveItGivesTheSameResult() throws {
         let windows: [UInt8] = Self.german.unicodeScalars.map {
             $0 == "–" ? 0x96 : $0 == "’" ? 0x92 : UInt8($0.value)

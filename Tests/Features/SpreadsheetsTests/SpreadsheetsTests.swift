@@ -60,6 +60,10 @@ import Testing
             #expect(try await load(remarked, as: clerk).at("duplicates") == "4")
             let decomposed = patients.replacing("ü", with: "u\u{308}")
             #expect(try await load(decomposed, as: clerk).at("duplicates") == "2")
+
+            _ = try await load("mrn,code,value,unit\n1,718-7,140,G/L\n1,718-7,14,MG/L", as: clerk)
+            let capitals = try await clerk.find("Observation?code=718-7")
+            #expect(capitals.map { $0.at("valueQuantity.code") } == [nil, nil])
         }
     }
 }

@@ -18,9 +18,11 @@ enum HL7Entry {
         guard answers.allSatisfy({ !$0.contains(0x0B) && !$0.contains(0x1C) }) else {
             throw BrokenPromise("an acknowledgement breaks its frame")
         }
-        guard let message = try? HL7Message(parsing: bytes),
-            let mapped = try? MappedMessage(message, tables: tables, zone: { _ in 60 })
-        else { return false }
+        guard let message = try? HL7Message(parsing: bytes) else { return false }
+        _ = (message.byPatient(), MappedMessage.patient(of: message, tables: tables))
+        guard let mapped = try? MappedMessage(message, tables: tables, zone: { _ in 60 }) else {
+            return false
+        }
         for draft in [mapped.patient] + mapped.drafts {
             let resource = draft.resource(over: nil, links: [.patient: "Patient/1"])
             guard let read = try? JSONDocument(parsing: resource.json) else {

@@ -16,8 +16,8 @@ enum Charset: Sendable {
     init(declared name: String, of bytes: ArraySlice<UInt8>) throws(HL7Error) {
         let name = name.uppercased()
         let isLatin =
-            ["", "ASCII", "1252"].contains(name) || name.hasSuffix("8859/1")
-            || name.hasSuffix("8859-1") || name.hasSuffix("-1252")
+            ["", "ASCII", "ANSI", "LATIN1", "ISO IR100"].contains(name) || name.hasSuffix("8859/1")
+            || name.hasSuffix("8859-1") || name.hasSuffix("1252")
         guard !name.contains("ISO IR") || name == "ISO IR6" || !bytes.contains(0x1B) else {
             throw HL7Error("MSH-18: ISO 2022 character sets are not supported; send UTF-8")
         }

@@ -53,15 +53,25 @@ struct MessageTransaction {
                     JSONObject(["fullUrl": link, "resource": resource, "request": request]))
                 continue
             }
-            let times = [resource, old].compactMap { $0["issued"]?.text.flatMap(Instant.parse) }
-            if times.count == 2, times[0] < times[1] {
-                throw Unmappable("A later version of this report (OBR-22) is already stored.")
-            }
+            if draft.type == "DiagnosticReport" { try Self.requireNotStale(resource, old) }
             if draft.mode != .create, resource != old {
                 entries.append(.updating(row.reference, with: resource, etag: row.etag))
             }
         }
         return entries
+    }
+
+    /// OBR-22 says which version of a report is later. Where it does not, the status does.
+    private static func requireNotStale(_ report: FHIRValue, _ old: FHIRValue) throws {
+        let times = [report, old].map { $0["issued"]?.text.flatMap(Instant.parse) }
+        if let new = times[0], let stored = times[1], new != stored {
+            guard new < stored else { return }
+            throw Unmappable("A later version of this report (OBR-22) is already stored.")
+        }
+        guard ["final", "corrected"].contains(old["status"]?.text),
+            ["registered", "partial", "preliminary"].contains(report["status"]?.text)
+        else { return }
+        throw Unmappable("This report is already final, and OBR-22 gives no later time.")
     }
 
     /// The Patient as an ADT message leaves it, if that is a change.

@@ -144,13 +144,18 @@ struct IntakeCommand: ParsableCommand {
 
         @Argument(help: "The items' ids.") var ids: [String]
         @Option(help: "Why they are not stored.") var reason: String
+        @Option(help: "The id of the Patient with whom they are erased (default: by matching).")
+        var patient: String?
         @OptionGroup var server: ServerOptions
         @OptionGroup var output: OutputOptions
 
         func run() async throws {
+            let body = JSONObject([
+                "reason": reason, "patient": patient.map { String($0.trimmingPrefix("Patient/")) },
+            ])
             try await server.withClient { client, _ in
                 for id in ids {
-                    let request = post(route(id) + "/discard", JSONObject(["reason": reason]))
+                    let request = post(route(id) + "/discard", body)
                     let answer = try await client.send(request).body
                     output.json ? Output.json(answer) : Output.line("\(id): discarded")
                 }

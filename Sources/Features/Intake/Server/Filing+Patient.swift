@@ -4,22 +4,25 @@ import FHIRAPI
 import NodeSupport
 import PatientIdentity
 import RecordStore
+import SearchIndex
 
-/// Whom an input is about.
-extension Filing {
+extension RecordReader {
     /// The Patient that a person named. One that is hidden from them looks absent.
     func chosenPatient(_ id: String) throws -> FoundRecord {
         guard let found = try records.index.found(type: "Patient", fhirID: id), !found.row.deleted,
-            found.data.share == nil, try reader.knows(found)
+            found.data.share == nil, try knows(found)
         else {
-            reader.noteAbsence()
+            noteAbsence()
             throw NodeError(
                 .unprocessable, "there is no Patient with the chosen id",
                 hint: "`cairn find` shows the id of a patient")
         }
         return found
     }
+}
 
+/// Whom an input is about.
+extension Filing {
     /// The patient; `nil` for one to create.
     ///
     /// - Parameter isConfirmed: whether staff chose the patient while looking at this very input.
@@ -49,6 +52,47 @@ extension Filing {
             }
             return nil
         }
+    }
+
+    /// Checks what matching does not, before an input is filed with a stored Patient.
+    ///
+    /// - Throws: `Unmappable` where a person must decide.
+    func requireFit(
+        _ described: JSONView, _ item: ImportItem, _ known: FoundRecord, isChosen: Bool
+    ) async throws {
+        let numbers = Self.numbers(of: described)
+        // A merge, which has a step after the commit, is expected to change numbers.
+        guard isChosen ? item.authority == .registers : numbers.count > 1 && item.finish == nil
+        else { return }
+        let stored = try JSONDocument(parsing: try await records.open(known.row).served()).root
+        let marks = [described, stored].map { patient in
+            [patient["birthDate"], patient.items("name").first?.items("given").first]
+                .map { $0?.string.map(IndexText.fold) }
+        }
+        guard zip(marks[0], marks[1]).contains(where: { $0 != nil && $1 != nil && $0 != $1 })
+        else { return }
+        let own = Self.numbers(of: stored)
+        let agreements = numbers.compactMap { own[$0.key]?.isDisjoint(with: $0.value) }.map { !$0 }
+        if isChosen, !agreements.contains(true) {
+            throw Unmappable("It would change the chosen patient's name or birth date.")
+        }
+        // Twins may share an insurance number, and strangers a placeholder.
+        guard agreements.contains(false) else { return }
+        throw Unmappable(
+            "A patient has one of the identifiers, but differs in another, and in the given name "
+                + "or the birth date.")
+    }
+
+    /// The values of a Patient's identifiers by system and type.
+    private static func numbers(of patient: JSONView) -> [String: Set<String>] {
+        var numbers: [String: Set<String>] = [:]
+        for identifier in patient.items("identifier") {
+            guard let value = identifier["value"]?.string else { continue }
+            let kind = identifier["type"]?.items("coding").first?["code"]?.string
+            numbers["\(identifier["system"]?.string ?? "") \(kind ?? "")", default: []].insert(
+                value)
+        }
+        return numbers
     }
 
     /// What two inputs about the same new patient have in common.

@@ -40,7 +40,7 @@ struct Filing {
     }
 
     mutating func run() async throws -> ImportOutcome {
-        let chosen = try input.patient.map(chosenPatient)
+        let chosen = try input.patient.map(reader.chosenPatient)
         var problem = ""
         do {
             if item == nil { item = try await importer.read(input) }
@@ -89,7 +89,7 @@ struct Filing {
             }
             guard !isDryRun, let patient = try patient(of: earlier) else { return outcome }
             try await item.finish?(patient.row.fhirID, reader)
-            if var waiting, waiting.state == .waiting {
+            if var waiting, waiting.state != .stored {
                 waiting.complete(patient: patient.row.fhirID, provenance: provenance)
                 _ = try await reader.commit([waiting.entry])
             }
@@ -102,6 +102,9 @@ struct Filing {
         if known == nil {
             creation = await turns.take(Self.locks(of: described))
             known = try find(described, item, chosen, isConfirmed: isConfirmed)
+        }
+        if let known, !isConfirmed || chosen == nil {
+            try await requireFit(described, item, known, isChosen: chosen != nil)
         }
         var random = SystemRandomNumberGenerator()
         let id = known?.row.fhirID ?? "\(Identifier(using: &random))"
@@ -174,7 +177,8 @@ struct Filing {
                 receivedMs: Int64(clamping: records.clock()))
         next.title = [importer.format.title, item?.title].compactMap { $0 }.joined(separator: ": ")
         next.corrected = original == next.original ? nil : original
-        (next.state, next.reason, next.options) = (.waiting, reason, input.options)
+        next.wait(because: reason)
+        next.options = input.options
         // A step after the commit may have failed, and that commit completed the item.
         next.version = try QueueItem.version(of: next.id, records)
         if next != waiting { _ = try await reader.commit([next.entry]) }

@@ -1,7 +1,9 @@
 import AccessAudit
 import AccessPolicy
+import FHIR
 import FHIRAPI
 import NodeSupport
+import PatientIdentity
 import RecordStore
 import SearchIndex
 
@@ -63,17 +65,39 @@ extension IntakeService {
     }
 
     /// Takes an item out of the queue. It stays on record with the reason, and can be replayed.
-    func discard(_ id: String, because reason: String, as reader: RecordReader) async throws
-        -> QueueItem
-    {
+    ///
+    /// - Parameter patient: with whom it is to be erased, in place of matching.
+    func discard(
+        _ id: String, because reason: String, patient: String? = nil, as reader: RecordReader
+    ) async throws -> QueueItem {
         let turn = await turns.take(["item \(id)"])
         defer { turn.end() }
         var item = try await QueueItem.read(id, reader)
         guard item.state != .stored else { throw Self.isStored }
-        guard item.state == .waiting else { return item }
-        (item.state, item.reason) = (.discarded, reason)
+        guard item.state == .waiting || patient != nil else { return item }
+        var owner = try patient.map(reader.chosenPatient)
+        if owner == nil { owner = try await match(item, reader) }
+        item.discard(because: reason, patient: owner?.row.fhirID)
         _ = try await reader.commit([item.entry])
+        // The answer names no Patient who is hidden from the caller.
+        if let owner, try !reader.knows(owner) { item.discard(because: reason, patient: nil) }
         return item
+    }
+
+    /// The Patient whom an item is plainly about.
+    private func match(_ item: QueueItem, _ reader: RecordReader) async throws -> FoundRecord? {
+        guard let importer = importer(named: item.format) else { return nil }
+        let input = ImportInput(
+            try await item.content.read(reader), source: item.source, place: item.place,
+            options: item.options)
+        guard let read = try? await importer.read(input) else { return nil }
+        let described = try JSONDocument(parsing: read.patient).root
+        guard case .known(let found) = try reader.identify(described) else { return nil }
+        do {
+            try await Filing(input, importer, reader, turns)
+                .requireFit(described, read, found, isChosen: false)
+        } catch is Unmappable { return nil }
+        return found
     }
 
     private static let isStored = NodeError(.conflict, "this item was already stored")

@@ -4,8 +4,8 @@ import FHIRAPI
 import NodeSupport
 import RecordStore
 
-/// An input that waits for staff, stored as a Task. It is about nobody until it is replayed; from
-/// then on it is the patient's, and is erased with them.
+/// An input that waits for staff, stored as a Task. It is about nobody while it waits. Once
+/// it is replayed, or discarded with a known patient, it is the patient's and is erased with them.
 struct QueueItem: Equatable, Sendable {
     /// `Task.status`.
     enum State: String, Sendable {
@@ -26,7 +26,7 @@ struct QueueItem: Equatable, Sendable {
     var state = State.waiting
     /// Why it waits, or was discarded.
     var reason = ""
-    /// FHIR ids, once it is stored.
+    /// FHIR ids, once it is stored. A discarded item may have a patient too.
     private(set) var patient: String?
     private(set) var provenance: String?
     /// The entity tag of the version that was read.
@@ -35,6 +35,7 @@ struct QueueItem: Equatable, Sendable {
     static let system = "urn:cairn:task"
     static let code = "intake"
     private static let prefix = "intake-"
+    private static let confidentiality = "http://terminology.hl7.org/CodeSystem/v3-Confidentiality"
     private static let optionPrefix = "option "
 
     /// What a replay reads.
@@ -100,6 +101,14 @@ struct QueueItem: Equatable, Sendable {
         }
     }
 
+    mutating func wait(because reason: String) {
+        (state, self.reason, patient, provenance) = (.waiting, reason, nil, nil)
+    }
+
+    mutating func discard(because reason: String, patient: String?) {
+        (state, self.reason, self.patient) = (.discarded, reason, patient)
+    }
+
     mutating func complete(patient: String, provenance: String) {
         (state, reason, self.patient, self.provenance) = (.stored, "", patient, provenance)
     }
@@ -117,7 +126,11 @@ struct QueueItem: Equatable, Sendable {
                 JSONObject(["type": JSONObject(["text": name]), "valueAttachment": file.attachment])
             )
         }
+        // Nothing tells how sensitive a patient's discarded item is.
+        let restricted = JSONObject(["system": Self.confidentiality, "code": "R"])
+        let isRestricted = state == .discarded && patient != nil
         let task = JSONObject([
+            "meta": isRestricted ? JSONObject(["security": [restricted]]) : nil,
             "status": state.rawValue, "statusReason": JSONObject(["text": reason]),
             "intent": "order", "code": JSONObject.concept(Self.system, Self.code, "Import review"),
             "description": title,

@@ -92,6 +92,13 @@ package struct Register: Sendable {
                 "the header in row \(header.number) has no column \"\(name)\"",
                 hint: "check --column")
         }
+        if let column = columns.fields[.sex],
+            Set(cells(in: [column]).map { SheetText.folded($0.text) }).isSuperset(of: ["h", "m"])
+        {
+            throw RegisterError(
+                "column \(column + 1) (\(header.cells[column])) has H and M, so M may mean mujer",
+                hint: "write the words in full")
+        }
         // A column "Patient" holds numbers in some registers, and names in others.
         if let column = columns.fields[.identifier], options.foldedColumns["patient"] == nil,
             SheetText.folded(header.cells[column]) == "patient"

@@ -33,6 +33,14 @@ extension Register {
     {
         try RowReader(register: self, row: row, number: number ?? row.number, today: today).entry()
     }
+
+    /// Whom a row with a bad cell is about, if it has a patient number.
+    package func patient(of row: Row, today: String) -> RegisterEntry? {
+        let reader = RowReader(register: self, row: row, number: row.number, today: today)
+        guard var entry = try? reader.texts(), entry.patient[.identifier] != nil else { return nil }
+        entry.patient[.birthDate] = try? reader.date(.birthDate)?.day
+        return entry
+    }
 }
 
 private struct RowReader {
@@ -49,8 +57,8 @@ private struct RowReader {
         "snomedct": "http://snomed.info/sct", "sct": "http://snomed.info/sct",
     ]
     private static let sexes = [
-        "male": "m male man männlich masculin masculino homme",
-        "female": "f w female woman weiblich féminin femenino femme",
+        "male": "m male man männlich masculin masculino homme hombre",
+        "female": "f w female woman weiblich féminin femenino femme mujer",
         "other": "o x d other diverse divers nonbinary", "unknown": "u unk unknown unbekannt",
     ]
     private static let texts: [RegisterField] = [
@@ -60,7 +68,8 @@ private struct RowReader {
     /// Somebody born in a year that two digits leave open may be this old.
     private static let ageMax = 110
 
-    func entry() throws(RegisterError) -> RegisterEntry {
+    /// The cells about the patient that are taken as they are.
+    func texts() throws(RegisterError) -> RegisterEntry {
         let filled = (row.cells.lastIndex { !$0.isEmpty } ?? 0) + 1
         guard filled <= columns.headers.count, row.cells.count > columns.lastRead else {
             throw RegisterError(
@@ -73,6 +82,11 @@ private struct RowReader {
         {
             throw problem(columns.fields[.identifier], "is a number that a spreadsheet has rounded")
         }
+        return entry
+    }
+
+    func entry() throws(RegisterError) -> RegisterEntry {
+        var entry = try texts()
         entry.patient[.sex] = try sex()
         entry.patient[.birthDate] = try date(.birthDate)?.day
         entry.patient[.deathDate] = try date(.deathDate)?.day
@@ -115,7 +129,7 @@ private struct RowReader {
         return found.key
     }
 
-    private func date(_ field: RegisterField) throws(RegisterError) -> (
+    func date(_ field: RegisterField) throws(RegisterError) -> (
         day: String, time: ClockTime?
     )? {
         guard let text = cell(field) else { return nil }

@@ -165,11 +165,8 @@ struct Conversions {
     func quantity(_ text: String, _ unit: HL7Value) -> FHIRValue? {
         let comparator = ["<=", ">=", "<", ">"].first(where: text.hasPrefix)
         guard let number = Self.decimal(text.dropFirst(comparator?.count ?? 0)) else { return nil }
-        var (code, name, system) = (unit[1].text, unit[2].text, system(unit[3].text))
-        // Many senders do not escape the caret of 10^9/L.
-        if code.hasSuffix("10"), name.first?.isNumber == true, unit[3].isEmpty {
-            (code, name) = (code + "^" + name, "")
-        }
+        let parts = Self.unitParts(unit)
+        var (code, name, system) = (parts[0], parts[1], system(parts[2]))
         if let local = tables.target(code, in: "unit") {
             (code, name, system) = (local.code, name.isEmpty ? code : name, local.system)
         }
@@ -180,6 +177,23 @@ struct Conversions {
         ])
         quantity["value"] = .literal(number)
         return quantity
+    }
+
+    /// The code, name and system of a unit. Many senders do not escape the carets of 10^9/L and
+    /// kg/m^2.
+    static func unitParts(_ unit: HL7Value) -> [String] {
+        var (parts, position) = ([unit[1].text], 2)
+        while parts.count <= 3, position <= 8 {
+            let (last, next) = (parts[parts.count - 1], unit[position].text)
+            let digits = next.utf8.prefix { (0x30...0x39).contains($0) }.count
+            let isPower =
+                last.hasSuffix("10") && digits > 0
+                || last.utf8.last.map { $0 | 0x20 } == UInt8(ascii: "m") && digits == 1
+                    && "23".contains(next.prefix(1)) && next.dropFirst().first?.isLetter != true
+            if isPower { parts[parts.count - 1] += "^" + next } else { parts.append(next) }
+            position += 1
+        }
+        return parts + ["", ""]
     }
 
     /// OBX-7 as text, and with its bounds if it is `low-high`, `<=high` or `>=low`.

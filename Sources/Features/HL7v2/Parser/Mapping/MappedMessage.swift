@@ -51,4 +51,18 @@ package struct MappedMessage: Sendable {
         }
         (self.merged, drafts, warnings) = (merged, mapper.drafts, mapper.evaluator.warnings)
     }
+
+    /// The Patient of a message that cannot be mapped, if its one PID has an identifier.
+    package static func patient(of message: HL7Message, tables: MappingTables) -> Draft? {
+        guard Set(message.patientKeys).count == 1, let pid = message["PID"] else { return nil }
+        var mapper = MessageMapper(message, RuleEvaluator(Conversions(tables: tables) { _ in 0 }))
+        // The birth date may be what is wrong.
+        let short = Segment(
+            name: "PID", fields: Array(pid.fields.prefix(7)), encoding: pid.encoding)
+        let scope = mapper.scope
+        let draft =
+            (try? mapper.evaluator.draft("Patient", scope))
+            ?? (try? mapper.evaluator.draft("Patient", scope.with([short])))
+        return draft?.identifierValues.isEmpty == false ? draft : nil
+    }
 }

@@ -30,15 +30,22 @@ extension Conversions {
         let values = group.segment.repetitions(5).filter { !$0.text.isEmpty }
         guard !group.isText, values.count <= HL7Limits.repetitionsMax else {
             let text = group.text
-            return text.allSatisfy(\.isWhitespace) ? [:] : ["valueString": .string(text)]
+            return text.allSatisfy(\.isWhitespace) ? [:] : textValue(text, group.segment[6])
         }
         let elements = values.map {
-            typed($0, group.type, group.segment[6]) ?? ["valueString": .string($0.text)]
+            typed($0, group.type, group.segment[6]) ?? textValue($0.text, group.segment[6])
         }
         guard elements.count > 1, let code = concept(group.segment[3]) else {
             return elements.first ?? [:]
         }
         return ["component": .list(elements.map { .object($0.merging(["code": code]) { $1 }) })]
+    }
+
+    /// A text has no element for a unit, so a number in a text is followed by its own.
+    private func textValue(_ text: String, _ unit: HL7Value) -> [String: FHIRValue] {
+        let name = Self.unitParts(unit).prefix(2).last { !$0.isEmpty } ?? ""
+        let needsUnit = !name.isEmpty && text.last?.isNumber == true && !text.hasSuffix(name)
+        return ["valueString": .string(needsUnit ? "\(text) \(name)" : text)]
     }
 
     private func typed(_ value: HL7Value, _ type: String, _ unit: HL7Value) -> [String: FHIRValue]?
@@ -68,7 +75,7 @@ extension Conversions {
                 pair("valueRatio", ("numerator", value[2]), ("denominator", value[4]), unit)
             default: nil
             }
-        return found ?? (whole.isEmpty ? nil : ["valueString": .string(whole)])
+        return found ?? (whole.isEmpty ? nil : textValue(whole, unit))
     }
 
     private func pair(
@@ -78,6 +85,9 @@ extension Conversions {
         else { return nil }
         return [element: .object([one.0: first, other.0: second])]
     }
+
+    /// The components of an ED that describe its data are shorter than this together.
+    private static let descriptionBytesMax = 128
 
     /// The documents in an OBX of type ED, or the text of any other, as Attachments.
     func attachments(_ group: ObservationGroup) throws(HL7Error) -> [FHIRValue] {
@@ -93,7 +103,11 @@ extension Conversions {
             return text.allSatisfy(\.isWhitespace) ? [] : [attachment(Data(text.utf8), plain)]
         }
         var attachments = [FHIRValue]()
-        for value in group.segment.repetitions(5) where !value[5].isEmpty {
+        for value in group.segment.repetitions(5) {
+            guard !value[5].isEmpty else {
+                if value.bytes.count <= Self.descriptionBytesMax { continue }
+                throw HL7Error("OBX-5 has its data outside of OBX-5.5")
+            }
             let (text, encoding) = (value[5].text, value[4].text.uppercased())
             let packed = text.utf8.filter { $0 > 0x20 }
             let data: Data? =
@@ -106,7 +120,10 @@ extension Conversions {
             guard let data else {
                 throw HL7Error("OBX-5.5 is not valid Base64, Hex or A, as OBX-5.4 must name it")
             }
-            let type = tables.target(value[3].text, in: "media-type")?.code
+            let type = [3, 2].lazy.compactMap {
+                tables.target(
+                    String(value[$0].text.split(separator: "/").last ?? ""), in: "media-type")
+            }.first?.code
             attachments.append(
                 attachment(data, type ?? (encoding == "A" ? plain : "application/octet-stream")))
         }

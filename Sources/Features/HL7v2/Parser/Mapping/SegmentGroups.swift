@@ -15,9 +15,17 @@ struct SegmentGroups {
 
     /// They are about the patient or the visit, wherever they stand.
     private static let generalNames: Set = ["PID", "PD1", "NK1", "PV1", "PV2", "AL1", "IN1", "MRG"]
+    /// Each becomes a resource. Many senders write them with a set id alone where there is none.
+    private static let itemNames: Set = ["AL1", "IAM", "DG1", "PR1", "IN1", "OBX", "SPM"]
+    /// After an OBX they are about that observation.
+    private static let detailNames: Set = ["NTE", "PRT", "TCD", "SID"]
 
     init(_ message: HL7Message) {
-        let names = message.segments.map(\.name)
+        let segments = message.segments.filter { segment in
+            !Self.itemNames.contains(segment.name)
+                || segment.fields.indices.dropFirst(2).contains { !segment[$0].isEmpty }
+        }
+        let names = segments.map(\.name)
         let hasOrders = !["ADT", "MDM", "SIU"].contains(message.type)
         // In OUL^R22 and OML^O33 a specimen stands before its orders.
         let isBySpecimen = names.first { ["SPM", "ORC", "OBR"].contains($0) } == "SPM"
@@ -27,7 +35,7 @@ struct SegmentGroups {
             if isInOrder { orders.append(group) } else { general.add(group) }
             (group, isInOrder, seen) = (SegmentGroup(), false, [])
         }
-        for segment in message.segments {
+        for segment in segments {
             let name = segment.name
             if hasOrders, ["ORC", "OBR", "RXA"].contains(name) {
                 let isNext =
@@ -44,7 +52,7 @@ struct SegmentGroups {
                 } else {
                     group.observations.append(ObservationGroup(lines: [segment]))
                 }
-            } else if followsObservation, name == "NTE" || name == "PRT" || name.hasPrefix("Z") {
+            } else if followsObservation, Self.detailNames.contains(name) || name.hasPrefix("Z") {
                 group.observations[group.observations.count - 1].details.append(segment)
                 if name.hasPrefix("Z") { general.segments.append(segment) }
                 continue

@@ -47,6 +47,8 @@ extension StandardTables {
         O = other
         A, N = other
         U = unknown
+        Female = female
+        Male = male
 
         [codes name-type]
         L = official

@@ -180,7 +180,9 @@ enum StandardTables {
         conclusion = NTE-3 as lines
 
         [Observation]
+        key = OBX-3.2 OBX-4 if OBR-4 unless OBX-3.1
         key = OBX-3.1 OBX-4 if OBR-4
+        key = OBX-3.2 OBX-4 OBX-14.1 if OBX-14 unless OBX-3.1
         key = OBX-3.1 OBX-4 OBX-14.1 if OBX-14
         key = OBX-3.1 OBX-4 MSH-7.1
         identifier = OBX-21 as EI
@@ -242,6 +244,7 @@ enum StandardTables {
         status = RXA-20 by completion-status
         status ?= 'completed'
         statusReason = RXA-18
+        isSubpotent = 'true' if RXA-20 = PA
         vaccineCode = RXA-5
         occurrenceDateTime = RXA-3 strict
         recorded = ORC-9

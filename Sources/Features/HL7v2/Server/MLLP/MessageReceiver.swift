@@ -63,15 +63,21 @@ struct MessageReceiver: Sendable {
     private func store(_ message: HL7Message, _ bytes: [UInt8], _ user: MLLPUser) async throws
         -> Acknowledgement
     {
-        let importer = node.hl7Importer
-        // The intake reads an unmappable message again, and queues it with the reason.
-        let outcome = try await node.services[IntakeService.self].take(
-            ImportInput(bytes, source: user.workstation), importer,
-            item: try? importer.item(of: message), as: try user.reader(at: node))
-        guard let queued = outcome.queued else {
-            return Acknowledgement(.accepted, outcome.warnings)
+        let (importer, input) = (node.hl7Importer, ImportInput(bytes, source: user.workstation))
+        let parts = HL7Importer.byPatient(message, input)
+        var (warnings, reasons) = ([String](), [String]())
+        for part in parts ?? [input] {
+            // The intake reads an unmappable message again, and queues it with the reason.
+            let outcome = try await node.services[IntakeService.self].take(
+                part, importer, item: parts == nil ? try? importer.item(of: message) : nil,
+                as: try user.reader(at: node))
+            warnings += outcome.warnings
+            guard let queued = outcome.queued else { continue }
+            let place = part.place.map { " (\($0))" } ?? ""
+            reasons.append("Stored in the intake queue\(place). \(queued.reason)")
         }
-        return Acknowledgement(.held, ["Stored in the intake queue. \(queued.reason)"])
+        return reasons.isEmpty
+            ? Acknowledgement(.accepted, warnings) : Acknowledgement(.held, reasons)
     }
 
     private func refusal(_ error: any Error, _ user: MLLPUser) -> Acknowledgement {

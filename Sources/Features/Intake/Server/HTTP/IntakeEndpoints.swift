@@ -145,6 +145,11 @@ extension APIOperation {
 
     fileprivate static let discardIntakeItem = APIOperation(
         summary: "Takes an item out of the queue. It stays on record with the reason.",
-        body: [(json, APISchema.object([("reason", APISchema.string)]))],
+        body: [
+            (
+                json,
+                APISchema.object([("reason", APISchema.string), ("patient?", APISchema.string)])
+            )
+        ],
         answers: [(200, [(json, item)])], problems: writeProblems)
 }

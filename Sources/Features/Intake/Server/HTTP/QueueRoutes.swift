@@ -60,12 +60,13 @@ extension Handlers {
     }
 
     func discardIntakeItem(_ call: Call) async throws -> Response {
-        try await withIntakeBody(call, ["reason"]) { body in
+        try await withIntakeBody(call, ["reason", "patient"]) { body in
             guard let reason = body["reason"]?.string.flatMap(Self.plain) else {
                 throw NodeError(.unprocessable, "give a reason of one line, up to 500 bytes")
             }
             return try await node.intake.discard(
-                call.argument(0), because: reason, as: try reader(call)
+                call.argument(0), because: reason, patient: body["patient"]?.string,
+                as: try reader(call)
             ).json
         }
     }

@@ -1,0 +1,46 @@
+extension HL7Message {
+    /// What may stand before the first PID without being about one of the patients.
+    private static let commonNames: Set = ["MSH", "SFT", "UAC", "EVN"]
+    /// The ADT events whose PID segments each start a group of their own.
+    private static let groupedEvents: Set = ["A17", "A39", "A40"]
+
+    /// Whom each PID names, as it was sent: PID-3, or else PID-2, the name and the birth date.
+    package var patientKeys: [String] {
+        segments.filter { $0.name == "PID" }.map { pid in
+            pid[3].isEmpty ? [2, 5, 7].map(pid.raw).joined(separator: "|") : pid.raw(3)
+        }
+    }
+
+    /// For a message about several patients, one message for each: the common segments and that
+    /// patient's own. So no patient's original holds another's data. `nil` for any other message.
+    package func byPatient() -> [[UInt8]]? {
+        guard type == "ORU" || type == "ADT" && Self.groupedEvents.contains(event),
+            segments.count(where: { $0.name == "PID" }) > 1
+        else { return nil }
+        let common = segments.prefix { $0.name != "PID" }
+        guard common.allSatisfy({ Self.commonNames.contains($0.name) }) else { return nil }
+        var (groups, keys, last) = ([[UInt8]](), patientKeys[...], String?.none)
+        for segment in segments.dropFirst(common.count) {
+            if segment.name == "PID", let key = keys.popFirst(), key != last {
+                groups.append([])
+                last = key
+            }
+            groups[groups.count - 1] += segment.line
+        }
+        let head = common.flatMap(\.line)
+        guard groups.count > 1, head.count * groups.count <= HL7Limits.messageBytesMax else {
+            return nil
+        }
+        return groups.map { head + $0 }
+    }
+}
+
+extension Segment {
+    /// As it was sent, ending with CR.
+    fileprivate var line: [UInt8] {
+        var sent = fields
+        if name == "MSH" { sent.remove(at: 1) }
+        let bytes = Array(sent.joined(separator: [encoding.field]))
+        return encoding.charset.encoded(String(decoding: bytes, as: UTF8.self) + "\r")
+    }
+}

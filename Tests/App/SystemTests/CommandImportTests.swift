@@ -1,0 +1,34 @@
+import Foundation
+import Testing
+
+/// `cairn load` and `cairn intake` with files that are imported.
+@Suite struct CommandImportTests {
+    @Test func filesAreImportedQueuedOrRefused() async throws {
+        let bench = try await Bench.start("import")
+        func run(_ arguments: String..., exit: Int32 = 0) async throws -> String {
+            let result = try await bench.server.run(arguments)
+            #expect(result.exit == exit, "\(result)")
+            return result.stdout + result.stderr
+        }
+        let message = try bench.file(
+            "admission.txt", "MSH|^~\\&|A|B|||2026||ADT^A28|1|P|2.3\nPID|||7||Eze^Ada||19800203\n")
+        let register = try bench.file("weights.csv", "mrn;Datum;Gewicht\n8;01.02.2024;61,5\n")
+
+        #expect(try await run("load", "--dry-run", message).contains("1 new patient"))
+        #expect(try await bench.client.count("Patient") == 0)
+        let refused = try await run("load", message, register, exit: 3)
+        #expect(refused.contains("--date-format") && refused.contains("--as-document"))
+        let queued = try await run("load", "--date-format", "dmy", message, register)
+        #expect(queued.contains("1 already there") && queued.contains("1 waiting"))
+
+        let item = String(try await run("intake", "list").prefix { $0 != " " })
+        let found = try await bench.client.get("/fhir/Patient?family=Eze").object["entry"]
+        let patient = (found as? [[String: Any]])?.first?["resource"] as? [String: Any]
+        let id = try #require(patient?["id"] as? String)
+        _ = try await run("intake", "replay", item, "--patient", id)
+        #expect(try await bench.client.count("Observation?patient=\(id)&date=2024-02-01") == 1)
+
+        #expect(try await run("load", "--as-document", message).contains("1 file stored as"))
+        #expect(try await bench.client.count("DocumentReference") == 1)
+    }
+}
