@@ -20,6 +20,7 @@ import Testing
             "NM||7|10*3/uL^10^3/uL^UCUM",
             #"{"code":"10*3/uL","system":"http://unitsofmeasure.org","unit":"10^3/uL","value":7}"#
         ),
+        ("SN||^<1^-^2", #""valueString":"<1-2""#),
         ("ST||5.2|mg/dL", #""valueString":"5.2 mg/dL""#),
         ("NM||4,06|mmol/L", #""valueString":"4,06 mmol/L""#),
         ("NM||1\rTCD|X\rNTE|1||Diluted", #""note":[{"text":"Diluted"}]"#),
@@ -41,7 +42,7 @@ import Testing
 
     @Test func emptySegmentsAreNoRecordsAndDocumentsAreNotLost() throws {
         let admission = Messages.text(
-            "ADT^A28", "PID|1||1||A^B|||female", "AL1|1", "DG1|1|||", "IN1|1|^^", "OBX|1")
+            "ADT^A28", "PID|1||1||A^B|||female", "AL1|1||\"\"", "DG1|1|||", "IN1|1|^^", "OBX|1")
         let mapped = try Messages.map(admission)
         #expect(mapped.drafts.isEmpty && mapped.resources("Patient")[0].text("gender") == "female")
         let report = try result("OBX|1|ED|X||^PDF^^Base64^QUJD").resources("DiagnosticReport")[0]
@@ -56,6 +57,8 @@ import Testing
             try result("OBX|1|NM|^\($0)||5").resources("Observation")[0].text("identifier.value")
         }
         #expect(keys[0] != keys[1])
+        let text = try result("OBX|1|TX|||Clear lungs").resources("Observation")[0]
+        #expect(text.text("code.text") == "Panel")
     }
 
     @Test func anInvalidValueIsReportedAndNothingStandsInForIt() throws {

@@ -81,7 +81,8 @@ extension Conversions {
     private func pair(
         _ element: String, _ one: (String, HL7Value), _ other: (String, HL7Value), _ unit: HL7Value
     ) -> [String: FHIRValue]? {
-        guard let first = quantity(one.1.text, unit), let second = quantity(other.1.text, unit)
+        guard let first = quantity(one.1.text, unit), let second = quantity(other.1.text, unit),
+            element == "valueRatio" || first["comparator"] == nil && second["comparator"] == nil
         else { return nil }
         return [element: .object([one.0: first, other.0: second])]
     }

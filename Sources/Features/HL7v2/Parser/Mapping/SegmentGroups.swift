@@ -23,7 +23,9 @@ struct SegmentGroups {
     init(_ message: HL7Message) {
         let segments = message.segments.filter { segment in
             !Self.itemNames.contains(segment.name)
-                || segment.fields.indices.dropFirst(2).contains { !segment[$0].isEmpty }
+                || segment.fields.indices.dropFirst(2).contains {
+                    !segment[$0].isEmpty && !segment[$0].isNull
+                }
         }
         let names = segments.map(\.name)
         let hasOrders = !["ADT", "MDM", "SIU"].contains(message.type)

@@ -194,6 +194,7 @@ enum StandardTables {
         status = OBX-11 by observation-status
         status ?= 'unknown'
         code = OBX-3
+        code = OBR-4 if OBX-2 = TX,FT
         category ?= OBX-3 by observation-category
         category ?= OBR-24 by observation-category
         category ?= 'LAB' by observation-category if OBR-4 if OBX-2 = NM,SN unless OBR-24
