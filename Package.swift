@@ -185,6 +185,10 @@ let features = [
     Feature("Spreadsheets", uses: ["Intake"], [.parser, .tests]),
     Feature("HL7v2", uses: ["Intake", "Orders"], [.parser, .tests]),
     Feature("Imaging", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
+    Feature("ClinicalDocuments", uses: ["Intake"], [.assets, .tests]),
+    Feature("DocumentExchange", uses: ["Intake"], [.tests]),
+    Feature("Signals", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
+    Feature("Devices", uses: ["Notifications"], [.parser, .assets, .tests]),
 ]
 
 let system: [Target] = [

@@ -3,10 +3,13 @@ import Backup
 import BreakGlass
 import BulkExport
 import Care
+import ClinicalDocuments
 import Cohorts
 import Consent
 import Corrections
+import Devices
 import Directory
+import DocumentExchange
 import EPCIS
 import Erasure
 import Extracts
@@ -36,6 +39,7 @@ import Releases
 import Replicas
 import SampleLogin
 import Sharing
+import Signals
 import Spreadsheets
 import Studies
 import SupplyChain
@@ -83,6 +87,10 @@ package enum StandardFeatures {
         SpreadsheetsFeature.self,
         HL7v2Feature.self,
         ImagingFeature.self,
+        ClinicalDocumentsFeature.self,
+        DocumentExchangeFeature.self,
+        SignalsFeature.self,
+        DevicesFeature.self,
         NetworkStatusFeature.self,
         TerminologyFeature.self,
         SampleLoginFeature.self,

@@ -1,0 +1,6 @@
+package import FeatureKit
+
+/// EDF and BDF recordings.
+package enum SignalsFeature: NodeFeature {
+    package static func open(_ context: NodeContext) {}
+}

@@ -1,0 +1,3 @@
+extension FeatureRoutes {
+    static let signals = FeatureRoutes()
+}
