@@ -125,7 +125,7 @@ struct Feature {
         if let parser {
             targets.append(
                 .target(
-                    name: parser, dependencies: ["FHIR"], path: path + "/Parser",
+                    name: parser, dependencies: ["FHIR", "FHIRXML"], path: path + "/Parser",
                     swiftSettings: strict))
         }
         if parts.contains(.tests) {
@@ -185,7 +185,7 @@ let features = [
     Feature("Spreadsheets", uses: ["Intake"], [.parser, .tests]),
     Feature("HL7v2", uses: ["Intake", "Orders"], [.parser, .tests]),
     Feature("Imaging", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
-    Feature("ClinicalDocuments", uses: ["Intake"], [.assets, .tests]),
+    Feature("ClinicalDocuments", uses: ["Intake"], [.parser, .assets, .tests]),
     Feature("DocumentExchange", uses: ["Intake"], [.tests]),
     Feature("Signals", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
     Feature("Devices", uses: ["Notifications"], [.parser, .assets, .tests]),
