@@ -1,6 +1,13 @@
+import ClinicalDocumentsParser
 package import FeatureKit
+import NodeSupport
 
-/// C-CDA and International Patient Summary documents.
+/// C-CDA and International Patient Summary documents. Its state is in ordinary records: a
+/// DocumentReference names the original, and the resources that were taken from it.
 package enum ClinicalDocumentsFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {}
+    package static func open(_ context: NodeContext) {
+        for kind in ClinicalDocument.Format.allCases {
+            context.services.add(DocumentImporter(kind: kind))
+        }
+    }
 }

@@ -2,6 +2,22 @@
 package struct DocumentError: Error, Equatable, CustomStringConvertible {
     /// The cause, as a clause.
     package let description: String
+    /// Whether the document is well-formed, and a person can decide or correct it.
+    package let needsReview: Bool
 
-    init(_ description: String) { self.description = description }
+    init(_ description: String, needsReview: Bool = false) {
+        (self.description, self.needsReview) = (description, needsReview)
+    }
+}
+
+/// Bounds on one document, beside those of `XMLLimits` and `JSONLimits`.
+enum DocumentLimits {
+    /// Start and end tags. A tree takes about a hundred bytes for each.
+    static let tagsMax = 1_000_000
+    /// They are stored in one transaction.
+    static let resourcesMax = 5_000
+    /// Characters that an entry takes from the narrative, which many entries may point to.
+    static let textMax = 2_000
+    /// More than anybody reads.
+    static let notesMax = 200
 }

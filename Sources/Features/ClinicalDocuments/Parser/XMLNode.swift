@@ -14,7 +14,7 @@ package struct XMLNode: Sendable {
     /// The URI of its namespace.
     package let namespace: String?
     /// By name without a prefix. Of two with one name, the one in no namespace counts.
-    package private(set) var attributes: [String: String] = [:]
+    package internal(set) var attributes: [String: String] = [:]
     /// In document order.
     package private(set) var content: [Content] = []
     /// Counted from 1; 0 where libxml2 does not keep it.
@@ -50,15 +50,21 @@ extension XMLNode {
     ///
     /// - Throws: `DocumentError`, also for a DOCTYPE, so no entity is expanded or fetched.
     package init(parsing bytes: [UInt8]) throws(DocumentError) {
+        guard bytes.count(where: { $0 == UInt8(ascii: "<") }) <= DocumentLimits.tagsMax else {
+            throw DocumentError("the XML has more than \(DocumentLimits.tagsMax) tags")
+        }
         // This pass enforces the limits and words the errors; libxml2's tree has neither.
         do { _ = try XMLTree(parsing: bytes) } catch { throw DocumentError("\(error)") }
-        var text = SavedText.utf8(bytes).drop { $0 <= 0x20 }
+        let whole = SavedText.utf8(bytes)
+        var text = whole.drop { $0 <= 0x20 }
         if text.starts(with: "<?xml".utf8), text.dropFirst(5).first ?? 0xFF <= 0x20 {
             text = text.drop { $0 != UInt8(ascii: ">") }.dropFirst()
         }
+        // Line numbers stay those of the file.
+        let breaks = whole[..<text.startIndex].filter { $0 == 0x0A }
         let options = [XML_PARSE_NONET, XML_PARSE_HUGE, XML_PARSE_NOERROR, XML_PARSE_NOWARNING]
             .reduce(0) { $0 | Int32($1.rawValue) }
-        let document = text.withUnsafeBytes {
+        let document = (Array(breaks) + text).withUnsafeBytes {
             xmlReadMemory(
                 $0.bindMemory(to: CChar.self).baseAddress, Int32($0.count), nil, "UTF-8", options)
         }

@@ -1,0 +1,178 @@
+/// Problems and allergies.
+extension CDAReader {
+    private static let clinicalStatuses = [
+        "55561003": "active", "73425007": "inactive", "413322009": "resolved",
+    ]
+    private static let problemStatuses = [
+        "277022003": "remission", "246455001": "recurrence", "263855007": "relapse",
+    ]
+    /// Problem, disease and clinical finding: negated, they say that none is known.
+    private static let anyProblem: Set<String> = ["55607006", "64572001", "404684003"]
+
+    func condition(_ node: XMLNode, _ context: Context) throws -> FHIRValue {
+        guard var code = concept(node["value"]) ?? uncoded(node) else {
+            throw DocumentError("it names no problem")
+        }
+        var isRefuted = node.isNegated
+        if isRefuted, node["value"]?.code.map(Self.anyProblem.contains) == true {
+            code = .concept(CodeSystems.snomed, "160245001", "No known problems") ?? code
+            isRefuted = false
+        }
+        let stated = node.related(.problemStatus).first?["value"]?.code.flatMap {
+            Self.clinicalStatuses[$0] ?? Self.problemStatuses[$0]
+        }
+        let end = try time(node.at("effectiveTime/high"))
+        var status = stated ?? clinicalStatus(node, context)
+        // FHIR allows an end only for a problem that is over (con-4).
+        if end != nil, !["inactive", "resolved", "remission"].contains(status) {
+            status = "resolved"
+        }
+        let verification = verification(node, context, isRefuted: isRefuted)
+        let isListed =
+            context.sectionCode == "11450-4" || context.concern?.has(.healthConcern) == true
+        let isDiagnosis = !isListed && context.concern?.has(.problemConcern) == false
+        let category = isListed ? "problem-list-item" : isDiagnosis ? "encounter-diagnosis" : nil
+        return FHIRValue([
+            "resourceType": "Condition",
+            "clinicalStatus": FHIRValue.term(
+                "condition-clinical", verification == nil ? status : nil),
+            "verificationStatus": FHIRValue.term("condition-ver-status", verification),
+            "category": [FHIRValue.term("condition-category", category)], "code": code,
+            "bodySite": node.all("targetSiteCode").map { concept($0) },
+            "onsetDateTime": try start(node["effectiveTime"]),
+            "abatementDateTime": verification == nil ? end : nil,
+            "recordedDate": try time(node.at("author/time")),
+        ])
+    }
+
+    /// A problem that has no code is named by its narrative.
+    private func uncoded(_ node: XMLNode) -> FHIRValue? {
+        node["value"]?.nullFlavor == "OTH" ? concept(nil, text: text(node["text"])) : nil
+    }
+
+    /// By the end of the observation, else by the status of the concern around it.
+    private func clinicalStatus(_ node: XMLNode, _ context: Context) -> String? {
+        let end = node.at("effectiveTime/high")
+        if end?.attribute("value") != nil { return "resolved" }
+        guard let concern = context.concern,
+            [Template.problemConcern, .allergyConcern, .healthConcern].contains(where: concern.has)
+        else { return nil }
+        switch concern.status {
+        case "active": return "active"
+        // An end at an unknown time.
+        case "completed" where end?.nullFlavor == "UNK": return "resolved"
+        case "completed", "suspended", "aborted": return "inactive"
+        default: return nil
+        }
+    }
+
+    private func verification(_ node: XMLNode, _ context: Context, isRefuted: Bool) -> String? {
+        [node.status, context.concern?.status].contains("nullified")
+            ? "entered-in-error" : isRefuted ? "refuted" : nil
+    }
+
+    /// By the observation's value.
+    private static let allergyKinds: [String: (type: String?, category: String?)] = [
+        "419199007": ("allergy", nil), "416098002": ("allergy", "medication"),
+        "414285001": ("allergy", "food"), "426232007": ("allergy", "environment"),
+        "59037007": ("intolerance", "medication"), "235719002": ("intolerance", "food"),
+        "419511003": (nil, "medication"), "418471000": (nil, "food"), "420134006": (nil, nil),
+        "418038007": (nil, nil),
+    ]
+    /// SNOMED CT's "no known allergy" codes, by the category that they deny.
+    private static let denials: [String?: (code: String, text: String)] = [
+        nil: ("716186003", "No known allergy"),
+        "medication": ("409137002", "No known drug allergy"),
+        "food": ("429625007", "No known food allergy"),
+        "environment": ("428607008", "No known environmental allergy"),
+    ]
+    /// Codes and phrases that deny allergies without `negationInd`, with their category.
+    private static let statedDenials: [String: String?] = [
+        "716186003": nil, "160244002": nil, "no known allergies": nil, "no known allergy": nil,
+        "nka": nil, "409137002": "medication", "no known drug allergies": "medication",
+        "no known drug allergy": "medication", "nkda": "medication", "429625007": "food",
+        "428607008": "environment",
+    ]
+    private static let (anySubstance, anyDrug) = ("105590001", "410942007")
+    private static let criticalities = [
+        "CRITH": "high", "CRITL": "low", "CRITU": "unable-to-assess",
+    ]
+    private static let severities = [
+        "255604002": "mild", "6736007": "moderate", "24484000": "severe",
+    ]
+
+    func allergy(_ node: XMLNode, _ context: Context) throws -> FHIRValue {
+        let agent = node.all("participant").compactMap { $0.at("participantRole/playingEntity") }
+        guard agent.count <= 1 else { throw DocumentError("it names several substances") }
+        let substance = concept(agent.first?["code"], text: agent.first?["name"].flatMap(text))
+        let kind = node["value"]?.code.flatMap { Self.allergyKinds[$0] }
+        let denial = try denial(node, agent.first?["code"], substance)
+        // A value outside the list of kinds names the allergy itself, such as "allergy to eggs".
+        guard let code = denial ?? substance ?? (kind == nil ? concept(node["value"]) : nil) else {
+            throw DocumentError("it names no substance")
+        }
+        let verification = verification(node, context, isRefuted: node.isNegated && denial == nil)
+        let stated = node.related(.allergyStatus).first?["value"]?.code
+        // FHIR requires a status (ait-1), and nothing says that this allergy is over.
+        let status =
+            stated.flatMap { Self.clinicalStatuses[$0] } ?? clinicalStatus(node, context)
+            ?? "active"
+        var resource = FHIRValue([
+            "resourceType": "AllergyIntolerance", "code": code,
+            "clinicalStatus": FHIRValue.term(
+                "allergyintolerance-clinical",
+                verification == "entered-in-error" ? nil : verification == nil ? status : "inactive"
+            ),
+            "verificationStatus": FHIRValue.term("allergyintolerance-verification", verification),
+            "recordedDate": try time(node.at("author/time")),
+        ])
+        guard denial == nil else { return resource }
+        let criticality = node.related(.criticality).first?["value"]?.code
+        resource.set("type", kind?.type)
+        resource.set("category", [kind?.category])
+        resource.set("criticality", criticality.flatMap { Self.criticalities[$0] })
+        resource.set("onsetDateTime", try start(node["effectiveTime"]))
+        resource.set("reaction", try node.related(.reaction).map { try reaction($0, of: node) })
+        return resource
+    }
+
+    /// The concept for "no known allergy", if that is what the observation says.
+    private func denial(_ node: XMLNode, _ code: XMLNode?, _ substance: FHIRValue?) throws
+        -> FHIRValue?
+    {
+        func denying(_ category: String?) -> FHIRValue? {
+            Self.denials[category].flatMap { .concept(CodeSystems.snomed, $0.code, $0.text) }
+        }
+        let isUncoded = substance?.codes.isEmpty ?? true
+        let phrase = isUncoded ? substance?.label?.lowercased() : nil
+        for name in [code?.code, node["value"]?.code, phrase].compactMap({ $0 }) {
+            if let category = Self.statedDenials[name] { return denying(category) }
+        }
+        let isGeneral =
+            substance == nil || isUncoded && code?.nullFlavor == "NA"
+            || [Self.anySubstance, Self.anyDrug].contains(code?.code)
+        guard node.isNegated, isGeneral else { return nil }
+        guard let kind = node["value"]?.code.flatMap({ Self.allergyKinds[$0] }) else {
+            // "No allergy to eggs" is refuted by the caller.
+            if substance == nil { return nil }
+            throw DocumentError("it does not say what kind of allergy it denies")
+        }
+        guard kind.type != "intolerance" else {
+            throw DocumentError("it denies intolerances, which says nothing about allergies")
+        }
+        return denying(code?.code == Self.anyDrug ? "medication" : kind.category)
+    }
+
+    private func reaction(_ node: XMLNode, of allergy: XMLNode) throws -> FHIRValue? {
+        guard let sign = concept(node["value"]) ?? concept(nil, text: text(node["text"])) else {
+            return nil
+        }
+        let severity = (node.related(.severity) + allergy.related(.severity)).first?["value"]
+        let level = severity?.code.flatMap { Self.severities[$0] }
+        return FHIRValue([
+            "manifestation": [sign], "onset": try start(node["effectiveTime"]), "severity": level,
+            // Such as "moderate to severe", for which FHIR has no code.
+            "description": level == nil ? concept(severity)?.label.map { "Severity: \($0)" } : nil,
+        ])
+    }
+}

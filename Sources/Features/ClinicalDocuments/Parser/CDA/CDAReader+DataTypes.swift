@@ -1,0 +1,159 @@
+import FHIR
+
+/// HL7 v3 data types as FHIR's. A value that is absent or has a `nullFlavor` gives `nil`; one that
+/// is malformed throws.
+extension CDAReader {
+    /// ED: its own text, or the narrative that it points to.
+    func text(_ node: XMLNode?) -> String? {
+        guard let node else { return nil }
+        guard let target = node["reference"]?.attribute("value") else { return node.words }
+        let id = target.hasPrefix("#") ? String(target.dropFirst()) : target
+        if let known = texts[id] { return known ?? node.words }
+        let words = narrative[id]?.words.map {
+            $0.count > DocumentLimits.textMax ? $0.prefix(DocumentLimits.textMax) + "…" : $0
+        }
+        texts[id] = .some(words)
+        return words ?? node.words
+    }
+
+    /// CD, with its translations.
+    func concept(_ node: XMLNode?, text fallback: String? = nil) -> FHIRValue? {
+        guard let node else { return FHIRValue(["text": fallback]).fhir }
+        let codings = ([node] + node.all("translation")).filter {
+            $0.code != nil && $0.nullFlavor == nil
+        }.map {
+            FHIRValue([
+                "system": $0.attribute("codeSystem").flatMap(CodeSystems.uri), "code": $0.code,
+                "display": $0.attribute("displayName"),
+            ])
+        }
+        let name =
+            node.attribute("displayName") ?? codings.compactMap { $0["display"]?.string }.first
+        return FHIRValue([
+            "coding": codings, "text": text(node["originalText"]) ?? name ?? fallback,
+        ]).fhir
+    }
+
+    /// II, of each `id` of an element.
+    func identifiers(_ node: XMLNode?) -> [FHIRValue] {
+        (node?.all("id") ?? []).compactMap { id in
+            guard id.nullFlavor == nil else { return nil }
+            let root = id.attribute("root")
+            if let value = id.attribute("extension") {
+                return FHIRValue(["system": root.flatMap(CodeSystems.uri), "value": value])
+            }
+            return root.flatMap(CodeSystems.urn).map {
+                FHIRValue(["system": "urn:ietf:rfc:3986", "value": $0])
+            }
+        }
+    }
+
+    /// TS. FHIR has no time of day without an offset, so such a time is left out.
+    func time(_ node: XMLNode?, dateOnly: Bool = false) throws -> String? {
+        guard let node, node.nullFlavor == nil, let value = node.attribute("value") else {
+            return nil
+        }
+        let clock = value.prefix { $0 != "+" && $0 != "-" }
+        let (digits, zone) = (clock.prefix { $0 != "." }, value.dropFirst(clock.count))
+        let fraction = clock.dropFirst(digits.count)
+        let invalid = DocumentError("\(node.place) is not a time such as 202403011430+0100")
+        guard digits.isDigits, [4, 6, 8, 10, 12, 14].contains(digits.count),
+            fraction.isEmpty || digits.count == 14,
+            zone.isEmpty
+                || zone.dropFirst().isDigits && [3, 5].contains(zone.count)
+                    && digits.count >= 8
+        else { throw invalid }
+        func pair(_ text: Substring, _ start: Int) -> Substring {
+            text.count > start ? text.dropFirst(start).prefix(2) : "00"
+        }
+        var result = String(digits.prefix(4))
+        for start in [4, 6] where digits.count > start { result += "-" + pair(digits, start) }
+        if digits.count > 8, !dateOnly {
+            if zone.isEmpty {
+                document.note("Times without a UTC offset are stored as dates.")
+            } else {
+                result += "T\(pair(digits, 8)):\(pair(digits, 10)):\(pair(digits, 12))\(fraction)"
+                result += "\(zone.prefix(3)):\(pair(zone, 3))"
+            }
+        }
+        guard FHIRTime.range(result) != nil else { throw invalid }
+        return result
+    }
+
+    /// When a TS or IVL_TS begins.
+    func start(_ node: XMLNode?) throws -> String? {
+        try time(node) ?? time(node?["low"]) ?? time(node?["center"])
+    }
+
+    /// IVL_TS with at least one bound.
+    func period(_ node: XMLNode?) throws -> FHIRValue? {
+        FHIRValue(["start": try time(node?["low"]), "end": try time(node?["high"])]).fhir
+    }
+
+    /// Sets `nameDateTime` or `namePeriod`. With `isPoint`, a start alone is a point in time.
+    func setTime(
+        _ name: String, _ node: XMLNode?, in resource: inout FHIRValue, isPoint: Bool = true
+    )
+        throws
+    {
+        let period = try period(node)
+        if period == nil || period?["start"] == period?["end"] || isPoint && period?["end"] == nil {
+            resource.set(name + "DateTime", try start(node))
+        } else {
+            resource.set(name + "Period", period)
+        }
+    }
+
+    /// REAL, with its digits.
+    func number(_ node: XMLNode?) throws -> FHIRValue? {
+        guard let node, node.nullFlavor == nil, let value = node.attribute("value") else {
+            return nil
+        }
+        let unsigned = value.dropFirst(value.hasPrefix("-") || value.hasPrefix("+") ? 1 : 0)
+        var digits = unsigned.drop { $0 == "0" }
+        if digits.first?.isNumber != true { digits = "0" + digits }
+        if digits.hasSuffix(".") { digits.removeLast() }
+        let text = (value.hasPrefix("-") ? "-" : "") + digits
+        guard unsigned.prefix(2).contains(where: \.isNumber),
+            (try? JSONDocument(parsing: Array(text.utf8)))?.root.numberText == text
+        else { throw DocumentError("\(node.place) is not a number such as 1.5") }
+        return .literal(text)
+    }
+
+    /// PQ. A unit outside UCUM stands in a translation.
+    func quantity(_ node: XMLNode?) throws -> FHIRValue? {
+        guard let value = try number(node) else {
+            guard let other = node?["translation"], let digits = other.attributes["value"] else {
+                return nil
+            }
+            var plain = other
+            plain.attributes = ["value": digits]
+            return try number(plain).map {
+                FHIRValue(["value": $0, "unit": text(other["originalText"]) ?? other.code])
+            }
+        }
+        guard let unit = node?.attribute("unit"), unit != "1" else {
+            return FHIRValue(["value": value])
+        }
+        return FHIRValue(["value": value, "unit": unit, "system": CodeSystems.ucum, "code": unit])
+    }
+
+    /// IVL_PQ with at least one bound.
+    func range(_ node: XMLNode?) throws -> FHIRValue? {
+        FHIRValue(["low": try quantity(node?["low"]), "high": try quantity(node?["high"])]).fhir
+    }
+
+    /// Who an `assignedAuthor` or `assignedEntity` is.
+    func name(ofAssigned role: XMLNode?) -> String? {
+        role?.at("assignedPerson/name")?.words
+            ?? role?.at("assignedAuthoringDevice/softwareName")?.words
+            ?? role?.at("representedOrganization/name")?.words
+    }
+
+    /// References that name the performers of a statement.
+    func performers(_ node: XMLNode) -> [FHIRValue] {
+        node.all("performer").compactMap {
+            FHIRValue(["display": name(ofAssigned: $0["assignedEntity"])]).fhir
+        }
+    }
+}

@@ -1,0 +1,100 @@
+/// The header: the patient, and what the DocumentReference says.
+extension CDAReader {
+    private static let genders = ["F": "female", "M": "male", "UN": "other"]
+    private static let nameUses = ["L": "usual", "C": "official", "P": "nickname"]
+    private static let contactUses = ["H": "home", "HP": "home", "WP": "work", "TMP": "temp"]
+    private static let schemes: [String: String] = [
+        "tel": "phone", "fax": "fax", "mailto": "email",
+    ]
+
+    func readHeader() throws {
+        guard let role = root.at("recordTarget/patientRole") else {
+            throw DocumentError("the document has no recordTarget with a patientRole")
+        }
+        guard root.all("recordTarget").count == 1 else {
+            throw DocumentError("the document is about several patients", needsReview: true)
+        }
+        let type = concept(root["code"])
+        let visit =
+            root.at("componentOf/encompassingEncounter/effectiveTime")
+            ?? root.at("documentationOf/serviceEvent/effectiveTime")
+        do {
+            document.patient = try patient(role)
+            document.date = try time(root["effectiveTime"])
+        } catch { throw DocumentError("\(error)", needsReview: true) }
+        var context = FHIRValue([:])
+        do { context.set("period", try period(visit)) } catch {
+            document.note("The period of care is left out: \(error).")
+        }
+        document.header = FHIRValue([
+            "masterIdentifier": identifiers(root).first, "type": type, "context": context,
+        ])
+        document.title = root["title"]?.words ?? type?.label ?? "Clinical document"
+        document.authors = root.all("author").compactMap { name(ofAssigned: $0["assignedAuthor"]) }
+        document.custodian =
+            root.at("custodian/assignedCustodian/representedCustodianOrganization/name")?.words
+        document.confidentiality = root["confidentialityCode"]?.code
+        if root.all("relatedDocument").contains(where: { $0.attribute("typeCode") == "RPLC" }) {
+            document.note("It replaces an earlier document, whose entries are not withdrawn.")
+        }
+    }
+
+    private func patient(_ role: XMLNode) throws -> FHIRValue {
+        let person = role["patient"]
+        let gender = person?["administrativeGenderCode"]
+        let death = try time(person?["deceasedTime"])
+        let isDead = person?["deceasedInd"]?.attribute("value") == "true"
+        return FHIRValue([
+            "resourceType": "Patient",
+            // An OID alone often names the issuer, and would match all of its patients.
+            "identifier": identifiers(role).filter {
+                $0["value"]?.string?.hasPrefix("urn:oid:") != true
+            },
+            "name": person?.all("name").map(humanName),
+            "telecom": role.all("telecom").compactMap(contactPoint),
+            "gender": gender?.nullFlavor == "UNK"
+                ? "unknown" : gender?.code.flatMap { Self.genders[$0] },
+            "birthDate": try time(person?["birthTime"], dateOnly: true),
+            "deceasedDateTime": death, "deceasedBoolean": isDead && death == nil ? true : nil,
+            "address": role.all("addr").map(address),
+            "maritalStatus": concept(person?["maritalStatusCode"]),
+        ])
+    }
+
+    private func humanName(_ node: XMLNode) -> FHIRValue {
+        func parts(_ name: String) -> [String] { node.all(name).compactMap(\.words) }
+        guard node.words != nil else { return FHIRValue([:]) }
+        // A birth name may stand beside the current one.
+        let current = node.all("family").filter { $0.attribute("qualifier") != "BR" }
+        let family = current.isEmpty ? parts("family") : current.compactMap(\.words)
+        return FHIRValue([
+            "use": node.attribute("use").flatMap { Self.nameUses[$0] },
+            "text": node.children.isEmpty ? node.words : nil,
+            "family": family.joined(separator: " "), "given": parts("given"),
+            "prefix": parts("prefix"), "suffix": parts("suffix"),
+        ])
+    }
+
+    private func address(_ node: XMLNode) -> FHIRValue {
+        guard node.words != nil else { return FHIRValue([:]) }
+        return FHIRValue([
+            "use": node.attribute("use").flatMap { Self.contactUses[$0] },
+            "text": node.children.isEmpty ? node.words : nil,
+            "line": node.all("streetAddressLine").compactMap(\.words), "city": node["city"]?.words,
+            "district": node["county"]?.words, "state": node["state"]?.words,
+            "postalCode": node["postalCode"]?.words, "country": node["country"]?.words,
+        ])
+    }
+
+    private func contactPoint(_ node: XMLNode) -> FHIRValue? {
+        guard let url = node.attribute("value") else { return nil }
+        let scheme = url.prefix { $0 != ":" }
+        let system = Self.schemes[scheme.lowercased()]
+        let value = system == nil ? url[...] : url.dropFirst(scheme.count + 1).drop { $0 == " " }
+        let use = node.attribute("use")
+        return FHIRValue([
+            "system": system ?? "other", "value": String(value),
+            "use": use == "MC" ? "mobile" : use.flatMap { Self.contactUses[$0] },
+        ])
+    }
+}

@@ -1,0 +1,151 @@
+/// Results, vital signs and social history.
+extension CDAReader {
+    private static let resultStatuses = [
+        "completed": "final", "active": "registered", "held": "registered",
+        "suspended": "registered", "aborted": "cancelled", "cancelled": "cancelled",
+        "nullified": "entered-in-error",
+    ]
+    private static let absentReasons = [
+        "NA": "not-applicable", "ASKU": "asked-unknown", "NAV": "temp-unknown", "NASK": "not-asked",
+        "MSK": "masked", "OTH": "unsupported", "NINF": "negative-infinity",
+        "PINF": "positive-infinity",
+    ]
+    private static let pressures = ["8480-6", "8462-4"]
+
+    private func resultStatus(_ node: XMLNode) -> String {
+        node.status.flatMap { Self.resultStatuses[$0] } ?? "unknown"
+    }
+
+    func addReport(_ node: XMLNode, _ context: Context) throws {
+        var results: [FHIRValue] = []
+        for part in node.statements(in: "component") {
+            reporting(part, context) {
+                results.append(try add(try observation(part, category: nil, in: node), part))
+            }
+        }
+        guard let code = concept(node["code"]) else {
+            throw DocumentError("it names no panel, so its results stand alone")
+        }
+        var report = FHIRValue([
+            "resourceType": "DiagnosticReport", "status": resultStatus(node), "code": code,
+            "performer": performers(node), "result": results,
+        ])
+        try setTime("effective", node["effectiveTime"], in: &report)
+        try add(report, node)
+    }
+
+    /// One systolic and one diastolic pressure of the same time become one blood pressure.
+    func addVitalSigns(_ node: XMLNode, _ context: Context) throws {
+        var signs: [(node: XMLNode, resource: FHIRValue)] = []
+        for part in node.statements(in: "component") {
+            reporting(part, context) {
+                signs.append((part, try observation(part, category: "vital-signs", in: node)))
+            }
+        }
+        let pair = Self.pressures.map { code in signs.filter { $0.node["code"]?.code == code } }
+        if pair.allSatisfy({ $0.count == 1 }),
+            ["effectiveDateTime", "effectivePeriod", "status"].allSatisfy({
+                pair[0][0].resource[$0] == pair[1][0].resource[$0]
+            })
+        {
+            signs.removeAll { Self.pressures.contains($0.node["code"]?.code ?? "") }
+            signs.append((pair[0][0].node, bloodPressure(pair.map { $0[0].resource })))
+        }
+        for (part, resource) in signs { reporting(part, context) { try add(resource, part) } }
+    }
+
+    private func bloodPressure(_ parts: [FHIRValue]) -> FHIRValue {
+        func isOfPart(_ name: String) -> Bool {
+            name.hasPrefix("value")
+                || ["code", "dataAbsentReason", "interpretation", "referenceRange"].contains(name)
+        }
+        func members(_ value: FHIRValue, ofPart: Bool) -> FHIRValue {
+            guard case .object(let members) = value else { return value }
+            return .object(members.filter { isOfPart($0.key) == ofPart })
+        }
+        var panel = members(parts[0], ofPart: false)
+        panel.set("code", FHIRValue.concept(CodeSystems.loinc, "85354-9", "Blood pressure"))
+        panel.set("component", parts.map { members($0, ofPart: true) })
+        return panel
+    }
+
+    /// - Parameter category: `nil` for a result.
+    func observation(_ node: XMLNode, category: String?, in organizer: XMLNode? = nil) throws
+        -> FHIRValue
+    {
+        guard node.name == "observation" else {
+            throw DocumentError("entries of this kind are not imported")
+        }
+        guard !node.isNegated else { throw DocumentError("FHIR has no negated observation") }
+        guard node.all("value").count <= 1 else { throw DocumentError("it has several values") }
+        guard let code = concept(node["code"]) else { throw DocumentError("it names no test") }
+        var resource = FHIRValue([
+            "resourceType": "Observation", "code": code,
+            "status": organizer?.status == "nullified" ? "entered-in-error" : resultStatus(node),
+            "interpretation": node.all("interpretationCode").map { concept($0) },
+            "bodySite": concept(node["targetSiteCode"]), "method": concept(node["methodCode"]),
+            "performer": performers(node),
+            "referenceRange": try node.all("referenceRange").map {
+                try referenceRange($0["observationRange"])
+            },
+        ])
+        let hasTime = try start(node["effectiveTime"]) != nil
+        let time = hasTime ? node["effectiveTime"] : organizer?["effectiveTime"]
+        try setTime("effective", time ?? node["effectiveTime"], in: &resource)
+        if let (name, value) = try value(node["value"]) {
+            resource.set("value" + name, value)
+        } else {
+            let reason = node["value"]?.nullFlavor.flatMap { Self.absentReasons[$0] } ?? "unknown"
+            resource.set("dataAbsentReason", FHIRValue.term("data-absent-reason", reason))
+        }
+        let stated = concept(node["category"] ?? organizer?["category"])
+        let known = category ?? (stated == nil ? "laboratory" : nil)
+        resource.set("category", [FHIRValue.term("observation-category", known), stated])
+        return resource
+    }
+
+    /// The name of its FHIR type, and the value; `nil` if it has none.
+    private func value(_ node: XMLNode?) throws -> (String, FHIRValue)? {
+        guard let node else { return nil }
+        let found: (name: String, value: FHIRValue?)
+        switch node.dataType {
+        case "PQ", "REAL": found = ("Quantity", try quantity(node))
+        case "INT": found = ("Integer", try number(node))
+        case "CD", "CE", "CV", "CO", "CS": found = ("CodeableConcept", concept(node))
+        case "ST", "ED": found = ("String", text(node)?.fhir)
+        case "TS": found = ("DateTime", try time(node)?.fhir)
+        case "BL":
+            found = ("Boolean", node.attribute("value").map { Bool($0)?.fhir ?? .string($0) })
+        case "IVL_PQ": found = try interval(node)
+        case "RTO", "RTO_PQ_PQ", "RTO_INT_INT", "RTO_QTY_QTY":
+            let ratio = FHIRValue([
+                "numerator": try quantity(node["numerator"]),
+                "denominator": try quantity(node["denominator"]),
+            ])
+            found = ("Ratio", ratio.fhir)
+        case _ where node.nullFlavor != nil: return nil
+        default: throw DocumentError("the xsi:type of its value is missing or not supported")
+        }
+        return found.value.map { (found.name, $0) }
+    }
+
+    /// An interval with one bound is a quantity with a comparator.
+    private func interval(_ node: XMLNode) throws -> (String, FHIRValue?) {
+        guard let range = try range(node) else { return ("Quantity", try quantity(node)) }
+        guard range["low"] == nil || range["high"] == nil else { return ("Range", range) }
+        let (bound, sign) = range["low"] == nil ? ("high", "<") : ("low", ">")
+        var quantity = range[bound]
+        quantity?.set(
+            "comparator", node[bound]?.attribute("inclusive") == "false" ? sign : sign + "=")
+        return ("Quantity", quantity)
+    }
+
+    /// Ranges of abnormal values are left out: FHIR's are normal unless they say otherwise.
+    private func referenceRange(_ node: XMLNode?) throws -> FHIRValue? {
+        guard let node, node["interpretationCode"]?.code ?? "N" == "N" else { return nil }
+        var result = try range(node["value"]) ?? FHIRValue([:])
+        let words = node["value"]?.dataType == "ST" ? text(node["value"]) : nil
+        result.set("text", text(node["text"]) ?? words ?? concept(node["value"])?.label)
+        return result
+    }
+}

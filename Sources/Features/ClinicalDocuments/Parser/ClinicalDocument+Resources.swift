@@ -1,0 +1,108 @@
+extension ClinicalDocument {
+    /// A resource as it is stored.
+    package struct Resource: Sendable {
+        /// `Type/id`.
+        package let reference: String
+        package let json: FHIRValue
+    }
+
+    /// An id depends on what lies this many references away: a report, its result, the result's
+    /// performer, and the performer's organisation.
+    private static let referenceDepth = 4
+    /// Neither XML nor a FHIR string may contain this character.
+    private static let linkMark = "\u{1}"
+    static let patientLink = linkMark
+
+    static func link(to index: Int) -> String { linkMark + String(index) }
+
+    /// The resources for one patient, with the DocumentReference last.
+    ///
+    /// An id is a digest of the resource and of what it refers to. So no other resource is
+    /// overwritten, and an entry that several documents repeat gets one id.
+    ///
+    /// - Parameters:
+    ///   - patient: `Patient/id`.
+    ///   - attachment: where the original is.
+    ///   - digest: makes a FHIR id of bytes.
+    package func resources(
+        patient: String, attachment: (url: String, mediaType: String, sizeBytes: Int),
+        digest: ([UInt8]) -> String
+    ) -> [Resource] {
+        let labelled = resources.map(labelled)
+        var names = resources.map(\.type)
+        for _ in 0..<Self.referenceDepth {
+            names = labelled.map {
+                var content = Self.linked($0, patient, names)
+                // A generated narrative says nothing more, and each sender words it differently.
+                if content["text"]?["status"]?.string == "generated" { content.set("text", nil) }
+                return "\($0.type)/\(digest(content.bytes))"
+            }
+        }
+        var seen: Set<String> = []
+        var stored = zip(names, labelled).filter { seen.insert($0.0).inserted }.map {
+            ($0, Self.linked($1, patient, names))
+        }
+        let file = FHIRValue([
+            "contentType": attachment.mediaType, "url": attachment.url, "title": title,
+            "size": FHIRValue.literal(String(attachment.sizeBytes)), "creation": date,
+        ])
+        stored.append(
+            (
+                "DocumentReference/\(digest(Array(patient.utf8) + fingerprint))",
+                documentReference(patient, file, related: stored.map(\.0))
+            ))
+        return stored.map { reference, json in
+            var json = json
+            json.set("id", reference.split(separator: "/").last.map(String.init))
+            return Resource(reference: reference, json: json)
+        }
+    }
+
+    private func documentReference(_ patient: String, _ file: FHIRValue, related: [String])
+        -> FHIRValue
+    {
+        var resource = header
+        var context = header["context"] ?? FHIRValue([:])
+        context.set("related", related.map { FHIRValue(["reference": $0]) })
+        resource.set("resourceType", "DocumentReference")
+        resource.set("status", "current")
+        resource.set("subject", FHIRValue(["reference": patient]))
+        resource.set("date", date?.contains("T") == true ? date : nil)
+        resource.set("author", authors.map { FHIRValue(["display": $0]) })
+        resource.set("custodian", FHIRValue(["display": custodian]))
+        resource.set("description", title)
+        resource.set("securityLabel", [FHIRValue.term("v3-Confidentiality", confidentiality)])
+        resource.set("content", [FHIRValue(["attachment": file])])
+        resource.set("context", context)
+        return resource
+    }
+
+    /// What a restricted document says about the patient is restricted too.
+    private func labelled(_ resource: FHIRValue) -> FHIRValue {
+        guard confidentiality == "R" || confidentiality == "V",
+            resource["subject"] != nil || resource["patient"] != nil
+        else { return resource }
+        let label = FHIRValue([
+            "system": CodeSystems.hl7 + "v3-Confidentiality", "code": confidentiality,
+        ])
+        var (resource, meta) = (resource, resource["meta"] ?? FHIRValue([:]))
+        meta.set("security", (meta["security"]?.items ?? []) + [label])
+        resource.set("meta", meta)
+        return resource
+    }
+
+    /// Puts references in place of links.
+    static func linked(_ value: FHIRValue, _ patient: String, _ names: [String]) -> FHIRValue {
+        switch value {
+        case .string(let text) where text.utf8.first == linkMark.utf8.first:
+            guard text != patientLink else { return .string(patient) }
+            guard let index = Int(text.dropFirst()), names.indices.contains(index) else {
+                return value
+            }
+            return .string(names[index])
+        case .array(let items): return .array(items.map { linked($0, patient, names) })
+        case .object(let members): return .object(members.mapValues { linked($0, patient, names) })
+        default: return value
+        }
+    }
+}

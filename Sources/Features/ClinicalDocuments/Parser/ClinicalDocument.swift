@@ -1,0 +1,107 @@
+/// A CDA document or an International Patient Summary: what people read, and its resources.
+package struct ClinicalDocument: Sendable {
+    /// The formats that are read.
+    package enum Format: String, CaseIterable, Sendable {
+        case cda = "ccda"
+        case ips
+        case ipsXML = "ips-xml"
+    }
+
+    /// A section, without its subsections: they follow it.
+    package struct Section: Sendable {
+        package let title: String
+        /// 0 at the top.
+        package let depth: Int
+        package let narrative: [NarrativeNode]
+    }
+
+    package internal(set) var title = ""
+    /// A FHIR dateTime.
+    package internal(set) var date: String?
+    package internal(set) var authors: [String] = []
+    package internal(set) var custodian: String?
+    package internal(set) var sections: [Section] = []
+    /// Sentences about what is not mapped, or only in part.
+    package private(set) var notes: [String] = []
+    /// A Patient without an id or references.
+    package internal(set) var patient = FHIRValue([:])
+    /// The content without its encoding and layout: equal for a document that is saved again.
+    package internal(set) var fingerprint: [UInt8] = []
+
+    /// They refer to each other by `link(to:)`, and to the patient by `patientLink`.
+    var resources: [FHIRValue] = []
+    /// The members of the DocumentReference that depend on the format.
+    var header = FHIRValue([:])
+    /// A code of HL7's Confidentiality.
+    var confidentiality: String?
+
+    init() {}
+
+    /// Parses and maps a document.
+    ///
+    /// - Throws: `DocumentError`.
+    package init(_ bytes: [UInt8], format: Format) throws {
+        self =
+            format == .cda
+            ? try CDAReader(XMLNode(parsing: bytes)).read()
+            : try IPSReader.read(bytes, isXML: format == .ipsXML)
+    }
+
+    mutating func note(_ sentence: String) {
+        guard notes.count <= DocumentLimits.notesMax, !notes.contains(sentence) else { return }
+        let isFull = notes.count == DocumentLimits.notesMax
+        notes.append(isFull ? "There are more notes than these." : sentence)
+    }
+
+    static let tooManyEntries = DocumentError(
+        "the document has more than \(DocumentLimits.resourcesMax) entries")
+}
+
+extension ClinicalDocument.Format {
+    /// LOINC's code for a patient summary, and the ends of the IPS profiles' URLs.
+    static let summaryMarks = ["60591-5", "Bundle-uv-ips", "Composition-uv-ips"]
+
+    /// The format of a file, by its first bytes.
+    package init?(recognising head: [UInt8]) {
+        let text = SavedText.utf8(head).drop { $0 <= 0x20 }
+        func has(_ words: String) -> Bool { text.end(of: words) != nil }
+        if text.first == UInt8(ascii: "{") {
+            guard has("\"Composition\""), Self.summaryMarks.contains(where: has) else { return nil }
+            self = .ips
+            return
+        }
+        switch Self.root(of: text) {
+        case "ClinicalDocument": self = .cda
+        case "Bundle" where has("document") && Self.summaryMarks.contains(where: has):
+            self = .ipsXML
+        default: return nil
+        }
+    }
+
+    /// The name of the root element, or of a DOCTYPE: that is refused later, with the reason.
+    private static func root(of text: ArraySlice<UInt8>) -> String? {
+        var rest = text
+        while let (_, close) = [("<?", "?>"), ("<!--", "-->")].first(where: {
+            rest.starts(with: $0.0.utf8)
+        }) {
+            guard let end = rest.end(of: close) else { return nil }
+            rest = rest[end...].drop { $0 <= 0x20 }
+        }
+        guard let start = ["<!DOCTYPE ", "<"].first(where: { rest.starts(with: $0.utf8) }) else {
+            return nil
+        }
+        let name = rest.dropFirst(start.utf8.count).prefix { $0 > 0x20 && !"/>[".utf8.contains($0) }
+        return name.split(separator: UInt8(ascii: ":")).last.map {
+            String(decoding: $0, as: UTF8.self)
+        }
+    }
+}
+
+extension ArraySlice<UInt8> {
+    /// The index behind the first occurrence of a text.
+    fileprivate func end(of text: String) -> Int? {
+        let wanted = Array(text.utf8)
+        return indices.first { self[$0] == wanted[0] && self[$0...].starts(with: wanted) }
+            .map { $0 + wanted.count }
+    }
+}

@@ -1,0 +1,78 @@
+import FHIR
+
+/// An entry of a document Bundle.
+struct IPSEntry {
+    let fullURL: String?
+    let resource: FHIRValue
+    /// The texts of its literal references, and of its URLs.
+    private(set) var references: Set<String> = []
+    private(set) var urls: Set<String> = []
+
+    init(_ entry: JSONView) {
+        fullURL = entry["fullUrl"]?.string
+        resource = entry["resource"].map(FHIRValue.init(parsed:)) ?? FHIRValue([:])
+        for found in entry["resource"].map(ReferenceFinder.references(in:)) ?? [] {
+            if found.kind == .reference {
+                references.insert(found.text)
+            } else {
+                urls.insert(found.text)
+            }
+        }
+    }
+
+    /// The resource without what belongs to the server that it came from.
+    var content: FHIRValue {
+        var content = resource
+        let meta = resource["meta"]
+        content.set("id", nil)
+        // A sender may raise the sensitivity of a resource, but not lower it.
+        let labels = meta?["security"]?.items.filter { $0["code"]?.string != "DECLASSIFYLABEL" }
+        content.set("meta", FHIRValue(["profile": meta?["profile"], "security": labels]))
+        return content
+    }
+
+    /// What it is called.
+    var label: String? {
+        if let name = resource["name"]?.items.first {
+            let parts =
+                (name["prefix"]?.items ?? []) + (name["given"]?.items ?? []) + [name["family"]]
+            return name["text"]?.string ?? parts.compactMap { $0?.string }.joined(separator: " ")
+        }
+        guard resource.type != "PractitionerRole" else { return nil }
+        return resource["name"]?.string
+            ?? ["code", "vaccineCode", "medicationCodeableConcept"].lazy.compactMap {
+                resource[$0]?.label
+            }.first
+    }
+}
+
+/// Resolves references within a Bundle (https://hl7.org/fhir/R4/bundle.html#references).
+struct BundleIndex {
+    /// By `fullUrl`, and by `Type/id`.
+    private var places: [String: Set<Int>] = [:]
+
+    init(_ entries: [IPSEntry]) {
+        for (place, entry) in entries.enumerated() {
+            let type = entry.resource.type
+            var names = [entry.fullURL, entry.resource["id"]?.string.map { "\(type)/\($0)" }]
+            // Many senders write `Patient/ID` for the entry `urn:uuid:ID`.
+            if let url = entry.fullURL, url.hasPrefix("urn:uuid:") {
+                names.append("\(type)/\(url.dropFirst("urn:uuid:".count))")
+            }
+            for name in names.compactMap({ $0 }) { places[name, default: []].insert(place) }
+        }
+    }
+
+    /// The place of the one entry that is meant; `nil` if there is none, or several.
+    func resolve(_ reference: String, from source: IPSEntry) -> Int? {
+        var parts = reference.split(separator: "/", omittingEmptySubsequences: false)
+        if parts.count > 3, parts[parts.count - 2] == "_history" { parts.removeLast(2) }
+        let name = parts.joined(separator: "/")
+        var found = places[name]
+        if parts.count == 2, let url = source.fullURL {
+            let base = url.split(separator: "/", omittingEmptySubsequences: false).dropLast(2)
+            found = places[(base + parts).joined(separator: "/")] ?? found
+        }
+        return found?.count == 1 ? found?.first : nil
+    }
+}

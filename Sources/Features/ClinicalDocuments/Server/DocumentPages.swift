@@ -1,0 +1,193 @@
+import AccessAudit
+import AccessPolicy
+import ClinicalDocumentsParser
+package import ConsoleAssets
+package import ConsoleKit
+import FHIR
+import FHIRAPI
+package import HTTPKit
+import HTTPTypes
+import Hummingbird
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+extension ClinicalDocumentsFeature: EndpointProvider {
+    package static let endpoints = [
+        Endpoint(
+            .get, "/patients/{id}/documents/{rid}", name: "clinicalDocumentPage",
+            permission: .rolesOrOwnRecord(Permissions.authors),
+            traits: [.page, .onRecords, .inEmergencies],
+            documentation: .page("Shows the sections of a C-CDA document or a patient summary.")
+        ) { try await $0.clinicalDocumentPage($1) }
+    ]
+}
+
+extension ClinicalDocumentsFeature: PageContributor {
+    package static let assets = [
+        "documents.css": Asset.File(PackageResources.documents_css, "text/css; charset=utf-8")
+    ]
+
+    /// Documents that the patient's page lists. The timeline has all.
+    private static let listedMax = 6
+    private static let mediaTypes = ClinicalDocument.Format.allCases.map(\.mediaType)
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        switch slot {
+        case .patient(let patient):
+            let items = try await documents(of: patient.row, handlers.reader(call))
+            guard !items.isEmpty else { return nil }
+            return { html in
+                html.section("Clinical documents", id: "clinical-documents") {
+                    $0.worklist(items, empty: "")
+                }
+            }
+        case .record(let stored, let patient) where stored.row.type == "DocumentReference":
+            let type = try JSONDocument(parsing: try stored.served()).root.attachment?[
+                "contentType"]
+            let bare = String(type?.string?.prefix { $0 != ";" } ?? "")
+            guard (mediaTypes + ["text/xml", "application/xml"]).contains(bare) else { return nil }
+            let path = "/patients/\(patient)/documents/\(stored.row.fhirID)"
+            return { html in
+                html.element("p", [("class", "buttons")]) {
+                    $0.linkButton("Read document", path, isPrimary: true)
+                }
+            }
+        default: return nil
+        }
+    }
+
+    private static func documents(of patient: VersionRow, _ reader: RecordReader) async throws
+        -> [WorkItem]
+    {
+        let query = IndexQuery(
+            type: "DocumentReference",
+            clauses: [
+                .subject(anyOf: try reader.combined(patient.record).subjects),
+                .token(parameter: "contenttype", anyOf: mediaTypes.map { .anySystem(code: $0) }),
+            ], sort: .lastUpdatedDescending, limit: listedMax)
+        var items: [WorkItem] = []
+        for found in try reader.records.index.rows(query, in: reader.scope)
+        where try reader.note(.opening, found) {
+            let stored = try await reader.opened(found.row)
+            let reading = Reading(resource: try JSONDocument(parsing: try stored.served()).root)
+            let facts = [
+                reading.mistake, reading.resource["custodian"]?["display"]?.filled,
+                reading.resource.attachment?["creation"]?.string.map {
+                    FHIRTime.words(String($0.prefix(10)))
+                },
+            ]
+            items.append(
+                WorkItem(
+                    reading.title,
+                    path: "/patients/\(patient.fhirID)/documents/\(found.row.fhirID)",
+                    detail: facts.compactMap { $0 }.joined(separator: " · ")))
+        }
+        return items
+    }
+}
+
+extension JSONView {
+    /// Of a DocumentReference.
+    fileprivate var attachment: JSONView? { self["content"]?.first?["attachment"] }
+}
+
+extension Handlers {
+    /// The largest file that can be imported.
+    private static let documentBytesMax = 32 << 20
+
+    func clinicalDocumentPage(_ call: Call) async throws -> Response {
+        let reader = try reader(call)
+        let patient = try await reader.read(type: "Patient", id: call.resourceID(0))
+        let row = try reader.row(
+            ofPatient: patient.row.record, type: "DocumentReference", id: call.resourceID(1))
+        let reference = try JSONDocument(parsing: try await reader.opened(row).served()).root
+        let document = try Self.document(try await Self.original(reference.attachment, reader))
+        let person = try JSONDocument(parsing: try patient.served()).root
+        let path = "/patients/\(patient.row.fhirID)"
+        return await page(call, title: document.title, kind: "document") { html in
+            html.styleSheet("documents.css")
+            html.element("h1", document.title)
+            html.element("p", [("class", "quiet")]) { html in
+                html.element("a", [("href", path)], person["name"]?.humanName ?? "No name")
+                let facts = [
+                    person["birthDate"]?.string.map { "born \(FHIRTime.words($0))" },
+                    document.date.map { "written \(FHIRTime.words($0))" },
+                    document.authors.isEmpty ? nil : document.authors.joined(separator: ", "),
+                    document.custodian,
+                ]
+                html.text(facts.compactMap { $0 }.map { " · \($0)" }.joined())
+            }
+            if let status = reference["status"]?.string, status != "current" {
+                let words = status == "superseded" ? "has been replaced" : "was entered in error"
+                html.element("p", [("class", "alert")], "This document \(words).")
+            }
+            html.element("p", [("class", "buttons")]) {
+                $0.linkButton("Download original", "\(path)/records/\(row.reference)/files/0")
+            }
+            html.body(of: document)
+        }
+    }
+
+    private static func original(_ attachment: JSONView?, _ reader: RecordReader) async throws
+        -> [UInt8]
+    {
+        if let bytes = attachment?["data"]?.string.flatMap(Base64.decode) { return bytes }
+        guard let kept = attachment?["url"]?.filled.flatMap(Attachments.file(at:)) else {
+            throw NodeError(.notFound, "the document is not stored on this node")
+        }
+        let file = try await reader.file(id: kept.id, version: kept.version)
+        guard file.sizeBytes <= documentBytesMax else { throw unreadable("it is too large") }
+        guard file.sidecar.form.isFile else {
+            return try BinaryResource.content(try await reader.opened(file.row).content).bytes
+        }
+        return try await reader.head(of: file, bytes: file.sizeBytes)
+    }
+
+    private static func document(_ bytes: [UInt8]) throws -> ClinicalDocument {
+        guard let format = ClinicalDocument.Format(recognising: bytes) else {
+            throw unreadable("it is neither CDA nor a patient summary")
+        }
+        do { return try ClinicalDocument(bytes, format: format) } catch {
+            throw unreadable("\(error)")
+        }
+    }
+
+    private static func unreadable(_ reason: String) -> NodeError {
+        NodeError(
+            .unprocessable, "this document cannot be shown: \(reason)",
+            hint: "download it from the patient's timeline")
+    }
+}
+
+extension HTML {
+    /// A shorter document needs no list of contents.
+    private static let sectionsUnlistedMax = 6
+
+    fileprivate mutating func body(of document: ClinicalDocument) {
+        if !document.notes.isEmpty {
+            element("details", [("class", "notes")]) { html in
+                html.element("summary", "What an import leaves out (\(document.notes.count))")
+                html.element("ul") { html in
+                    for note in document.notes { html.element("li", note) }
+                }
+            }
+        }
+        if document.sections.count > Self.sectionsUnlistedMax {
+            element("nav", [("class", "contents"), ("aria-label", "Sections")]) { html in
+                for (number, section) in document.sections.enumerated() where section.depth == 0 {
+                    html.element("a", [("href", "#section-\(number)")], section.title)
+                }
+            }
+        }
+        for (number, section) in document.sections.enumerated() {
+            element("section", [("id", "section-\(number)"), ("class", "narrative")]) { html in
+                html.element(section.depth == 0 ? "h2" : "h3", section.title)
+                html.narrative(section.narrative)
+            }
+        }
+    }
+}

@@ -1,0 +1,224 @@
+import FHIR
+import FHIRAPI
+import FHIRXML
+import Foundation
+import Identity
+import LedgerCore
+@testable import NodeTestSupport
+import TestSupport
+import Testing
+
+extension TestPerson {
+    fileprivate func upload(_ bytes: [UInt8]) async throws -> TestReply {
+        try await send("POST", "/api/v1/imports", body: bytes, type: "application/octet-stream")
+    }
+
+    /// Gives the id of the patient.
+    fileprivate func load(_ bytes: [UInt8], expecting status: String = "stored") async throws
+        -> String
+    {
+        let reply = try await upload(bytes)
+        try #require(try reply.json.at("items.status") == status, "\(reply.text)")
+        return try reply.json.at("items.patient") ?? ""
+    }
+
+    fileprivate func documentPath(_ patient: String) async throws -> String {
+        let id = try await find("DocumentReference?patient=\(patient)").first?.at("id")
+        return "/patients/\(patient)/documents/\(id ?? "")"
+    }
+}
+
+@Suite struct ImportTests {
+    /// A search in the patient's records, a path, and its values in what is found.
+    private typealias Check = (query: String, path: String, values: [String])
+
+    private static let files: [(name: String, family: String, checks: [Check])] = [
+        (
+            "CCD-2.xml", "Jones",
+            [
+                ("AllergyIntolerance?", "code.coding.code", ["716186003"]),
+                ("Procedure?code=6025007", "performedPeriod.end", ["2014-10-02T12:42:45-05:00"]),
+                ("Observation?code=85354-9", "component.valueQuantity.value", ["120"]),
+                ("Observation?code=804-5", "dataAbsentReason.coding.code", ["not-applicable"]),
+            ]
+        ),
+        ("Care_Plan.xml", "Betterhalf", [("Condition?code=409623005", "id", [])]),
+        (
+            "Diagnostic_Imaging_Report.xml", "Everyman",
+            [("DocumentReference?", "date", ["2005-03-29T17:15:04-05:00"])]
+        ),
+        (
+            "Discharge_Summary.xml", "Jones",
+            [
+                ("AllergyIntolerance?", "code.coding.code", ["2670", "291P45F896", "7980"]),
+                ("AllergyIntolerance?code=2670", "reaction.severity", ["moderate"]),
+                ("Immunization?", "status", ["completed", "not-done"]),
+                ("MedicationRequest?code=197806", "dosageInstruction.timing.repeat.period", ["6"]),
+                ("Condition?code=22298006", "id", []),
+            ]
+        ),
+        ("Operative_Note.xml", "Jones", [("Procedure?code=73761001", "status", ["completed"])]),
+        (
+            "Progress_Note.xml", "Everyman",
+            [
+                ("Observation?code=http://loinc.org%7C718-7", "valueQuantity.value", ["13.2"]),
+                ("Observation?code=718-7", "referenceRange.low.value", ["12.0"]),
+                ("DiagnosticReport?result.code=718-7", "code.coding.code", ["57021-8"]),
+                ("Condition?code=233604007", "abatementDateTime", ["1998-03-16"]),
+                (
+                    "MedicationStatement?code=573621", "dosage.doseAndRate.doseQuantity.unit",
+                    ["Puff"]
+                ),
+            ]
+        ),
+        (
+            "Bundle-aups-noknownx.json", "MORRIS",
+            [("AllergyIntolerance?", "code.coding.code", ["716186003"])]
+        ),
+        (
+            "CA-IPS-Bundle1Example.json", "Donald",
+            [
+                (
+                    "MedicationRequest?status=active", "medicationCodeableConcept.coding.code",
+                    ["02194201"]
+                )
+            ]
+        ),
+        ("DK_Jens_Villadsen_01.json", "Gravitate", [gravitate]),
+        ("EU_Giorgio_Cangioli_01.json", "Gravitate", [gravitate]),
+        (
+            "EU_Giorgio_Cangioli_03.json", "Mark",
+            [("AllergyIntolerance?", "code.coding.code", ["J01CA"])]
+        ),
+        (
+            "HK_IPS_Sample1.json", "PATIENT",
+            [("Composition?entry:Condition.code=55822004", "status", ["final"])]
+        ),
+        (
+            "full_ips.json", "JORDANA",
+            [("Condition?code=59621000", "clinicalStatus.coding.code", ["active"])]
+        ),
+    ]
+    private static let gravitate: Check = (
+        "MedicationStatement?medication.code=16028/0049", "status", ["active"]
+    )
+
+    @Test(.enabled(if: SharedData.isPresent, "\(SharedData.absence)"))
+    func examplesLandOnTheirPatients() async throws {
+        let root = try #require(SharedData.root)
+        try await TestNetwork.with(["North"]) { network in
+            let doctor = try await network[0].enrol(.practitioner)
+            for (name, family, checks) in Self.files {
+                let folder = name.hasSuffix(".xml") ? "ccda" : "ips"
+                let bytes = try SharedData.bytes(root.appending(path: "\(folder)/\(name)"))
+                let patient = try await doctor.load(bytes)
+                #expect(
+                    try await doctor.get("/fhir/Patient/\(patient)").json.at("name.family")
+                        == family)
+                for (query, path, values) in checks {
+                    let found = try await doctor.find("\(query)&patient=\(patient)")
+                    #expect(found.compactMap { $0.at(path) }.sorted() == values, "\(name) \(query)")
+                }
+                #expect(try await doctor.load(bytes + [0x0A], expecting: "duplicate") == patient)
+                #expect(try await doctor.page(doctor.documentPath(patient)).contains("<h2>"))
+            }
+        }
+    }
+
+    @Test func documentsAreStoredOnceAndReadable() async throws {
+        try await TestNetwork.with(["North"]) { network in
+            let doctor = try await network[0].enrol(.practitioner)
+            let patient = try await storesAndShows(doctor)
+            try await overwritesNothing(doctor)
+            try await refuses(doctor)
+            let (path, other) = (
+                try await doctor.documentPath(patient), try await network[0].enrolPatient("other")
+            )
+            let hidden = try await other.get(path)
+            let absent = try await other.get("/patients/\(patient)/documents/none")
+            #expect(hidden.status >= 403 && hidden.status == absent.status)
+            let misplaced = path.replacing(patient, with: "other")
+            #expect(try await other.get(misplaced).status == 404)
+            try await labels(doctor, patient)
+            let url = try await doctor.find("DocumentReference?patient=\(patient)").first?.at(
+                "content.attachment.url")
+            try await network[0].erase(patient: patient)
+            #expect(try await doctor.get("/fhir/\(try #require(url))").status >= 404)
+        }
+    }
+
+    private func storesAndShows(_ doctor: TestPerson) async throws -> String {
+        let text = """
+            <paragraph onclick="x()">&lt;script>a <content styleCode="Bold">b</content> \
+            <linkHtml href="javascript:x()">c</linkHtml><script>hidden()</script></paragraph>
+            """
+        let asthma = Sample.act(3, Sample.problem("195967001"))
+        let first = Sample.cda(asthma, Sample.problem("1", "<subject/>"), text: text)
+        let patient = try await doctor.load(Array(first.utf8))
+        let path = try await doctor.documentPath(patient)
+        let page = try await doctor.page(path)
+        #expect(
+            page.contains("<p>&lt;script&gt;a <b>b</b> c</p>") && page.contains("another person"))
+        #expect(try await doctor.page("/patients/\(patient)").contains(path))
+        let original =
+            path.replacing("/documents/", with: "/records/DocumentReference/") + "/files/0"
+        #expect(try await doctor.get(original).text == first)
+        // A later document repeats the problem.
+        #expect(try await doctor.load(Array(Sample.cda(asthma).utf8)) == patient)
+        #expect(try await doctor.find("Condition?patient=\(patient)").count == 1)
+        #expect(try await doctor.find("DocumentReference?patient=\(patient)").count == 2)
+        return patient
+    }
+
+    private func overwritesNothing(_ doctor: TestPerson) async throws {
+        try await doctor.member.put("Patient", "p", #","gender":"male""#)
+        try await doctor.member.put("Condition", "c", #","subject":{"reference":"Patient/p"}"#)
+        let summary = Sample.ips(
+            #"{"resource":{"resourceType":"Condition","id":"c","subject":{"reference":"Patient/p"}}}"#
+        )
+        let patient = try await doctor.load(Array(summary.utf8))
+        #expect(patient != "p")
+        #expect(try await doctor.get("/fhir/Condition/c").json.at("meta.versionId") == "1")
+        let xml = try FHIRXML.xml(fromJSON: JSONDocument(parsing: Array(summary.utf8)).root)
+        #expect(try await doctor.load(xml) == patient)
+        #expect(try await doctor.find("Condition?patient=\(patient)").count == 1)
+    }
+
+    /// An original is as sensitive as its entries, and they are as restricted as it is.
+    private func labels(_ doctor: TestPerson, _ patient: String) async throws {
+        let header = "<confidentialityCode code='R'/>"
+        for (document, query, label) in [
+            (
+                Sample.cda(Sample.problem("86406008")), "DocumentReference?_sort=-_lastUpdated",
+                "hiv"
+            ),
+            (
+                Sample.cda(Sample.problem("38341003"), header: header), "Condition?code=38341003",
+                "r"
+            ),
+        ] {
+            _ = try await doctor.load(Array(document.utf8))
+            let found = try await doctor.find("\(query)&patient=\(patient)").first
+            let path = "/fhir/\(found?.at("resourceType") ?? "")/\(found?.at("id") ?? "")"
+            #expect(try await doctor.get(path).header("Cairn-Sensitivity") == label, "\(query)")
+        }
+    }
+
+    private func refuses(_ doctor: TestPerson) async throws {
+        let good = Sample.cda()
+        let deep = String(repeating: "<a>", count: 200) + String(repeating: "</a>", count: 200)
+        for (file, words) in [
+            (String(good.dropLast(40)), "line 8"), (Sample.cda(text: deep), "nested deeper"),
+            ("<!DOCTYPE ClinicalDocument [<!ENTITY e 'x'>]>" + good, "DOCTYPE"),
+            (good.replacing("urn:hl7-org:v3", with: "urn:x"), "urn:hl7-org:v3"),
+            (good.replacing("recordTarget", with: "x"), "recordTarget"),
+            (String(Sample.ips().dropLast(2)), "JSON"),
+            (Sample.ips().replacing(#""Patient/p""#, with: #""Patient/q""#), "Composition.subject"),
+        ] {
+            let reply = try await doctor.upload(Array(file.utf8))
+            #expect(reply.status == 422 && reply.text.contains(words), "\(reply.text)")
+        }
+        _ = try await doctor.load(
+            Array(good.replacing("19800214", with: "14.02.1980").utf8), expecting: "queued")
+    }
+}
