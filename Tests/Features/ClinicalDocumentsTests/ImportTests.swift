@@ -23,7 +23,9 @@ extension TestPerson {
     }
 
     fileprivate func documentPath(_ patient: String) async throws -> String {
-        let id = try await find("DocumentReference?patient=\(patient)").first?.at("id")
+        let types = "application/cda%2Bxml,application/fhir%2Bjson"
+        let id = try await find("DocumentReference?patient=\(patient)&contenttype=\(types)").first?
+            .at("id")
         return "/patients/\(patient)/documents/\(id ?? "")"
     }
 }
@@ -42,7 +44,10 @@ extension TestPerson {
                 ("Observation?code=804-5", "dataAbsentReason.coding.code", ["not-applicable"]),
             ]
         ),
-        ("Care_Plan.xml", "Betterhalf", [("Condition?code=409623005", "id", [])]),
+        (
+            "Care_Plan.xml", "Betterhalf",
+            [("Condition?code=409623005", "onsetDateTime", ["2013-06-13"])]
+        ),
         (
             "Diagnostic_Imaging_Report.xml", "Everyman",
             [("DocumentReference?", "date", ["2005-03-29T17:15:04-05:00"])]
@@ -79,7 +84,7 @@ extension TestPerson {
             "CA-IPS-Bundle1Example.json", "Donald",
             [
                 (
-                    "MedicationRequest?status=active", "medicationCodeableConcept.coding.code",
+                    "MedicationRequest?status=completed", "medicationCodeableConcept.coding.code",
                     ["02194201"]
                 )
             ]

@@ -14,8 +14,8 @@ package struct DocumentError: Error, Equatable, CustomStringConvertible {
 enum DocumentLimits {
     /// Start and end tags. A tree takes about a hundred bytes for each.
     static let tagsMax = 1_000_000
-    /// They are stored in one transaction.
-    static let resourcesMax = 5_000
+    /// They are stored in one transaction, which may have 4,096 entries.
+    static let resourcesMax = 4_000
     /// Characters that an entry takes from the narrative, which many entries may point to.
     static let textMax = 2_000
     /// More than anybody reads.

@@ -110,7 +110,6 @@ extension Handlers {
         let path = "/patients/\(patient.row.fhirID)"
         return await page(call, title: document.title, kind: "document") { html in
             html.styleSheet("documents.css")
-            html.element("h1", document.title)
             html.element("p", [("class", "quiet")]) { html in
                 html.element("a", [("href", path)], person["name"]?.humanName ?? "No name")
                 let facts = [
@@ -177,9 +176,13 @@ extension HTML {
             }
         }
         if document.sections.count > Self.sectionsUnlistedMax {
-            element("nav", [("class", "contents"), ("aria-label", "Sections")]) { html in
-                for (number, section) in document.sections.enumerated() where section.depth == 0 {
-                    html.element("a", [("href", "#section-\(number)")], section.title)
+            let listed = document.sections.enumerated().filter { $0.element.depth == 0 }
+            element("details", [("class", "notes")]) { html in
+                html.element("summary", "Contents")
+                html.element("nav", [("class", "contents"), ("aria-label", "Sections")]) { html in
+                    for (number, section) in listed {
+                        html.element("a", [("href", "#section-\(number)")], section.title)
+                    }
                 }
             }
         }
