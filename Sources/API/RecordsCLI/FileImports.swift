@@ -34,12 +34,12 @@ struct FileImports: Sendable {
         let message: String
     }
 
-    /// The paths and formats of those among a plan's documents that the node imports.
+    /// The paths and formats of those among a plan's files that the node imports.
     func recognise(_ plan: LoadPlan) async throws -> [(path: String, format: String)] {
         var found: [(String, String)] = []
-        for file in plan.phases[.documents] ?? [] {
+        for file in [LoadPlan.Phase.resources, .documents].flatMap({ plan.phases[$0] ?? [] }) {
             // The loader reports a file that cannot be read.
-            guard let head = try? OpenFile(file.path).read(max: Self.headBytes) else { continue }
+            guard let head = try? Self.head(of: file) else { continue }
             let answer: JSONView
             do {
                 answer = try await post("/api/v1/imports/format", head)
@@ -57,6 +57,35 @@ struct FileImports: Sendable {
             }
         }
         return found
+    }
+
+    /// What a file is recognised by. Of FHIR JSON only a document Bundle is asked about, by an
+    /// outline: its members come in any order, and a narrative may be long.
+    private static func head(of file: LoadPlan.File) throws -> [UInt8]? {
+        guard file.kind == .document || file.kind == .bundle else { return nil }
+        let head = try OpenFile(file.path).read(max: headBytes)
+        guard file.kind == .bundle else { return head }
+        let words = head.split(separator: UInt8(ascii: "\""))
+        func has(_ word: String) -> Bool { words.contains(Array(word.utf8)[...]) }
+        // Most other Bundles say so early, and are not read twice.
+        if has("collection") || has("searchset"), !has("document") { return nil }
+        let whole = try OpenFile(file.path).readAll(max: Loader.jsonBytesMax)
+        let bundle = try JSONDocument(input: whole).root
+        guard bundle["type"]?.string == "document",
+            let first = bundle["entry"]?.elements.first(where: { _ in true })?["resource"]
+        else { return nil }
+        var outline = JSONWriter()
+        outline.beginObject()
+        for (name, value) in [
+            ("first", first["resourceType"]), ("type", first["type"]), ("meta", first["meta"]),
+            ("bundle", bundle["meta"]),
+        ] {
+            guard let value else { continue }
+            outline.key(name)
+            outline.raw(value.rawBytes)
+        }
+        outline.endObject()
+        return Array(outline.bytes.prefix(headBytes))
     }
 
     /// Sends the files in order: a message may need the one before it.

@@ -27,10 +27,8 @@ struct RealDataLoadTests {
                 ("Subscription", 1),
             ]),
         Folder(name: "us-core-examples", created: 119, refused: []),
-        Folder(
-            name: "ips", created: 111,
-            // Two narratives of the Hong Kong sample leave their div open.
-            refused: [("Narrative is not one closed div element", 2)]),
+        // Patient summaries are imported, each with its original and a Provenance.
+        Folder(name: "ips", created: 133, refused: []),
     ]
 
     @Test(arguments: folders)
