@@ -50,6 +50,12 @@ let package = Package(
     ],
     targets: [
         shared("SpreadsheetsParser", ["FHIR"], path: "Features/Spreadsheets/Parser"),
+        .systemLibrary(
+            name: "CLibXML2", path: sources + "System/CLibXML2", pkgConfig: "libxml-2.0"),
+        shared("FHIRXML", ["CLibXML2", "FHIR"]),
+        shared(
+            "ClinicalDocumentsParser", ["CLibXML2", "FHIR", "FHIRXML"],
+            path: "Features/ClinicalDocuments/Parser"),
         shared("LedgerCore", [crypto, protobuf]),
         shared("Contracts", ["LedgerCore", protobuf]),
         shared(
@@ -86,7 +92,7 @@ let package = Package(
         .target(
             name: "FuzzEntries",
             dependencies: [
-                "SpreadsheetsParser",
+                "ClinicalDocumentsParser", "SpreadsheetsParser",
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
                 protobuf,
             ],
@@ -95,6 +101,7 @@ let package = Package(
         fuzzer("csv"),
         fuzzer("transaction"),
         fuzzer("block"),
+        fuzzer("document"),
         fuzzer("proof"),
         fuzzer("checkpoint"),
         fuzzer("policy"),

@@ -6,6 +6,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
     case csv
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
     case reads, application
+    case document
 
     /// Longest input that a fuzzer makes; the limits themselves have tests of their own.
     package static let inputBytesMax = 64 * 1024
@@ -19,6 +20,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
         case .csv: try CSVEntry.run(bytes)
         case .transaction: try TransactionEntry.run(bytes)
         case .block: try BlockEntry.run(bytes)
+        case .document: try DocumentEntry.run(bytes)
         case .proof: try ProofEntry.run(bytes)
         case .checkpoint: try CheckpointEntry.run(bytes)
         case .policy: try PolicyEntry.run(bytes)
