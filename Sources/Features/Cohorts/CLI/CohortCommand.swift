@@ -121,7 +121,8 @@ extension CohortResult {
                 [head + (mean == nil ? [] : ["mean"])]
                     + groups.map { group in
                         group.labels.map(\.name) + ["\(group.count)", group.interval.words]
-                            + (group.mean.map { [group.mayBeEmpty ? "too few patients" : $0.words] } ?? [])
+                            + (group.mean.map { [group.mayBeEmpty ? "too few patients" : $0.words] }
+                                ?? [])
                     })
         }
         if let measure, let mean, let histogram {

@@ -1,0 +1,61 @@
+import FHIRAPI
+import Intake
+import SignalsParser
+
+/// Files an EDF or BDF recording as a DocumentReference, with the heart rate if it has an ECG.
+struct EDFImporter: Importer {
+    let format = ImportFormat(
+        name: "edf", title: "EDF recording", mediaType: Recording.mediaType, isText: false,
+        keepsFile: true)
+
+    private static let documentURL = "urn:uuid:edf00000-0000-4000-8000-000000000001"
+
+    func recognises(_ head: [UInt8]) -> Bool { EDFHeader.recognises(head) }
+
+    func read(_ input: ImportInput) async throws -> ImportItem {
+        try await Recording.refusingMalformed { try await item(input) }
+    }
+
+    private func item(_ input: ImportInput) async throws -> ImportItem {
+        let recording = try await Recording(input.bytes)
+        let header = recording.header
+        // This checks every time stamp and annotation.
+        _ = try await recording.annotations()
+        let seconds = try await recording.seconds()
+        var rate: HeartRate?
+        if let lead = EDFChannel.rhythmLead(among: header.channels) {
+            rate = try await recording.heartRate(of: lead, span: 0..<seconds)
+        }
+        let (sizeBytes, name) = (input.bytes.count, input.source)
+        var item = ImportItem(patient: Self.patient(header.patient).bytes, title: header.format) {
+            [rate] context in
+            let document = recording.document(
+                binary: context.original, sizeBytes: sizeBytes, name: name, seconds: seconds,
+                patient: context.patient)
+            let observation = rate.flatMap {
+                recording.observation(
+                    $0, document: Self.documentURL, binary: context.original,
+                    patient: context.patient)
+            }
+            return [.creating("DocumentReference", document, fullURL: Self.documentURL)]
+                + [observation].compactMap { $0 }
+        }
+        // A bare code is often a study's running number, which makes no patient record.
+        let isNamed = header.patient.family != nil && header.patient.birthDate != nil
+        item.authority = isNamed ? .describes : .refers
+        item.warnings = header.warnings
+        if let rate, rate.perMinute == nil {
+            item.warnings.append("no heartbeats were found in channel \(rate.channel.number)")
+        }
+        return item
+    }
+
+    private static func patient(_ patient: EDFPatient) -> JSONObject {
+        JSONObject([
+            "resourceType": "Patient",
+            "identifier": patient.code.map { [JSONObject(["value": $0])] },
+            "name": patient.family.map { [JSONObject(["family": $0, "given": patient.given])] },
+            "gender": patient.gender, "birthDate": patient.birthDate,
+        ])
+    }
+}

@@ -1,0 +1,134 @@
+import AccessAudit
+import AccessPolicy
+package import ConsoleAssets
+package import ConsoleKit
+import FHIR
+import FHIRAPI
+package import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+
+extension SignalsFeature: PageContributor {
+    package static let assets = [
+        "signals.css": Asset.File(PackageResources.signals_css, "text/css; charset=utf-8"),
+        "signals.js": Asset.File(PackageResources.signals_js, "text/javascript; charset=utf-8"),
+    ]
+
+    /// Recordings that the patient's page lists. The timeline has all.
+    private static let listedMax = 6
+    /// Documents among which they are looked for.
+    private static let candidatesMax = 100
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        switch slot {
+        case .patient(let patient):
+            let items = try await newest(of: patient, try handlers.reader(call)).map {
+                WorkItem(
+                    $0.title, path: $0.viewerPath(patient: patient.row.fhirID),
+                    detail: $0.started.map { FHIRTime.words(String($0.prefix(10))) } ?? "")
+            }
+            guard !items.isEmpty else { return nil }
+            return { $0.section("Recordings", id: "recordings") { $0.worklist(items, empty: "") } }
+        case .record(let stored, let patient) where stored.row.type == RecordingDocument.type:
+            guard let document = try RecordingDocument(stored), document.isOffered else {
+                return nil
+            }
+            return { html in
+                html.element("p", [("class", "buttons")]) {
+                    $0.linkButton(
+                        "Browse the recording", document.viewerPath(patient: patient),
+                        isPrimary: true)
+                }
+            }
+        default: return nil
+        }
+    }
+
+    /// Only those that are shown are audited.
+    private static func newest(of patient: StoredVersion, _ reader: RecordReader) async throws
+        -> [RecordingDocument]
+    {
+        let types = RecordingDocument.mediaTypes.map { TokenMatch.anySystem(code: $0) }
+        let query = IndexQuery(
+            type: RecordingDocument.type,
+            clauses: [
+                .subject(anyOf: try reader.combined(patient.row.record).subjects),
+                .token(parameter: "contenttype", anyOf: types),
+            ], sort: .lastUpdatedDescending, limit: candidatesMax)
+        var documents: [RecordingDocument] = []
+        for found in try reader.records.index.rows(query, in: reader.scope)
+        where documents.count < listedMax {
+            if let document = try RecordingDocument(try await reader.opened(found.row)),
+                document.isOffered, try reader.note(.opening, found)
+            {
+                documents.append(document)
+            }
+        }
+        return documents
+    }
+}
+
+extension RecordingDocument {
+    fileprivate var started: String? { attachment["creation"]?.string ?? json["date"]?.string }
+
+    fileprivate func viewerPath(patient: String) -> String {
+        "/patients/\(patient)/signals/\(stored.row.fhirID)"
+    }
+}
+
+extension Handlers {
+    func signalViewer(_ call: Call) async throws -> Response {
+        let reader = try reader(call)
+        let patient = try await reader.read(type: "Patient", id: call.argument(0))
+        let row = try reader.row(
+            ofPatient: patient.row.record, type: RecordingDocument.type, id: call.argument(1))
+        guard let document = try RecordingDocument(try await reader.opened(row)) else {
+            throw NodeError(.notFound, "this document names no file of this node")
+        }
+        let person = try JSONDocument(parsing: try patient.served()).root
+        let maySave =
+            try call.requireCaller().roles.contains(where: Permissions.treating.contains)
+            && document.stored.sidecar.origin == nil
+        return await page(call, title: document.title, kind: "signal") { html in
+            html.styleSheet("signals.css")
+            html.element("p", [("class", "quiet")]) { html in
+                let path = "/patients/\(patient.row.fhirID)"
+                html.element("a", [("href", path)], person["name"]?.humanName ?? "No name")
+                html.text(person["birthDate"]?.string.map { ", born \(FHIRTime.words($0))" } ?? "")
+            }
+            html.element("div", [("id", "signal"), ("data-recording", row.reference)]) { html in
+                html.raw(
+                    """
+                    <p id="rate" hidden><strong></strong> <span class="quiet"></span>
+                    """)
+                if maySave {
+                    html.raw(#"<button class="plain" name="save">Save to record</button>"#)
+                }
+                html.raw(
+                    """
+                    </p><p id="problem" class="alert" role="alert" hidden></p>\
+                    <output>Loading…</output>\
+                    <canvas tabindex="0" role="img" aria-label="Signals"></canvas>\
+                    <div class="moves">\
+                    <input name="start" type="range" min="0" step="any" aria-label="Position">\
+                    <button class="plain" name="previous">Previous</button>\
+                    <button class="plain" name="out" aria-label="Zoom out">−</button>\
+                    <button class="plain" name="in" aria-label="Zoom in">+</button>\
+                    <button class="plain" name="next">Next</button></div>\
+                    <select name="annotation" aria-label="Annotations" hidden>\
+                    <option value="">Go to an annotation…</option></select>\
+                    <details><summary>Channels</summary><div id="channels"></div></details>\
+                    <p class="quiet hint">Swipe or use ← → to move, and + − to zoom. Each channel \
+                    is scaled to the range beside its name. Not for primary diagnosis.</p>
+                    """)
+            }
+            html.script("signals.js")
+        }
+    }
+}

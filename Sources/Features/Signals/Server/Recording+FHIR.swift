@@ -1,0 +1,120 @@
+import FHIR
+import FHIRAPI
+import Glibc
+import LedgerCore
+import SignalsParser
+
+/// A finite number in JSON.
+struct Number: JSONWritable {
+    let value: Double
+
+    init(_ value: Double) { self.value = value }
+
+    /// A time, to the microsecond.
+    init(seconds: Double) { value = (seconds * 1e6).rounded() / 1e6 }
+
+    var isEmptyJSON: Bool { false }
+    var text: String { Int(exactly: value).map(String.init) ?? "\(value)" }
+
+    func write(to writer: inout JSONWriter) { writer.raw(text.utf8) }
+}
+
+/// What FHIR resources say of a recording.
+extension Recording {
+    static let mediaType = "application/edf"
+    private static let loinc = "http://loinc.org"
+    private static let heartRateSystem = "urn:cairn:heart-rate"
+
+    /// The instant of a time in the recording. EDF has no time zone, so the node's is taken.
+    func instant(_ seconds: Double) -> String? {
+        guard let numbers = header.start?.split(whereSeparator: { !$0.isNumber }) else {
+            return nil
+        }
+        let parts = numbers.compactMap { Int32($0) }
+        var local = tm()
+        (local.tm_year, local.tm_mon, local.tm_mday) = (parts[0] - 1_900, parts[1] - 1, parts[2])
+        (local.tm_hour, local.tm_min, local.tm_sec) = (parts[3], parts[4], parts[5])
+        local.tm_isdst = -1
+        let since1970 = Double(mktime(&local)) + timeline.originSeconds + seconds
+        return Instant.format(Int64((since1970 * 1_000).rounded()))
+    }
+
+    private func period(_ span: Range<Double>) -> JSONObject {
+        JSONObject(["start": instant(span.lowerBound), "end": instant(span.upperBound)])
+    }
+
+    /// Such as "EEG and ECG recording, 8 h 5 min, 21 channels".
+    func title(seconds: Double) -> String {
+        let channels = header.channels
+        let kinds = ["EEG", "ECG", "EOG", "EMG"].filter { kind in
+            channels.contains { kind == "ECG" ? $0.isECG : $0.label.uppercased().hasPrefix(kind) }
+        }
+        let whole = Int(seconds.rounded())
+        let length = [(whole / 3_600, "h"), (whole / 60 % 60, "min"), (whole % 60, "s")]
+            .filter { $0.0 > 0 }.prefix(2).map { "\($0) \($1)" }.joined(separator: " ")
+        let name = kinds.isEmpty ? "Recording" : kinds.joined(separator: "/") + " recording"
+        let count = "\(channels.count) \(channels.count == 1 ? "channel" : "channels")"
+        return [channels.isEmpty ? "Annotations" : name, length, channels.isEmpty ? "" : count]
+            .filter { !$0.isEmpty }.joined(separator: ", ")
+    }
+
+    /// The members of the DocumentReference that describes it.
+    func document(binary: String, sizeBytes: Int, name: String, seconds: Double, patient: String)
+        -> JSONObject
+    {
+        let attachment = JSONObject([
+            "contentType": Self.mediaType, "url": binary, "size": sizeBytes, "title": name,
+            "creation": instant(0),
+        ])
+        let format = JSONObject.coding("urn:cairn:signal-format", header.format)
+        return JSONObject([
+            "status": "current", "subject": JSONObject.reference(patient), "date": instant(0),
+            "description": title(seconds: seconds),
+            "content": [JSONObject(["attachment": attachment, "format": format])],
+            "context": JSONObject(["period": period(0..<seconds)]),
+        ])
+    }
+
+    /// A transaction entry that stores a heart rate, unless that of the same span is stored.
+    ///
+    /// - Parameters:
+    ///   - document: the reference to the DocumentReference, and `binary` that to its file.
+    ///   - labels: the DocumentReference's `meta.security`.
+    /// - Returns: `nil` if no rate was found.
+    func observation(
+        _ rate: HeartRate, document: String, binary: String, patient: String,
+        labels: [JSONView] = []
+    ) -> JSONObject? {
+        guard let perMinute = rate.perMinute else { return nil }
+        let (from, to) = (
+            Number(seconds: rate.span.lowerBound).text, Number(seconds: rate.span.upperBound).text
+        )
+        let key = Digest.sha256(
+            Array("\(patient) \(binary) \(rate.channel.number) \(from) \(to)".utf8))
+        let note =
+            "Mean of \(rate.beatCount) beats in channel \(rate.channel.label), from second \(from) "
+            + "to second \(to) of the recording. Detected automatically."
+        let category = JSONObject.concept(
+            "http://terminology.hl7.org/CodeSystem/observation-category", "vital-signs",
+            "Vital Signs")
+        let resource = JSONObject([
+            "resourceType": "Observation", "meta": JSONObject(["security": labels]),
+            "identifier": [JSONObject(["system": Self.heartRateSystem, "value": "\(key)"])],
+            "status": "preliminary", "category": [category],
+            "code": JSONObject.concept(Self.loinc, "8867-4", "Heart rate"),
+            "subject": JSONObject.reference(patient), "effectivePeriod": period(rate.span),
+            "valueQuantity": JSONObject([
+                "value": Int(perMinute.rounded()), "unit": "beats/min",
+                "system": "http://unitsofmeasure.org", "code": "/min",
+            ]),
+            "note": [JSONObject(["text": note])],
+            "method": JSONObject(["text": "Pan-Tompkins QRS detection"]),
+            "derivedFrom": [JSONObject.reference(document)],
+        ])
+        let request = JSONObject([
+            "method": "POST", "url": "Observation",
+            "ifNoneExist": "identifier=\(Self.heartRateSystem)|\(key)",
+        ])
+        return JSONObject(["resource": resource, "request": request])
+    }
+}
