@@ -187,7 +187,7 @@ let features = [
     Feature("Imaging", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
     Feature("ClinicalDocuments", uses: ["Intake"], [.assets, .tests]),
     Feature("DocumentExchange", uses: ["Intake"], [.tests]),
-    Feature("Signals", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
+    Feature("Signals", uses: ["Intake"], [.parser, .assets, .tests]),
     Feature("Devices", uses: ["Notifications"], [.parser, .assets, .tests]),
 ]
 

@@ -50,6 +50,7 @@ let package = Package(
     ],
     targets: [
         shared("SpreadsheetsParser", ["FHIR"], path: "Features/Spreadsheets/Parser"),
+        shared("SignalsParser", ["FHIR"], path: "Features/Signals/Parser"),
         shared("LedgerCore", [crypto, protobuf]),
         shared("Contracts", ["LedgerCore", protobuf]),
         shared(
@@ -87,12 +88,14 @@ let package = Package(
             name: "FuzzEntries",
             dependencies: [
                 "SpreadsheetsParser",
+                "SignalsParser",
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
                 protobuf,
             ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
         fuzzer("csv"),
+        fuzzer("edf"),
         fuzzer("transaction"),
         fuzzer("block"),
         fuzzer("proof"),

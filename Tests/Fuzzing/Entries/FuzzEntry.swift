@@ -4,6 +4,7 @@
 /// again as the same bytes. Anything else is a `BrokenPromise`, or a trap of the process.
 package enum FuzzEntry: String, CaseIterable, Sendable {
     case csv
+    case edf
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
     case reads, application
 
@@ -17,6 +18,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
     package func run(_ bytes: [UInt8]) throws -> Bool {
         switch self {
         case .csv: try CSVEntry.run(bytes)
+        case .edf: try EDFEntry.run(bytes)
         case .transaction: try TransactionEntry.run(bytes)
         case .block: try BlockEntry.run(bytes)
         case .proof: try ProofEntry.run(bytes)
