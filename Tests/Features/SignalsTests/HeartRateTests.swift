@@ -18,7 +18,8 @@ import Testing
     }
 
     @Test(arguments: [
-        (35.0, 250, 1.0), (60, 128, 1), (72, 360, -1), (120, 1_000, 0.5), (190, 250, 1),
+        (35.0, 250, 1.0), (60, 128, 1), (72, 360, -1), (120, 1_000, 0.5), (160, 250, 1), (190, 250, 1),
+        (220, 500, 1),
     ])
     func findsEveryBeatInNoiseAndWander(perMinute: Double, rateHz: Int, gain: Double) async throws {
         let beats = SampleEDF.beats(perMinute: perMinute, seconds: 20)
@@ -28,10 +29,11 @@ import Testing
         #expect(abs(try #require(found.perMinute) - perMinute) < 0.5)
     }
 
-    @Test func followsAnIrregularRhythm() async throws {
+    @Test(arguments: [0.35...1.3, 0.28...0.48])
+    func followsAnIrregularRhythm(intervals: ClosedRange<Double>) async throws {
         var random = SeededGenerator(seed: 3)
         let beats = Array(
-            sequence(first: 0.5) { $0 + .random(in: 0.35...1.3, using: &random) }.prefix {
+            sequence(first: 0.5) { $0 + .random(in: intervals, using: &random) }.prefix {
                 $0 < 29.5
             })
         expect(try await rate(SampleEDF.ecg(beats: beats, seconds: 30)), finds: beats)
@@ -54,6 +56,13 @@ import Testing
     @Test func noiseAndAFlatLineHaveNoRate() async throws {
         #expect(try await rate(SampleEDF.ecg(beats: [], seconds: 30)).perMinute == nil)
         #expect(try await rate(.init(samples: Array(repeating: 77, count: 2_500))).beatCount == 0)
+    }
+
+    @Test(.enabled(if: SharedData.isPresent, "\(SharedData.absence)"))
+    func aSineWaveHasNoRate() async throws {
+        let recording = try await Recording(sharedFile("edf/test_uneven_samp.edf"))
+        let found = try await recording.heartRate(of: recording.header.channels[0], span: 0..<30)
+        #expect(found.perMinute == nil)
     }
 
     /// The file has 12 interleaved leads of 10,000 samples. The electrocardiograph that wrote it

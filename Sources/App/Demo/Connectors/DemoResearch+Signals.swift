@@ -57,7 +57,7 @@ enum DemoRecording {
     }
 
     private static func padded(_ text: String, _ width: Int, with byte: UInt8) -> [UInt8] {
-        text.utf8 + repeatElement(byte, count: width - text.utf8.count)
+        Array(text.utf8) + repeatElement(byte, count: width - text.utf8.count)
     }
 
     /// From -1 to 1, without a pattern, and the same in every run.

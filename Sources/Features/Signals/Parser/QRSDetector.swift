@@ -10,6 +10,8 @@ struct QRSDetector {
 
     /// Noise has a kurtosis of 3, and a sine wave 1.5; QRS complexes make it far higher.
     private static let kurtosisMin = 4.5
+    /// A fast rhythm has a low kurtosis too. Unlike noise, it repeats its shape.
+    private static let fastMin = (kurtosis: 2.0, correlation: 0.8, pairs: 6)
 
     init(_ samples: [Double], rateHz: Double) {
         self.rateHz = rateHz
@@ -30,7 +32,16 @@ struct QRSDetector {
 
     /// The indices of the R waves; none in a signal that is flat or mostly noise.
     func beats() -> [Int] {
-        guard isPeaked else { return [] }
+        // Below one step of the converter there is no signal.
+        guard filtered.contains(where: { abs($0) >= 1 }) else { return [] }
+        let (beats, kurtosis) = (candidates(), kurtosis)
+        let isECG =
+            kurtosis > Self.kurtosisMin
+            || kurtosis > Self.fastMin.kurtosis && correlation(beats) > Self.fastMin.correlation
+        return isECG ? beats : []
+    }
+
+    private func candidates() -> [Int] {
         // The median of several learning phases, so that one artefact does not set the level.
         let maxima = stride(from: 0, to: energy.count, by: samples(2)).map {
             energy[$0...].prefix(samples(2)).max() ?? 0
@@ -63,14 +74,25 @@ struct QRSDetector {
         }
     }
 
-    private var isPeaked: Bool {
+    private var kurtosis: Double {
         let (second, fourth) = filtered.reduce((0.0, 0.0)) { sums, value in
             let square = value * value
             return (sums.0 + square, sums.1 + square * square)
         }
-        // Below one step of the converter there is no signal.
-        return filtered.contains { abs($0) >= 1 }
-            && fourth * Double(filtered.count) > Self.kurtosisMin * second * second
+        return fourth * Double(filtered.count) / (second * second)
+    }
+
+    /// The median correlation of the 300 ms around a beat with those around the next one.
+    private func correlation(_ beats: [Int]) -> Double {
+        func dot(_ one: Int, _ other: Int) -> Double {
+            zip(filtered[around(one, 0.15)], filtered[around(other, 0.15)]).reduce(0) {
+                $0 + $1.0 * $1.1
+            }
+        }
+        let all = zip(beats, beats.dropFirst()).map {
+            dot($0, $1) / (dot($0, $0) * dot($1, $1)).squareRoot()
+        }.sorted()
+        return all.count < Self.fastMin.pairs ? 0 : all[all.count / 2]
     }
 
     /// Maxima of the integrated signal that are the highest within the refractory period, 200 ms.
