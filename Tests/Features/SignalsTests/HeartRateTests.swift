@@ -1,3 +1,4 @@
+import NodeSupport
 @testable import Signals
 import SignalsParser
 import TestSupport
@@ -18,7 +19,8 @@ import Testing
     }
 
     @Test(arguments: [
-        (35.0, 250, 1.0), (60, 128, 1), (72, 360, -1), (120, 1_000, 0.5), (160, 250, 1), (190, 250, 1),
+        (35.0, 250, 1.0), (60, 128, 1), (72, 360, -1), (120, 1_000, 0.5), (160, 250, 1),
+        (190, 250, 1),
         (220, 500, 1),
     ])
     func findsEveryBeatInNoiseAndWander(perMinute: Double, rateHz: Int, gain: Double) async throws {
@@ -51,6 +53,12 @@ import Testing
         let channel = SampleEDF.ecg(beats: SampleEDF.beats(perMinute: 80, seconds: 50), seconds: 50)
         let found = try await rate(channel, onsets: (0..<50).map { Double($0 < 40 ? $0 : $0 + 2) })
         #expect(abs(try #require(found.perMinute) - 80) < 0.3)
+    }
+
+    @Test func anEEGIsRefused() async {
+        var channel = SampleEDF.ecg(beats: [1, 2, 3], seconds: 4)
+        channel.label = "EEG Fpz-Cz"
+        await #expect(throws: NodeError.self) { try await rate(channel) }
     }
 
     @Test func noiseAndAFlatLineHaveNoRate() async throws {

@@ -57,6 +57,7 @@ extension JSONView {
             try await refusesWhatIsWrong(nurse, document)
             try await servesOtherStoredFiles(nurse, bo)
             try await othersSeeNothing(nurse, bo, document)
+            try await aRateIsAsSensitiveAsItsRecording(member)
             try await member.erase(patient: "ada")
             #expect(try await nurse.get("/api/v1/signals/\(document)/window").status >= 404)
         }
@@ -139,6 +140,24 @@ extension JSONView {
         #expect(try await !bo.page("/patients/bo/signals/raw").contains("Save to record"))
         _ = try await nurse.send("PUT", "/fhir/Binary/text", body: [0x41], type: type)
         #expect(try await nurse.get("/api/v1/signals/Binary/text").shows("does not begin as EDF"))
+    }
+
+    private func aRateIsAsSensitiveAsItsRecording(_ member: TestMember) async throws {
+        let doctor = try await member.enrol(.practitioner)
+        _ = try await doctor.send(
+            "PUT", "/fhir/Binary/ecg", body: Self.ecg.bytes, type: Recording.mediaType)
+        _ = try await doctor.put(
+            "/fhir/DocumentReference/ecg",
+            json: """
+                {"resourceType":"DocumentReference","id":"ecg","meta":{"security":[{"code":"R",
+                "system":"http://terminology.hl7.org/CodeSystem/v3-Confidentiality"}]},
+                "status":"current","subject":{"reference":"Patient/bo"},
+                "content":[{"attachment":{"url":"Binary/ecg"}}]}
+                """)
+        let reply = try await doctor.send(
+            "POST", "/api/v1/signals/DocumentReference/ecg/heart-rate")
+        let stored = try await doctor.get("/fhir/\(reply.json.at("observation") ?? "")")
+        #expect(try stored.json.at("meta.security.code") == "R", "\(reply.text) \(stored.text)")
     }
 
     private func othersSeeNothing(_ nurse: TestPerson, _ bo: TestPerson, _ document: String)

@@ -135,7 +135,7 @@ function draw() {
   for (const { onset, duration: lasts = 0, text } of annotations) {
     if (onset >= start + duration || (onset < start && onset + lasts <= start)) continue;
     const left = Math.max(x(onset), 0);
-    if (onset >= start) pen.fillRect(left, axisPixels, 0.5, height);
+    if (onset >= start) pen.fillRect(left, top, 0.5, height);
     const row = free.findIndex((end) => end <= left);
     if (row < 0) continue;
     pen.fillText(text, left + 3, axisPixels + 13 + row * notePixels);

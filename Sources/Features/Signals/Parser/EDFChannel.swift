@@ -42,6 +42,11 @@ package struct EDFChannel: Sendable {
             || Self.leads.contains(name)
     }
 
+    /// Whether its label names another electrical signal, whose sharp waves would pass for beats.
+    package var isOtherThanECG: Bool {
+        !isECG && ["EEG", "EOG", "EMG", "ERG", "MEG"].contains(where: label.uppercased().hasPrefix)
+    }
+
     private static let leads: Set<String> = [
         "I", "II", "III", "AVR", "AVL", "AVF", "V1", "V2", "V3", "V4", "V5", "V6", "MLII",
     ]

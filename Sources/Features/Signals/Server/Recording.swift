@@ -70,6 +70,9 @@ struct Recording: Sendable {
     }
 
     func heartRate(of channel: EDFChannel, span: Range<Double>) async throws -> HeartRate {
+        guard !channel.isOtherThanECG else {
+            throw NodeError(.unprocessable, "channel \(channel.number) is not an ECG, by its label")
+        }
         guard var rate = HeartRate(channel, span: span) else {
             throw NodeError(
                 .unprocessable,
