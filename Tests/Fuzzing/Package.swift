@@ -56,6 +56,7 @@ let package = Package(
         shared(
             "ClinicalDocumentsParser", ["CLibXML2", "FHIR", "FHIRXML"],
             path: "Features/ClinicalDocuments/Parser"),
+        shared("SignalsParser", ["FHIR"], path: "Features/Signals/Parser"),
         shared("LedgerCore", [crypto, protobuf]),
         shared("Contracts", ["LedgerCore", protobuf]),
         shared(
@@ -95,12 +96,14 @@ let package = Package(
             name: "FuzzEntries",
             dependencies: [
                 "ClinicalDocumentsParser", "SpreadsheetsParser",
+                "SignalsParser",
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
                 "HL7v2Parser", "ImagingParser", protobuf,
             ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
         fuzzer("csv"),
+        fuzzer("edf"),
         fuzzer("transaction"),
         fuzzer("block"),
         fuzzer("document"),
