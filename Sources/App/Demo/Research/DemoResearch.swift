@@ -58,7 +58,7 @@ struct DemoResearch: DemoSetup {
         try await catchUp(.institute, with: .hospital)
         let parts: [@Sendable () async throws -> Void] = [
             setUpExtracts, setUpTrials, setUpPublicHealth, setUpGenomes, setUpIntake, setUpHL7v2,
-            setUpImaging,
+            setUpImaging, setUpDocuments, setUpSignals,
         ]
         try await concurrently(parts) { try await $0() }
         // Last, so that the same fits are free until somebody writes.
