@@ -3,8 +3,11 @@
 package struct MultipartReader: Sendable {
     /// One part.
     package struct Part: Equatable, Sendable {
-        package let contentType: String?
+        /// By name in lower case.
+        package let headers: [String: String]
         package let bytes: [UInt8]
+
+        package var contentType: String? { headers["content-type"] }
     }
 
     private enum Place { case preamble, parts, epilogue }
@@ -77,7 +80,7 @@ package struct MultipartReader: Sendable {
 
     /// - Parameter bytes: from the end of one boundary to the LF before the next.
     private static func part(_ bytes: ArraySlice<UInt8>) throws -> Part {
-        var (start, contentType) = (bytes.startIndex, String?.none)
+        var (start, name, headers) = (bytes.startIndex, "", [String: String]())
         let head = bytes.prefix(DICOMLimits.partHeaderBytesMax)
         while let end = head[start...].firstIndex(of: 0x0a) {
             let hasCR = end > start && bytes[end - 1] == 0x0d
@@ -85,16 +88,18 @@ package struct MultipartReader: Sendable {
             if line.isEmpty, start > bytes.startIndex {
                 let content = bytes[(end + 1)...]
                 let lineBreak = hasCR && content.last == 0x0d ? 1 : 0
-                return Part(contentType: contentType, bytes: Array(content.dropLast(lineBreak)))
+                return Part(headers: headers, bytes: Array(content.dropLast(lineBreak)))
             }
-            let name = "content-type:"
-            if String(decoding: line.prefix(name.count), as: UTF8.self).lowercased() == name {
-                contentType = String(decoding: line.dropFirst(name.count).trimmed, as: UTF8.self)
+            if line.first == 0x20 || line.first == 0x09 {
+                headers[name]? += String(decoding: line.trimmed, as: UTF8.self)
+            } else if let colon = line.firstIndex(of: UInt8(ascii: ":")) {
+                name = String(decoding: line[..<colon], as: UTF8.self).lowercased()
+                headers[name] = String(decoding: line[(colon + 1)...].trimmed, as: UTF8.self)
             }
             start = end + 1
         }
         // It has no content, so whoever reads it refuses this part alone.
-        guard bytes.count > head.count else { return Part(contentType: contentType, bytes: []) }
+        guard bytes.count > head.count else { return Part(headers: headers, bytes: []) }
         throw DICOMError("a part's header exceeds \(DICOMLimits.partHeaderBytesMax) bytes")
     }
 }
@@ -115,6 +120,11 @@ package struct MultipartWriter: Sendable {
     package func head(_ contentType: String, location: String? = nil) -> [UInt8] {
         let more = location.map { "Content-Location: \($0)\r\n" } ?? ""
         return Array("--\(boundary)\r\nContent-Type: \(contentType)\r\n\(more)\r\n".utf8)
+    }
+
+    /// What precedes a part that others name by its `Content-ID`.
+    package func head(_ contentType: String, id: String) -> [UInt8] {
+        head("\(contentType)\r\nContent-Transfer-Encoding: binary\r\nContent-ID: <\(id)>")
     }
 
     /// What follows a part.
