@@ -30,6 +30,7 @@ if [ "${1:-}" = --tests ]; then
         golang-golang-x-mod-dev:share/gocode/src/golang.org/x/mod/sumdb/note/note.go
         etcd-server:bin/etcd etcd-client:bin/etcdctl prometheus:bin/promtool
         python3-yaml:lib/python3/dist-packages/yaml/__init__.py
+        python3-lxml:lib/python3/dist-packages/lxml/__init__.py
     )
 fi
 [ "${1:-}" != --ceph ] || needed+=(
