@@ -186,7 +186,7 @@ let features = [
     Feature("HL7v2", uses: ["Intake", "Orders"], [.parser, .tests]),
     Feature("Imaging", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
     Feature("ClinicalDocuments", uses: ["Intake"], [.parser, .assets, .tests]),
-    Feature("DocumentExchange", uses: ["ClinicalDocuments", "ImagingParser"], [.tests]),
+    Feature("DocumentExchange", uses: ["ClinicalDocuments", "Imaging"], [.tests]),
     Feature("Signals", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
     Feature("Devices", uses: ["Notifications"], [.parser, .assets, .tests]),
 ]
