@@ -1,0 +1,147 @@
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import FHIRSearch
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// A stored resource that the caller may read.
+struct Registered {
+    let row: VersionRow
+    let json: JSONView
+    /// Whether another member is its custodian.
+    let isCopy: Bool
+
+    init(_ stored: StoredVersion) throws {
+        (row, isCopy) = (stored.row, stored.sidecar.origin != nil)
+        json = try JSONDocument(parsing: try stored.served()).root
+    }
+
+    var entryUUID: String { json.entryUUID ?? UUIDName.of(row.record.bytes) }
+    var uniqueID: String { json.uniqueID ?? row.record.oid }
+    var status: String { json["status"]?.string ?? "" }
+    var subject: String? { json["subject"]?["reference"]?.string }
+}
+
+/// Documents and submission sets as one caller sees them. Every read is decided and audited.
+struct Registry {
+    let reader: RecordReader
+
+    static let document = "DocumentReference"
+    static let list = "List"
+
+    /// A text as the value of a search parameter.
+    static func escaped(_ text: String) -> String {
+        text.unicodeScalars.map { "\\,|$".unicodeScalars.contains($0) ? "\\\($0)" : "\($0)" }
+            .joined()
+    }
+
+    /// The matches of a search, not opened.
+    func list(_ type: String, _ criteria: SearchQuery.Pairs) async throws -> [FoundRecord] {
+        let query = try reader.records.index.parsing {
+            try SearchQuery(type: type, parameters: criteria, known: $0)
+        }
+        return try await reader.list(matching: query)
+    }
+
+    func search(_ type: String, _ criteria: SearchQuery.Pairs) async throws -> [Registered] {
+        let found = try await list(type, criteria)
+        guard found.count <= ExchangeLimits.objectsMax else {
+            throw RegistryError(
+                .tooManyResults, "More than \(ExchangeLimits.objectsMax) objects match.")
+        }
+        return try await open(found)
+    }
+
+    /// The target of a relative reference; `nil` if it is absent or hidden.
+    func open(_ reference: String?) async throws -> Registered? {
+        guard case .relative(let type, let id, _) = ReferenceTarget(reference ?? ""),
+            type != "Binary", let found = try reader.referenced(type: type, id: id)
+        else { return nil }
+        return try await open([found]).first
+    }
+
+    func find(_ type: String, entryUUID: String) async throws -> Registered? {
+        let uuid = entryUUID.lowercased()
+        guard uuid.hasPrefix(UUIDName.prefix) else { return nil }
+        let named = try await search(type, [("identifier", Self.escaped(uuid))])
+        if let first = named.first { return first }
+        return try await open(type, record: Identifier(uuid: uuid))
+    }
+
+    /// Those with a unique id, this member's own first.
+    func find(_ type: String, uniqueID: String) async throws -> [Registered] {
+        guard !uniqueID.isEmpty else { return [] }
+        let values = [OID.identifier(uniqueID).value, uniqueID].map(Self.escaped)
+        var found = try await search(type, [("identifier", values.joined(separator: ","))])
+        if found.isEmpty, let one = try await open(type, record: Identifier(oid: uniqueID)) {
+            found = [one]
+        }
+        found.removeAll { $0.uniqueID != uniqueID || $0.status == "entered-in-error" }
+        return found.filter { !$0.isCopy } + found.filter(\.isCopy)
+    }
+
+    /// The bytes of a document; `nil` if they are not on this node.
+    func content(of document: Registered, atMost limit: Int) async throws -> [UInt8]? {
+        if let data = document.json.attachment?["data"]?.string { return Base64.decode(mime: data) }
+        let url = document.json.attachment?["url"]?.string ?? ""
+        guard let (id, version) = Attachments.file(at: url) else {
+            return try await open(url).map { Array($0.json.rawBytes) }
+        }
+        let file = try await reader.file(id: id, version: version)
+        guard file.sizeBytes <= limit else {
+            throw RegistryError(
+                .outOfResources, "The document is too large for this response. Read its URI.",
+                at: document.uniqueID)
+        }
+        let bytes = try await reader.head(of: file, bytes: file.sizeBytes)
+        return file.sidecar.form.isFile ? bytes : try BinaryResource.content(bytes).bytes
+    }
+
+    /// The Practitioner and Organization behind a Reference of a resource, contained or stored.
+    func parties(_ reference: JSONView?, in resource: JSONView) async throws -> [JSONView] {
+        func resolve(_ reference: JSONView?) async throws -> JSONView? {
+            let text = reference?["reference"]?.string
+            guard let id = text?.without("#") else { return try await open(text)?.json }
+            return resource.items("contained").first { $0["id"]?.string == id }
+        }
+        guard let party = try await resolve(reference) else { return [] }
+        guard party["resourceType"]?.string == "PractitionerRole" else { return [party] }
+        let person = try await resolve(party["practitioner"])
+        let organization = try await resolve(party["organization"])
+        return [person, organization].compactMap { $0 }
+    }
+
+    /// Whether references to Patients mean one person, who was merged or linked.
+    func areOnePerson(_ references: Set<String>) throws -> Bool {
+        guard let id = references.first?.without("Patient/"),
+            let first = try reader.referenced(type: "Patient", id: id)
+        else { return false }
+        let ids = try reader.combined(first.row.record).ids
+        return references.isSubset(of: ids.map { "Patient/\($0)" })
+    }
+
+    private func open(_ type: String, record: Identifier?) async throws -> Registered? {
+        guard let row = try record.flatMap({ try reader.records.index.found(record: $0) })?.row,
+            row.type == type
+        else { return nil }
+        return try await open(row.reference)
+    }
+
+    private func open(_ found: [FoundRecord]) async throws -> [Registered] {
+        var opened: [Registered] = []
+        try await reader.scan(found) {
+            opened.append(try Registered($0))
+            return true
+        }
+        return opened
+    }
+}
+
+extension Base64 {
+    /// Decodes base64 that may be broken into lines.
+    static func decode(mime text: String) -> [UInt8]? {
+        decode(String(decoding: text.utf8.filter { $0 > 0x20 }, as: UTF8.self))
+    }
+}

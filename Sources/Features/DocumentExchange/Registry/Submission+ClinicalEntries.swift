@@ -1,0 +1,92 @@
+import AccessPolicy
+import ClinicalDocumentsParser
+import FHIR
+import FHIRAPI
+import Identity
+import LedgerCore
+import NodeSupport
+import PatientIdentity
+import RecordStore
+
+/// The problems, medications and other entries of provided C-CDA and IPS documents.
+extension Submission {
+    /// How much of a document tells its format.
+    private static let headBytes = 8 << 10
+    /// Confidentiality codes that restrict nothing.
+    private static let ordinary: Set = ["U", "L", "M", "N"]
+
+    /// Stores them after the documents, which stay whatever happens here. A resend tries again.
+    ///
+    /// - Returns: a warning for each document whose entries are not stored.
+    func importClinicalEntries(_ outcomes: [Outcome]) async -> [RegistryError] {
+        var warnings: [RegistryError] = []
+        for (place, bytes) in contents.sorted(by: { $0.key < $1.key }) {
+            let head = Array(bytes.prefix(Self.headBytes))
+            guard let format = ClinicalDocument.Format(recognising: head) else { continue }
+            do {
+                guard let stored = try await registry.open(outcomes[place].row?.reference) else {
+                    throw DocumentRefusal(description: "you may not read the document")
+                }
+                try await importEntries(of: try ClinicalDocument(bytes, format: format), stored)
+            } catch {
+                let reason = (error as? NodeError)?.message ?? "\(error)"
+                warnings.append(
+                    RegistryError(
+                        .repository, "The document is stored without its entries: \(reason).",
+                        at: entries[place].resource?.uniqueID, isWarning: true))
+            }
+        }
+        return warnings
+    }
+
+    private func importEntries(of document: ClinicalDocument, _ stored: Registered) async throws {
+        let described = try JSONDocument(parsing: document.patient.bytes).root
+        guard case .known(let found) = try reader.identify(described), let patient = stored.subject,
+            try found.row.reference == patient
+                || registry.areOnePerson([found.row.reference, patient])
+        else { throw DocumentRefusal(description: "its header does not match the patient") }
+        // The ids are those of an import, so an entry is stored once whichever way it comes. The
+        // last resource is a DocumentReference, which exists already.
+        let resources = document.resources(patient: patient, attachment: ("", "", 0)) {
+            "doc-" + "\(Digest.sha256($0))".prefix(32)
+        }.dropLast()
+        let labels = stored.json.items("securityLabel").flatMap { $0.items("coding") }
+            .filter { !Self.ordinary.contains($0["code"]?.string ?? "") }
+        var (writes, targets) = ([JSONObject](), [JSONObject]())
+        for resource in resources {
+            guard case .relative(let type, let id, _) = ReferenceTarget(resource.reference),
+                try reader.records.index.current(type: type, fhirID: id) == nil
+            else { continue }
+            let json = try JSONDocument(parsing: resource.json.bytes).root
+            let request = JSONObject(["method": "PUT", "url": resource.reference])
+            writes.append(JSONObject(["resource": Self.adding(labels, to: json), "request": request]))
+            targets.append(.reference(resource.reference))
+        }
+        guard !writes.isEmpty else { return }
+        let caller = reader.request.caller
+        let person = JSONObject(["system": Records.personSystem, "value": "\(caller.person)"])
+        let source = JSONObject(["role": "source", "what": JSONObject.reference(stored.row.reference)])
+        let provenance = JSONObject([
+            "meta": JSONObject(["security": labels]), "target": [.reference(patient)] + targets,
+            "recorded": Instant.format(Int64(clamping: reader.records.clock())),
+            "agent": [JSONObject(["who": JSONObject(["identifier": person])])], "entity": [source],
+        ])
+        writes.append(.creating("Provenance", provenance))
+        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": writes])
+        _ = try await reader.records.bundle(bundle.bytes, WriteRequest(caller: caller, reader: reader))
+    }
+
+    /// What the metadata restricts stays restricted, even if the document itself does not say so.
+    private static func adding(_ labels: [JSONView], to resource: JSONView) -> JSONObject {
+        guard !labels.isEmpty, resource["subject"] ?? resource["patient"] != nil else {
+            return resource.setting([:])
+        }
+        let security = (resource["meta"]?.items("security") ?? []) + labels
+        let meta = resource["meta"]?.setting(["security": security])
+        return resource.setting(["meta": meta ?? JSONObject(["security": security])])
+    }
+}
+
+private struct DocumentRefusal: Error, CustomStringConvertible {
+    let description: String
+}

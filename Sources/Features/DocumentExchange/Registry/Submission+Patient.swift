@@ -1,0 +1,84 @@
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import NodeSupport
+import PatientIdentity
+import RecordStore
+
+/// Whom a submission is about.
+extension Submission {
+    /// Makes the subject of these entries a literal reference to one Patient.
+    mutating func resolvePatient(of places: [Int]) async throws {
+        for place in places {
+            guard let subject = entries[place].resource?["subject"] else {
+                throw RegistryError(
+                    .registryMetadata, "The patient is missing.",
+                    at: entries[place].resource?.uniqueID)
+            }
+            let reference = try await patient(subject)
+            guard patient.isEmpty || patient == reference else {
+                throw RegistryError(
+                    .patientMismatch, "A document is about another patient than its SubmissionSet.",
+                    at: entries[place].resource?.uniqueID)
+            }
+            patient = reference
+            try set(["subject": subject.setting(["reference": reference])], at: place)
+        }
+    }
+
+    /// Refuses a stored object of another patient.
+    func requirePatient(of stored: Registered) throws {
+        guard !aliases.contains(stored.subject ?? "") else { return }
+        throw RegistryError(
+            .patientMismatch, "The registered object belongs to another patient.",
+            at: stored.uniqueID)
+    }
+
+    private mutating func patient(_ subject: JSONView) async throws -> String {
+        let link = subject["reference"]?.string
+        var found: FoundRecord?
+        if let link, let place = place(of: link), entries[place].type == "Patient",
+            let described = entries[place].resource
+        {
+            // A Patient in the bundle is created only if nobody here is likely to be that person.
+            switch try reader.identify(described) {
+            case .unknown: return link
+            case .unclear(let reason): throw RegistryError(.unknownPatient, reason)
+            case .known(let known): (found, entries[place].existing) = (known, known.row)
+            }
+        } else if case .relative("Patient", let id, _) = ReferenceTarget(link ?? "") {
+            found = try reader.records.index.found(type: "Patient", fhirID: id)
+        } else if case .conditional("Patient", let query) = ReferenceTarget(link ?? "") {
+            let matches = try await registry.list("Patient", (try? QueryString.pairs(query)) ?? [])
+            found = matches.count == 1 && !query.isEmpty ? matches[0] : nil
+        } else if let identifier = subject["identifier"] {
+            found = try identify(identifier)
+        }
+        guard let found, !found.row.deleted, try reader.knows(found) else {
+            reader.noteAbsence()
+            throw RegistryError(.unknownPatient, "No registered patient has this id.")
+        }
+        let ids = try reader.combined(found.row.record).ids + [found.row.fhirID]
+        aliases.formUnion(ids.map { "Patient/\($0)" })
+        return found.row.reference
+    }
+
+    /// Systems write some assigning authorities as an OID, and some as a URL.
+    private func identify(_ identifier: JSONView) throws -> FoundRecord? {
+        let system = identifier["system"]?.string
+        let forms = system.map(OID.spellings)?.map { identifier.setting(["system": $0]) }
+        let described = JSONObject([
+            "resourceType": "Patient", "identifier": forms ?? [identifier.setting([:])],
+        ])
+        guard case .known(let found) = try reader.identify(try described.view) else { return nil }
+        return found
+    }
+}
+
+extension OID {
+    /// The systems that name the same authority as this one.
+    static func spellings(_ system: String) -> [String] {
+        let scheme = scheme(system)
+        return isValid(scheme) ? Set([self.system(scheme), prefix + scheme]).sorted() : [system]
+    }
+}

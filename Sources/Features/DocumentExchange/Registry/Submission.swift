@@ -1,0 +1,164 @@
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import FeatureKit
+import NodeSupport
+import RecordStore
+
+/// Checks the entries of a Provide Document Bundle, and stores them in one transaction. An XDS.b
+/// submission is translated into such entries first.
+struct Submission {
+    /// One entry of the bundle.
+    struct Entry {
+        let sent: JSONView
+        /// As it will be written.
+        var resource: JSONView?
+        /// The record that stands for it. Then it is not written.
+        var existing: VersionRow?
+        /// Whether it is the content of a document that was stored before.
+        var isDropped = false
+
+        var type: String? { resource?["resourceType"]?.string }
+        var method: String? { sent["request"]?["method"]?.string }
+        var url: String { sent["request"]?["url"]?.string ?? "" }
+        var isWritten: Bool { existing == nil && !isDropped }
+    }
+
+    /// The record of an entry.
+    struct Outcome {
+        let row: VersionRow?
+        var isCreated = false
+    }
+
+    let registry: Registry
+    var entries: [Entry]
+    /// The reference to the patient.
+    var patient = ""
+    /// The same, and the references to the Patients that are merged or linked with it.
+    var aliases: Set<String> = []
+    /// Changes of stored DocumentReferences, by reference.
+    var updates: [String: (etag: String, resource: JSONView)] = [:]
+    /// The bytes of documents, by the place of their DocumentReference.
+    var contents: [Int: [UInt8]] = [:]
+
+    var reader: RecordReader { registry.reader }
+
+    init(_ sent: [JSONView], _ reader: RecordReader) {
+        registry = Registry(reader: reader)
+        entries = sent.map { Entry(sent: $0, resource: $0["resource"]) }
+    }
+
+    /// - Returns: one outcome for each entry.
+    /// - Throws: `RegistryError`, or the `NodeError` of the write.
+    mutating func store(on node: CairnNode, base: ServerBase?) async throws -> [Outcome] {
+        let sets = entries.indices.filter { entries[$0].resource?.isSubmissionSet == true }
+        guard sets.count == 1 else {
+            throw RegistryError(
+                .registryMetadata, "A submission needs one SubmissionSet; it has \(sets.count).")
+        }
+        guard entries.count <= ExchangeLimits.entriesMax else {
+            throw RegistryError(
+                .outOfResources, "A bundle may have \(ExchangeLimits.entriesMax) entries at most.")
+        }
+        let documents = try newDocuments()
+        let names = try uniqueIDs(of: sets + documents)
+        let turn = await node.services[SubmissionLocks.self].turns.take(names)
+        defer { turn.end() }
+        try await resolvePatient(of: sets + documents)
+        for place in documents { try checkContent(of: place) }
+        for place in documents { try await reuseDocument(at: place) }
+        if try await isResend(sets[0], documents) {
+            return entries.map { Outcome(row: $0.existing) }
+        }
+        for place in documents where entries[place].isWritten { try await relate(place) }
+        try await resolveMembers(of: sets[0])
+        for place in sets + documents where entries[place].isWritten { try await name(place) }
+        return try await commit(base: base)
+    }
+
+    /// The place of the entry that a link names.
+    func place(of link: String?) -> Int? {
+        guard let link else { return nil }
+        return entries.firstIndex { entry in
+            guard let url = entry.sent["fullUrl"]?.string else {
+                return link == "\(entry.type ?? "")/\(entry.resource?["id"]?.string ?? "")"
+            }
+            return url == link || url.hasSuffix("/" + link)
+        }
+    }
+
+    mutating func set(_ changes: KeyValuePairs<String, (any JSONWritable)?>, at place: Int) throws {
+        entries[place].resource = try entries[place].resource?.setting(changes).view
+    }
+
+    /// A DocumentReference that is updated, as older editions of MHD supersede one, is not new.
+    private func newDocuments() throws -> [Int] {
+        let places = try entries.indices.filter { place in
+            guard entries[place].type == Registry.document else { return false }
+            guard case .relative(let type, let id, _) = ReferenceTarget(entries[place].url) else {
+                return true
+            }
+            return try reader.referenced(type: type, id: id) == nil
+        }
+        guard places.count <= ExchangeLimits.documentsMax else {
+            throw RegistryError(
+                .outOfResources,
+                "A submission may have \(ExchangeLimits.documentsMax) documents at most.")
+        }
+        return places
+    }
+
+    private func uniqueIDs(of places: [Int]) throws -> Set<String> {
+        var seen: Set<String> = []
+        for place in places {
+            guard let id = entries[place].resource?.uniqueID, !id.isEmpty else {
+                throw RegistryError(
+                    .registryMetadata, "The \(entries[place].type ?? "entry") has no uniqueId.",
+                    at: entries[place].sent["fullUrl"]?.string)
+            }
+            guard seen.insert(id).inserted else {
+                throw RegistryError(.duplicateInMessage, "Two objects have this uniqueId.", at: id)
+            }
+        }
+        return seen
+    }
+
+    /// Gives a new object an entryUUID, or checks that its own is free.
+    private mutating func name(_ place: Int) async throws {
+        guard let resource = entries[place].resource, let type = entries[place].type else { return }
+        guard let uuid = resource.entryUUID else {
+            let added = try JSONObject.entryUUID(RandomUUID.urn()).view
+            return try set(["identifier": resource.items("identifier") + [added]], at: place)
+        }
+        guard try await registry.find(type, entryUUID: uuid) == nil else {
+            throw RegistryError(.registryMetadata, "Another object has this entryUUID.", at: uuid)
+        }
+    }
+
+    private func commit(base: ServerBase?) async throws -> [Outcome] {
+        let written = entries.indices.filter { entries[$0].isWritten }
+        let changes =
+            written.map { entries[$0].sent.setting(["resource": entries[$0].resource]) }
+            + updates.sorted { $0.key < $1.key }.map {
+                JSONObject.updating($0.key, with: $0.value.resource, etag: $0.value.etag)
+            }
+        let relinked = try changes.map { change in
+            try JSONDocument(parsing: try change.view.relinked { _, link in resolved(link) }).root
+        }
+        let bundle = JSONObject([
+            "resourceType": "Bundle", "type": "transaction", "entry": relinked,
+        ])
+        let request = WriteRequest(caller: reader.request.caller, base: base, reader: reader)
+        let results = try await reader.records.bundle(bundle.bytes, request).entries
+        var outcomes = entries.map { Outcome(row: $0.existing) }
+        for case (let place, .written(let result)) in zip(written, results) {
+            outcomes[place] = Outcome(row: result.row, isCreated: result.effect == .created)
+        }
+        return outcomes
+    }
+
+    /// The stored record that a link to an entry means, if that entry is not written.
+    func resolved(_ link: String) -> String? {
+        place(of: link).flatMap { entries[$0].existing?.reference }
+    }
+}

@@ -1,0 +1,44 @@
+/// XML that is being written. Text and attribute values are always escaped.
+struct Markup {
+    let xml: String
+
+    /// An element; attributes that are `nil` are left out.
+    init(_ name: String, _ attributes: KeyValuePairs<String, String?> = [:], _ children: [Markup]) {
+        let pairs = attributes.compactMap { key, value in
+            value.map { " \(key)=\"\(Self.escaped($0))\"" }
+        }
+        let start = "<\(name)\(pairs.joined())"
+        xml = children.isEmpty ? start + "/>" : "\(start)>\(children.map(\.xml).joined())</\(name)>"
+    }
+
+    init(_ name: String, _ attributes: KeyValuePairs<String, String?> = [:], text: String) {
+        self.init(name, attributes, [Markup(escaping: text)])
+    }
+
+    private init(escaping text: String) { xml = Self.escaped(text) }
+
+    private static func escaped(_ text: String) -> String {
+        var result = String.UnicodeScalarView()
+        for scalar in text.unicodeScalars {
+            switch scalar {
+            case "&", "<", ">", "\"", "\t", "\n", "\r":
+                result.append(contentsOf: "&#\(scalar.value);".unicodeScalars)
+            // XML 1.0 cannot express these.
+            case "\0"..."\u{1f}", "\u{fffe}", "\u{ffff}": result.append("\u{fffd}")
+            default: result.append(scalar)
+            }
+        }
+        return String(result)
+    }
+}
+
+/// The namespaces of XDS.b messages.
+enum Namespace {
+    static let soap = "http://www.w3.org/2003/05/soap-envelope"
+    static let addressing = "http://www.w3.org/2005/08/addressing"
+    static let xop = "http://www.w3.org/2004/08/xop/include"
+    static let xds = "urn:ihe:iti:xds-b:2007"
+    static let rim = "urn:oasis:names:tc:ebxml-regrep:xsd:rim:3.0"
+    static let services = "urn:oasis:names:tc:ebxml-regrep:xsd:rs:3.0"
+    static let query = "urn:oasis:names:tc:ebxml-regrep:xsd:query:3.0"
+}

@@ -1,0 +1,139 @@
+import ClinicalDocumentsParser
+
+/// The parameters of a stored query (ITI TF-2, 3.18.4.1.2.3).
+struct QueryParameters {
+    /// The values of one slot are alternatives, and all slots must match.
+    private let slots: [Slot]
+
+    private static let codes: [String: Scheme] = [
+        "$XDSDocumentEntryClassCode": .classCode, "$XDSDocumentEntryTypeCode": .typeCode,
+        "$XDSDocumentEntryPracticeSettingCode": .practiceSettingCode,
+        "$XDSDocumentEntryHealthcareFacilityTypeCode": .facilityTypeCode,
+        "$XDSDocumentEntryEventCodeList": .eventCodeList,
+        "$XDSDocumentEntryConfidentialityCode": .confidentialityCode,
+        "$XDSDocumentEntryFormatCode": .formatCode,
+        "$XDSSubmissionSetContentType": .contentTypeCode,
+    ]
+
+    /// The slot that each pair of parameters bounds, by their name without `From` or `To`.
+    private static let times = [
+        "$XDSDocumentEntryCreationTime": "creationTime",
+        "$XDSDocumentEntryServiceStartTime": "serviceStartTime",
+        "$XDSDocumentEntryServiceStopTime": "serviceStopTime",
+        "$XDSSubmissionSetSubmissionTime": "submissionTime",
+    ]
+
+    init(_ query: XMLNode) throws {
+        slots = try Slot.all(in: query).map { slot in
+            let values = try slot.values.flatMap { try Self.values($0, of: slot.name) }
+            guard values.count <= ExchangeLimits.valuesMax else {
+                throw RegistryError(
+                    .parameterNumber, "\(slot.name) has over \(ExchangeLimits.valuesMax) values.")
+            }
+            guard Self.bound(slot.name) == nil || values.allSatisfy({ HL7Values.padded($0) != nil })
+            else { throw RegistryError(.registry, "\(slot.name) must be YYYY[MM[DD[hh[mm[ss]]]]].") }
+            return Slot(name: slot.name, values: values)
+        }.filter { !$0.values.isEmpty }
+        guard slots.reduce(0, { $0 + $1.values.count }) <= ExchangeLimits.entriesMax else {
+            throw RegistryError(
+                .parameterNumber, "A query may have \(ExchangeLimits.entriesMax) values in all.")
+        }
+    }
+
+    subscript(name: String) -> [String] { slots[name] }
+
+    func required(_ name: String) throws -> [String] {
+        guard !self[name].isEmpty else {
+            throw RegistryError(.missingParameter, "The parameter \(name) is required.")
+        }
+        return self[name]
+    }
+
+    func single(_ name: String) throws -> String {
+        guard try required(name).count == 1 else {
+            throw RegistryError(.parameterNumber, "The parameter \(name) takes one value.")
+        }
+        return self[name][0]
+    }
+
+    /// Whether an object passes the parameters for its kind. ITI-18 has others ignored.
+    func admit(_ object: RegistryObject) -> Bool {
+        let kind = object.isDocument ? "$XDSDocumentEntry" : "$XDSSubmissionSet"
+        return slots.filter { $0.name.hasPrefix(kind) }.allSatisfy { slot in
+            slot.values.contains { Self.matches(object, slot.name, $0) }
+        }
+    }
+
+    private static func matches(_ object: RegistryObject, _ name: String, _ value: String) -> Bool {
+        if let scheme = codes[name] {
+            let (code, system) = (HL7Values.component(value, 1), HL7Values.component(value, 3))
+            return object[scheme].contains {
+                $0.code == code
+                    && (system.isEmpty
+                        || $0.slots["codingScheme"].map(OID.system).contains(OID.system(system)))
+            }
+        }
+        if let (slot, isLower) = bound(name) {
+            guard let time = object.slots[slot].first.flatMap(HL7Values.padded),
+                let limit = HL7Values.padded(value)
+            else { return false }
+            return isLower ? limit <= time : time < limit
+        }
+        switch name {
+        case "$XDSDocumentEntryStatus", "$XDSSubmissionSetStatus": return object.status == value
+        case "$XDSDocumentEntryType": return value == Scheme.stableDocument.urn
+        case "$XDSSubmissionSetSourceId": return object.identifiers[.sourceID] == value
+        case "$XDSDocumentEntryReferenceIdList":
+            return object.slots["urn:ihe:iti:xds:2013:referenceIdList"].contains(value)
+        case "$XDSDocumentEntryAuthorPerson", "$XDSSubmissionSetAuthorPerson":
+            return object[object.isDocument ? .documentAuthor : .setAuthor]
+                .flatMap { $0.slots["authorPerson"] }.contains { isLike(Array($0), Array(value)) }
+        default: return true
+        }
+    }
+
+    private static func bound(_ name: String) -> (slot: String, isLower: Bool)? {
+        if name.hasSuffix("From") { return times[String(name.dropLast(4))].map { ($0, true) } }
+        return name.hasSuffix("To") ? times[String(name.dropLast(2))].map { ($0, false) } : nil
+    }
+
+    /// SQL's LIKE: `%` stands for any text, and `_` for one character.
+    private static func isLike(_ text: [Character], _ pattern: [Character]) -> Bool {
+        var (place, step) = (0, 0)
+        var resume: (place: Int, step: Int)?
+        while place < text.count {
+            if step < pattern.count, pattern[step] == "%" {
+                step += 1
+                resume = (place, step)
+            } else if step < pattern.count, pattern[step] == "_" || pattern[step] == text[place] {
+                (place, step) = (place + 1, step + 1)
+            } else if let last = resume {
+                (place, step) = (last.place + 1, last.step)
+                resume = (place, step)
+            } else {
+                return false
+            }
+        }
+        return pattern[step...].allSatisfy { $0 == "%" }
+    }
+
+    /// Reads `'text'`, a number, or a list of these in parentheses. A quote in a text is doubled.
+    private static func values(_ text: String, of name: String) throws -> [String] {
+        var (values, value) = ([String](), "")
+        var (isQuoted, previous) = (false, Character(" "))
+        for character in text + "," {
+            if character == "'" {
+                if !isQuoted, previous == "'" { value.append(character) }
+                isQuoted.toggle()
+            } else if !isQuoted, character == "," {
+                if !value.isEmpty { values.append(value) }
+                value = ""
+            } else if isQuoted || !(character.isWhitespace || "()".contains(character)) {
+                value.append(character)
+            }
+            previous = character
+        }
+        guard !isQuoted else { throw RegistryError(.registry, "\(name) has an unclosed quote.") }
+        return values
+    }
+}

@@ -1,0 +1,56 @@
+import ClinicalDocumentsParser
+import FHIR
+import NodeSupport
+
+extension XDSRegistry {
+    /// Retrieve Document Set (ITI-43). A document that is hidden looks absent.
+    func retrieve(_ request: XMLNode) async throws -> SOAPReply {
+        let wanted = request.all("DocumentRequest")
+        guard (1...ExchangeLimits.documentsMax).contains(wanted.count) else {
+            throw RegistryError(
+                .repository, "A request must name 1 to \(ExchangeLimits.documentsMax) documents.")
+        }
+        var (response, documents, attachments) = (RegistryResponse(), [Markup](), [[UInt8]]())
+        var room = ExchangeLimits.retrievalBytesMax
+        for one in wanted {
+            let id = one["DocumentUniqueId"]?.text.trimmed ?? ""
+            do {
+                guard one["RepositoryUniqueId"]?.text.trimmed == repositoryID else {
+                    throw RegistryError(
+                        .unknownRepository, "This repository's id is \(repositoryID).", at: id)
+                }
+                let (bytes, mediaType) = try await document(id, atMost: room)
+                let home = one["HomeCommunityId"].map { [Markup("xds:HomeCommunityId", text: $0.text)] }
+                let link = "cid:" + SOAPReply.contentID(attachments.count)
+                let include = Markup("xop:Include", ["xmlns:xop": Namespace.xop, "href": link], [])
+                let members = [
+                    Markup("xds:RepositoryUniqueId", text: repositoryID),
+                    Markup("xds:DocumentUniqueId", text: id), Markup("xds:mimeType", text: mediaType),
+                    Markup("xds:Document", [:], [include]),
+                ]
+                documents.append(Markup("xds:DocumentResponse", [:], (home ?? []) + members))
+                attachments.append(bytes)
+                room -= bytes.count
+            } catch let error as RegistryError {
+                response.errors.append(error)
+            }
+        }
+        response.isPartial = !documents.isEmpty
+        return SOAPReply(body: response.retrieval(documents), attachments: attachments)
+    }
+
+    private func document(_ id: String, atMost room: Int) async throws -> ([UInt8], String) {
+        let unknown = RegistryError(.unknownDocument, "No document has this uniqueId.", at: id)
+        guard let found = try await registry.find(Registry.document, uniqueID: id).first else {
+            throw unknown
+        }
+        do {
+            guard let bytes = try await registry.content(of: found, atMost: room) else {
+                throw RegistryError(.repository, "The content is kept elsewhere.", at: id)
+            }
+            return (bytes, found.json.attachment?["contentType"]?.string ?? "application/octet-stream")
+        } catch let error as NodeError where [.notFound, .gone].contains(error.code) {
+            throw unknown
+        }
+    }
+}

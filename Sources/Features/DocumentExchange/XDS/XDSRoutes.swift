@@ -1,0 +1,147 @@
+import AccessPolicy
+import ClinicalDocumentsParser
+import FHIR
+import FHIRAPI
+import FeatureKit
+import HTTPKit
+import HTTPTypes
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// The transactions of XDS.b, by their WS-Addressing action.
+enum XDSTransaction: String {
+    case provide = "urn:ihe:iti:2007:ProvideAndRegisterDocumentSet-b"
+    case query = "urn:ihe:iti:2007:RegistryStoredQuery"
+    case retrieve = "urn:ihe:iti:2007:RetrieveDocumentSet"
+
+    /// The element in the body of a request.
+    var element: String {
+        switch self {
+        case .provide: "ProvideAndRegisterDocumentSetRequest"
+        case .query: "AdhocQueryRequest"
+        case .retrieve: "RetrieveDocumentSetRequest"
+        }
+    }
+
+    func failure(_ error: RegistryError) -> SOAPReply {
+        let response = RegistryResponse(errors: [error])
+        return switch self {
+        case .provide: SOAPReply(body: response.markup)
+        case .query: SOAPReply(body: response.query([]))
+        case .retrieve: SOAPReply(body: response.retrieval([]))
+        }
+    }
+}
+
+/// `/xds`.
+extension Handlers {
+    private var repositoryID: String { node.identity.member.oid }
+
+    func xdsConfiguration(_ call: Call) throws -> Response {
+        try FHIRParameters(try call.parameters()).requireOnly([])
+        let json = JSONObject([
+            "repository_unique_id": repositoryID, "repository": call.origin + "/xds/repository",
+            "registry": call.origin + "/xds/registry",
+        ])
+        return Response.json(json.bytes, isFHIR: false)
+    }
+
+    /// Answers a SOAP request for one of these transactions.
+    func xds(_ call: Call, _ offered: [XDSTransaction]) async throws -> Response {
+        try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax, expansion: 4) {
+            var messageID: String?
+            do {
+                let message = try SOAPMessage($0, contentType: call.header(.contentType))
+                messageID = message.messageID
+                let request = try message.request()
+                let transaction = try Self.transaction(message, request, among: offered)
+                return try await reply(transaction, request, message, call).response(
+                    action: transaction.rawValue + "Response", to: messageID,
+                    isMultipart: message.isMultipart || transaction == .retrieve)
+            } catch let fault as SOAPFault {
+                return SOAPReply(body: fault.markup).response(
+                    action: Namespace.addressing + (fault.subcode == nil ? "/soap/fault" : "/fault"),
+                    to: messageID, isMultipart: false, status: .badRequest)
+            }
+        }
+    }
+
+    private static func transaction(
+        _ message: SOAPMessage, _ request: XMLNode, among offered: [XDSTransaction]
+    ) throws -> XDSTransaction {
+        guard let action = message.action else {
+            throw SOAPFault(
+                subcode: "MessageAddressingHeaderRequired", reason: "The Action header is missing.")
+        }
+        guard let transaction = offered.first(where: { $0.rawValue == action }) else {
+            let actions = offered.map(\.rawValue).joined(separator: " and ")
+            throw SOAPFault(subcode: "ActionNotSupported", reason: "This URL takes \(actions).")
+        }
+        guard request.name == transaction.element else {
+            throw SOAPFault(reason: "The body of this action must be \(transaction.element).")
+        }
+        return transaction
+    }
+
+    private func reply(
+        _ transaction: XDSTransaction, _ request: XMLNode, _ message: SOAPMessage, _ call: Call
+    ) async throws -> SOAPReply {
+        let xds = XDSRegistry(
+            registry: Registry(reader: try reader(call)), repositoryID: repositoryID,
+            fhirBase: call.fhirBase)
+        do {
+            switch transaction {
+            case .provide: return try await provide(request, message, xds, call)
+            case .retrieve: return try await xds.retrieve(request)
+            case .query:
+                var query = try StoredQuery(request, xds)
+                let objects = try await query.run()
+                let warnings = [xds.registry.reader.withheldCopies].compactMap { $0 }.map {
+                    RegistryError(.registry, $0.message, isWarning: true)
+                }
+                return SOAPReply(body: RegistryResponse(errors: warnings).query(objects))
+            }
+        } catch let error as RegistryError {
+            return transaction.failure(error)
+        } catch let error as NodeError where ![.forbidden, .unauthorized].contains(error.code) {
+            return transaction.failure(RegistryError(error, isWrite: transaction == .provide))
+        }
+    }
+
+    private func provide(
+        _ request: XMLNode, _ message: SOAPMessage, _ xds: XDSRegistry, _ call: Call
+    ) async throws -> SOAPReply {
+        // Readers retrieve from the same URL, so the route's permission does not cover this.
+        guard
+            Permissions.decide(
+                .roles(Permissions.authors), try call.requireCaller(), subject: nil,
+                home: node.identity.member) == .permitted
+        else { throw NodeError(.forbidden, "you have no role that may write records") }
+        let provided = try ProvideRequest(request, message, xds)
+        var submission = Submission(try provided.entries.map { try $0.view }, xds.registry.reader)
+        let outcomes = try await submission.store(on: node, base: call.serverBase)
+        let warnings = await submission.importClinicalEntries(outcomes)
+        return SOAPReply(body: RegistryResponse(errors: provided.warnings + warnings).markup)
+    }
+}
+
+extension RegistryError {
+    /// More than a sender corrects in one go.
+    private static let issuesShownMax = 3
+
+    init(_ error: NodeError, isWrite: Bool) {
+        let code: Code =
+            switch error.code {
+            case .badRequest where isWrite, .unprocessable where isWrite: .registryMetadata
+            case .busy, .conflict, .preconditionFailed: .busy
+            case .unavailable, .halted: .unavailable
+            case .tooLarge, .storageFull: .outOfResources
+            default: .registry
+            }
+        let details = error.issues.filter(\.isError).prefix(Self.issuesShownMax).map(\.diagnostics)
+        self.init(code, ([error.message] + details.filter { $0 != error.message }).joined(separator: "; "))
+    }
+}

@@ -1,0 +1,55 @@
+import FeatureKit
+import Foundation
+import Identity
+@testable import NodeTestSupport
+import RecordStore
+import TestSupport
+import Testing
+import Threads
+
+/// A client in Python, with lxml and the email package, exchanges documents with a node.
+@Suite struct DocumentExchangeTests {
+    private static let isCI = ProcessInfo.processInfo.environment["CI"]?.isEmpty == false
+    private static let hasClient = FileManager.default.fileExists(
+        atPath: "/usr/lib/python3/dist-packages/lxml")
+
+    @Test(.enabled(if: hasClient || isCI, "python3-lxml is not installed"))
+    func documentsAreProvidedFoundAndRetrievedEitherWay() async throws {
+        try await TestNetwork.with(["Hospital"]) { network in
+            let member = network[0]
+            func enrol(_ id: String) async throws -> TestPerson {
+                try await member.enrolPatient(
+                    id, identifiers: #",{"system":"urn:oid:2.999.1","value":"\#(id)"}"#)
+            }
+            let people = [
+                try await member.enrol(.practitioner), try await enrol("ada"), try await enrol("bo"),
+            ]
+            let folder = SharedData.root?.appending(path: "ccda").path
+            if folder == nil { print("The C-CDA files are left out: \(SharedData.absence)") }
+            let arguments = [member.url] + (try people.map { try $0.token }) + [folder ?? ""]
+            let output = try await BlockingPool.run { try Self.client(arguments) }
+            #expect(output.hasSuffix("checked\n"), "\(output)")
+
+            let files = try await member.node.records.erasureScope(.subject("ada"))
+                .filter { $0.type == "Binary" }
+            #expect(files.count > 5)
+            try await member.erase(patient: "ada")
+            for file in files {
+                #expect(try await people[0].get("/fhir/\(file.reference)").status != 200)
+            }
+            #expect(try await people[0].find("List?patient=ada").isEmpty)
+        }
+    }
+
+    private static func client(_ arguments: [String]) throws -> String {
+        let script = URL(filePath: #filePath).appending(path: "../../../Interop/ihe.py")
+        let (process, pipe) = (Process(), Pipe())
+        process.executableURL = URL(filePath: "/usr/bin/python3")
+        process.arguments = ["-B", script.standardized.path] + arguments
+        (process.standardOutput, process.standardError) = (pipe, pipe)
+        try process.run()
+        let output = pipe.fileHandleForReading.readDataToEndOfFile()
+        process.waitUntilExit()
+        return String(decoding: output, as: UTF8.self)
+    }
+}

@@ -1,0 +1,287 @@
+"""Exchanges documents with a node by XDS.b and MHD.
+
+Usage: ihe.py URL CLINICIAN_TOKEN ADA_TOKEN BO_TOKEN CCDA_FOLDER
+The Patients ada and bo have these identifiers under 2.999.1. The folder may be "".
+"""
+import hashlib
+import pathlib
+import random
+import sys
+from typing import Any
+
+from lxml import etree
+
+from ihe_client import (A, HAS_MEMBER, NS, QUERY, RELATION, RIM, STATUS, Client, Reply,
+                        association, bundle, entry, new_id)
+
+clinician, ada, bo = (Client(sys.argv[1], token) for token in sys.argv[2:5])
+ADA, BO, NOBODY = (f"{name}^^^&2.999.1&ISO" for name in ("ada", "bo", "nobody"))
+SUBJECT = {"reference": "Patient/ada"}
+FIRST, SECOND = new_id(), new_id()
+LETTER = b"Dear colleague,\r\n--MIMEX\n\r"
+SCAN = random.Random(1).randbytes(300_000)
+ONE, TWO = "2.999.2.1", "2.999.2^scan,1"
+
+
+def provide_by_xds() -> None:
+    for unique in ("2.999.3.1", "2.999.3.1", "2.999.3.2"):
+        letter = entry(FIRST, ONE, ADA, hash=hashlib.sha1(LETTER).hexdigest().upper(),
+                       size=str(len(LETTER)))
+        scan = entry("Scan", TWO, ADA, "image/png", creationTime="2023")
+        clinician.provide(unique, ADA, [(letter, LETTER), (scan, SCAN)],
+                          mtom=unique.endswith("1")).expect("Success")
+    assert clinician.documents(ADA).expect("Success").unique_ids == [ONE, TWO]
+    assert len(clinician.find("List?patient=ada")) == 2
+    assert clinician.retrieve(ONE, TWO).expect("Success").documents == [LETTER, SCAN]
+    partial = clinician.retrieve("2.999.2.404", ONE)
+    assert partial.expect("PartialSuccess", "XDSDocumentUniqueIdError").documents == [LETTER]
+    clinician.retrieve(ONE, repository="2.999").expect("Failure", "XDSUnknownRepositoryId")
+
+    found = clinician.query("GetDocuments", ("XDSDocumentEntryEntryUUID", f"('{FIRST}')"))
+    sent = entry(FIRST, ONE, ADA)
+    for path in ("rim:Slot//text()", "rim:Classification/@nodeRepresentation", ".//@value",
+                 "rim:Classification/rim:Slot//text()", "@mimeType", "@id"):
+        lost = set(sent.xpath(path, namespaces=NS)) - set(found.all("//rim:ExtrinsicObject/" + path))
+        assert not lost, (lost, found.text)
+    assert found.slot("hash") == [hashlib.sha1(LETTER).hexdigest()]
+    assert found.slot("repositoryUniqueId") == [clinician.json("/xds")["repository_unique_id"]]
+
+
+def refuse_submissions() -> None:
+    def fails(code: str, content: bytes | None = b"new", unique: str = "2.999.2.9",
+              patient: str = ADA, about: str = "", name: str = "Doc", set_id: str = "2.999.3.9",
+              more: tuple[Any, ...] = (), **slots: str) -> None:
+        document = entry(name, unique, about or patient, **slots)
+        clinician.provide(set_id, patient, [(document, content)], *more).expect("Failure", code)
+
+    fails("XDSUnknownPatientId", patient=NOBODY)
+    fails("XDSUnknownPatientId", patient="ada^^^&2.999.2&ISO")
+    fails("XDSRegistryMetadataError", patient="ada")
+    fails("XDSPatientIdDoesNotMatch", about=BO)
+    fails("XDSPatientIdDoesNotMatch", LETTER, ONE, patient=BO)
+    fails("XDSRepositoryMetadataError", hash="00" * 20)
+    fails("XDSRepositoryMetadataError", size="4")
+    fails("XDSRegistryMetadataError", creationTime="20240231")
+    fails("XDSRegistryMetadataError", name=FIRST)
+    fails("XDSMissingDocument", None)
+    fails("XDSNonIdenticalHash", unique=ONE)
+    fails("XDSDuplicateUniqueIdInRegistry", set_id="2.999.3.1")
+    fails("XDSRegistryDuplicateUniqueIdInMessage", unique="2.999.3.9")
+    fails("UnresolvedReferenceException", more=(association(RELATION + "RPLC", "Doc", new_id()),))
+    fails("XDSPatientIdDoesNotMatch", patient=BO,
+          more=(association(RELATION + "RPLC", "Doc", FIRST),))
+    assert len(clinician.find("DocumentReference")) == len(clinician.find("List")) == 2
+
+
+def refuse_messages() -> None:
+    def fault(action: str, *headers: Any) -> list[str]:
+        reply = clinician.soap("registry", action, QUERY.AdhocQueryRequest(), headers=headers)
+        return reply.errors if reply.code == 400 else []
+
+    assert fault("RetrieveDocumentSet") == ["s:Sender", "a:ActionNotSupported"]
+    header = RIM.Security({f"{{{NS['s']}}}mustUnderstand": "true"})
+    assert fault("RegistryStoredQuery", header) == ["s:MustUnderstand"]
+    header = A.ReplyTo(A.Address("urn:example:elsewhere"))
+    assert fault("RegistryStoredQuery", header) == ["s:Sender", "a:InvalidAddressingHeader"]
+    for body, media_type, code in [
+        (b"<a>", "application/soap+xml", "s:Sender"),
+        (b"", "application/soap+xml", "s:Sender"),
+        (b'<!DOCTYPE a [<!ENTITY b "c">]><a>&b;</a>', "application/soap+xml", "s:Sender"),
+        (b"<a>" * 5000, "application/soap+xml", "s:Sender"),
+        (b"--b\r\n\r\n<a/>", "multipart/related; boundary=b", "s:Sender"),
+        (b'<Envelope xmlns="http://schemas.xmlsoap.org/soap/envelope/"/>', "text/xml",
+         "s:VersionMismatch"),
+    ]:
+        assert Reply(*clinician.send("/xds/registry", body, media_type)).errors == [code], body
+    assert clinician.send("/xds/registry", b"{}", "application/json")[0] == 415
+    assert Client(clinician.url, "none").documents(ADA).code == 401
+
+
+def query_by_xds() -> None:
+    for expected, *slots in [
+        ([ONE], ("CreationTimeFrom", "20240302140500")), ([TWO], ("CreationTimeTo", "202403021405")),
+        ([ONE, TWO], ("TypeCode", "('x^^2.999', '18842-5^^2.16.840.1.113883.6.1')")),
+        ([], ("TypeCode", "('18842-5^^2.999')")),
+        ([ONE, TWO], ("ClassCode", "('REPORTS^^Local class codes')")),
+        ([ONE, TWO], ("EventCodeList", "('a^^2.999.5')"), ("EventCodeList", "('b^^2.999.5')")),
+        ([], ("EventCodeList", "('a^^2.999.5')"), ("EventCodeList", "('c^^2.999.5')")),
+        ([ONE, TWO], ("AuthorPerson", "('%O''Ne_l%')")), ([], ("AuthorPerson", "('O''Neil')")),
+    ]:
+        assert clinician.documents(ADA, *slots).expect("Success").unique_ids == expected, slots
+    order = ("ReferenceIdList", f"('{ONE}-order')")
+    assert clinician.documents(ADA, order, name="FindDocumentsByReferenceId").unique_ids == [ONE]
+    references = clinician.documents(ADA, form="ObjectRef").all("//rim:RegistryObjectList/*")
+    assert [etree.QName(one).localname for one in references] == ["ObjectRef"] * 2
+    assert references[0].get("id") == FIRST
+    assert not clinician.documents(NOBODY).expect("Success").unique_ids
+
+    def kinds(name: str, *slots: tuple[str, str]) -> list[int]:
+        reply = clinician.query(name, *slots).expect("Success")
+        return [len(reply.all("//rim:" + kind))
+                for kind in ("RegistryPackage", "ExtrinsicObject", "Association")]
+
+    current = ("XDSSubmissionSetStatus", f"('{STATUS}Approved')")
+    sets = (("XDSSubmissionSetPatientId", f"'{ADA}'"), current)
+    assert kinds("FindSubmissionSets", *sets, ("XDSSubmissionSetSourceId", "('2.999.4')"),
+                 ("XDSSubmissionSetAuthorPerson", "'%Sender%'")) == [2, 0, 0]
+    assert kinds("FindSubmissionSets", *sets, ("XDSSubmissionSetSourceId", "('2.9')")) == [0, 0, 0]
+    assert kinds("GetAll", ("patientId", f"'{ADA}'"), current,
+                 ("XDSDocumentEntryStatus", current[1])) == [2, 2, 4]
+    contents = ("XDSSubmissionSetUniqueId", "'2.999.3.1'")
+    assert kinds("GetSubmissionSetAndContents", contents) == [1, 2, 2]
+    assert kinds("GetSubmissionSets", ("uuid", f"('{FIRST}')")) == [2, 0, 2]
+    assert kinds("GetAssociations", ("uuid", f"('{FIRST}')")) == [0, 0, 2]
+    scan = ("XDSDocumentEntryUniqueId", f"('{TWO}')")
+    assert kinds("GetDocumentsAndAssociations", scan) == [0, 1, 2]
+    clinician.query("FindDocuments").expect("Failure", "XDSStoredQueryMissingParam")
+    clinician.documents(ADA, ("PatientId", "'x'")).expect("Failure", "XDSStoredQueryParamNumber")
+    clinician.query("FindFolders").expect("Failure", "XDSUnknownStoredQuery")
+
+
+def replace_by_xds() -> None:
+    def relate(number: int, name: str, kind: str, target: str, *more: Any) -> Reply:
+        return clinician.provide(
+            f"2.999.3.{number}", ADA, [(entry(name, f"2.999.2.{number}", ADA), b"text")],
+            association(RELATION + kind, name, target), *more)
+
+    folder = (RIM.RegistryPackage(id="Folder"), association(HAS_MEMBER, "Set", "Folder"))
+    relate(3, "Addendum", "APND", FIRST, *folder).expect(
+        "Success", "PartialFolderContentNotProcessed")
+    for _ in range(2):
+        relate(4, SECOND, "RPLC", FIRST).expect("Success")
+    relate(5, "Late", "RPLC", FIRST).expect("Failure", "XDSRegistryDeprecatedDocumentError")
+    assert clinician.documents(ADA).unique_ids == ["2.999.2.4", TWO]
+    assert clinician.documents(ADA, status="Deprecated").unique_ids == [ONE, "2.999.2.3"]
+    related = clinician.query("GetRelatedDocuments", ("XDSDocumentEntryUniqueId", f"'{ONE}'"),
+                              ("AssociationTypes", f"('{RELATION}RPLC')"))
+    assert related.all("//@sourceObject|//@targetObject") == [SECOND, FIRST], related.text
+    assert clinician.retrieve(ONE).documents == [LETTER]
+
+
+def exchange_by_mhd() -> None:
+    def provide(body: Any) -> list[tuple[str, str]]:
+        responses = [one["response"] for one in clinician.json("/fhir/mhd", body)["entry"]]
+        return [(one["status"][:3], one["location"]) for one in responses]
+
+    def refusal(body: Any) -> str:
+        return clinician.json("/fhir/mhd", body, 422)["issue"][0]["details"]["coding"][0]["code"]
+
+    logical = {"identifier": {"system": "urn:oid:2.999.1", "value": "ada"}}
+    created = provide(bundle("10", b"mobile", logical))
+    assert [code for code, _ in created] == ["201"] * 3
+    assert provide(bundle("10", b"mobile", SUBJECT)) == [("200", url) for _, url in created]
+    assert refusal(bundle("10", b"other", SUBJECT)) == "XDSNonIdenticalHash"
+    assert refusal(bundle("11", b"x", SUBJECT, attachment={"size": 2})).endswith("MetadataError")
+    assert refusal(bundle("11", b"x", {"reference": "Patient/none"})) == "XDSUnknownPatientId"
+    found = clinician.query("GetDocuments", ("XDSDocumentEntryUniqueId", "('2.999.2.10')"))
+    assert found.slot("creationTime") == ["20200506070000"] and found.slot("size") == ["6"]
+    assert found.slot("authorPerson") == ["^Welby^Marcus"]
+    assert clinician.retrieve("2.999.2.10").documents == [b"mobile"]
+
+    of_ada = "?patient.identifier=urn:oid:2.999.1|ada&"
+    for query, count in [
+        ("DocumentReference" + of_ada + "status=current", 3),
+        ("DocumentReference" + of_ada + "creation=lt2024&_count=1", 2),
+        ("DocumentReference" + of_ada + "author.family=welb&author.given=Marcus", 1),
+        ("DocumentReference" + of_ada + "author.family=O'Neil&type=http://loinc.org|18842-5", 4),
+        ("List" + of_ada + "code=submissionset&sourceId=urn:oid:2.999.44", 1),
+        ("List" + of_ada + "designationType=urn:oid:2.999.6|visit&source.family=Sender", 4),
+    ]:
+        assert len(clinician.find(query)) == count, query
+    clinician.json("/fhir/mhd/DocumentReference?creation=soon", code=400)
+    [scan] = clinician.find("DocumentReference" + of_ada + "creation=2023")
+    assert clinician.send(scan["content"][0]["attachment"]["url"])[1:] == ("image/png", SCAN)
+    xml = clinician.send("/fhir/mhd/" + created[1][1], accept="application/fhir+xml")[2]
+    [url] = etree.fromstring(xml).xpath("//*[local-name()='url']/@value")
+    assert clinician.send(url)[2] == b"mobile"
+    assert b"sourceId" in clinician.send("/fhir/mhd/metadata")[2]
+
+    # Once with the PATCH that MHD prescribes, and once without it but with the Patient.
+    change = [{"name": "type", "valueCode": "replace"}, {"name": "value", "valueCode": "superseded"},
+              {"name": "path", "valueString": "DocumentReference.status"}]
+    patch = {"request": {"method": "PATCH", "url": created[1][1]}, "resource": {
+        "resourceType": "Parameters", "parameter": [{"name": "operation", "part": change}]}}
+    patient = {"fullUrl": new_id(), "request": {"method": "POST", "url": "Patient"},
+               "resource": {"resourceType": "Patient", "identifier": [logical["identifier"]]}}
+    for number, subject, more in [("12", SUBJECT, patch),
+                                  ("13", {"reference": patient["fullUrl"]}, patient)]:
+        old = created[1][1]
+        target = {"reference": f"{clinician.url}/fhir/mhd/{old}"}
+        created = provide(bundle(number, b"new", subject, more,
+                                 relatesTo=[{"code": "replaces", "target": target}]))
+        assert clinician.json("/fhir/" + old)["status"] == "superseded"
+    assert created[3] == ("200", "Patient/ada")
+    assert clinician.documents(ADA).unique_ids == ["2.999.2.13", "2.999.2.4", TWO]
+
+
+def find_other_documents() -> None:
+    """A DocumentReference from the FHIR API, of a patient without an identifier."""
+    patient = clinician.json("/fhir/Patient", {"resourceType": "Patient"}, 201)["id"]
+    clinician.json("/fhir/DocumentReference", {
+        "resourceType": "DocumentReference", "status": "current",
+        "subject": {"reference": "Patient/" + patient},
+        "content": [{"attachment": {"contentType": "text/plain", "data": "aGk="}}]}, 201)
+    found = clinician.documents(f"{patient}^^^&{clinician.json('/xds')['repository_unique_id']}&ISO")
+    assert clinician.retrieve(*found.unique_ids).documents == [b"hi"]
+    [name] = found.all("//rim:ExtrinsicObject/@id")
+    again = clinician.query("GetDocuments", ("XDSDocumentEntryEntryUUID", f"('{name}')"))
+    assert again.unique_ids == found.unique_ids
+    clinician.query("GetDocuments", ("XDSDocumentEntryEntryUUID", f"('{name}','{FIRST}')")).expect(
+        "Failure", "XDSResultNotSinglePatient")
+
+
+def keep_to_the_patient() -> None:
+    assert ada.retrieve(TWO).documents == [SCAN] and len(ada.documents(ADA).unique_ids) == 3
+    assert ada.provide("2.999.3.20", ADA, [(entry("Doc", "2.999.2.20", ADA), b"x")]).code == 403
+    for one in (ONE, "2.999.2.404"):
+        bo.retrieve(one).expect("Failure", "XDSDocumentUniqueIdError")
+    for reply in (bo.documents(ADA), bo.query("GetAssociations", ("uuid", f"('{FIRST}')")),
+                  bo.query("GetDocuments", ("XDSDocumentEntryUniqueId", f"('{ONE}')"))):
+        assert not reply.expect("Success").all("//rim:RegistryObjectList/*")
+    assert not bo.find("DocumentReference?creation=ge2000") and not bo.find("List?patient=ada")
+    [scan] = clinician.find("DocumentReference?patient=ada&creation=2023")
+    file = scan["content"][0]["attachment"]["url"].split("/fhir/")[1]
+    for path in ("DocumentReference/" + scan["id"], file):
+        hidden, absent = (bo.send("/fhir/mhd/" + one) for one in (path, path[:-4] + "none"))
+        assert hidden[0] == 404 and hidden == absent, (hidden, absent)
+
+
+def provide_ccda(folder: pathlib.Path) -> None:
+    """Each file goes to the patient of its header, as a restricted document."""
+    files = sorted(folder.glob("*.xml"))
+    assert files
+    for number, path in enumerate(files, 100):
+        content, unique = path.read_bytes(), f"2.999.2.{number}"
+        own = etree.fromstring(content).find("{*}recordTarget/{*}patientRole/{*}id")
+        identifier = {"system": "urn:oid:" + own.get("root"), "value": own.get("extension")}
+        query = "Patient?identifier={system}|{value}".format(**identifier)
+        patient = (clinician.find(query) or [clinician.json(
+            "/fhir/Patient", {"resourceType": "Patient", "identifier": [identifier]}, 201)])[0]["id"]
+        name = f"{own.get('extension')}^^^&{own.get('root')}&ISO"
+        for _ in range(2 if "Discharge" in path.name else 1):
+            document = entry("Doc", unique, name, "text/xml", level="R")
+            reply = clinician.provide(f"2.999.3.{number}", name, [(document, content)])
+            assert reply.status == "Success", reply.text
+        assert clinician.retrieve(unique).documents == [content], path
+        [found] = clinician.find(f"DocumentReference?identifier=urn:oid:{unique}")
+        assert clinician.send(found["content"][0]["attachment"]["url"])[2] == content, path
+        if "Discharge" in path.name:
+            reply.expect("Success")
+            assert clinician.find(f"AllergyIntolerance?patient={patient}&_security=R")
+            assert len(clinician.find(f"Provenance?entity=DocumentReference/{found['id']}")) == 1
+            misfiled = [(entry("Doc", "2.999.2.99", BO, "text/xml"), content)]
+            clinician.provide("2.999.3.99", BO, misfiled).expect("Success", "XDSRepositoryError")
+            assert not clinician.find("AllergyIntolerance?patient=bo")
+
+
+provide_by_xds()
+refuse_submissions()
+refuse_messages()
+query_by_xds()
+replace_by_xds()
+exchange_by_mhd()
+find_other_documents()
+keep_to_the_patient()
+if sys.argv[5]:
+    provide_ccda(pathlib.Path(sys.argv[5]))
+print("checked")
