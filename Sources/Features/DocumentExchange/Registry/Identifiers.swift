@@ -35,7 +35,7 @@ enum OID {
     static func isValid(_ text: some StringProtocol) -> Bool {
         let arcs = text.utf8.split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
         return arcs.count > 1
-            && arcs.allSatisfy { !$0.isEmpty && $0.allSatisfy((0x30...0x39).contains) }
+            && arcs.allSatisfy { !$0.isEmpty && $0.allSatisfy({ (0x30...0x39).contains($0) }) }
     }
 
     /// The FHIR system of a coding scheme or an assigning authority.

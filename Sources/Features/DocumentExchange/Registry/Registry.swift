@@ -90,7 +90,8 @@ struct Registry {
             return try await open(url).map { Array($0.json.rawBytes) }
         }
         let file = try await reader.file(id: id, version: version)
-        guard file.sizeBytes <= limit else {
+        // A Binary resource holds its content in base64.
+        guard file.sizeBytes / 4 * (file.sidecar.form.isFile ? 4 : 3) <= limit else {
             throw RegistryError(
                 .outOfResources, "The document is too large for this response. Read its URI.",
                 at: document.uniqueID)

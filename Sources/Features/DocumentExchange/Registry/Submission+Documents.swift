@@ -1,3 +1,4 @@
+import AccessPolicy
 import Crypto
 import FHIR
 import FHIRAPI

@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 import FHIR
 import FHIRAPI
@@ -40,12 +41,20 @@ struct Submission {
     var updates: [String: (etag: String, resource: JSONView)] = [:]
     /// The bytes of documents, by the place of their DocumentReference.
     var contents: [Int: [UInt8]] = [:]
+    /// The place of each entry, by its `fullUrl` and by its relative reference.
+    private var places: [String: Int] = [:]
 
     var reader: RecordReader { registry.reader }
 
     init(_ sent: [JSONView], _ reader: RecordReader) {
         registry = Registry(reader: reader)
         entries = sent.map { Entry(sent: $0, resource: $0["resource"]) }
+        for (place, entry) in entries.enumerated() {
+            let id = entry.resource?["id"]?.string.map { "\(entry.type ?? "")/\($0)" }
+            guard let url = entry.sent["fullUrl"]?.string ?? id else { continue }
+            places[url] = place
+            places[url.split(separator: "/").suffix(2).joined(separator: "/")] = place
+        }
     }
 
     /// - Returns: one outcome for each entry.
@@ -77,15 +86,7 @@ struct Submission {
     }
 
     /// The place of the entry that a link names.
-    func place(of link: String?) -> Int? {
-        guard let link else { return nil }
-        return entries.firstIndex { entry in
-            guard let url = entry.sent["fullUrl"]?.string else {
-                return link == "\(entry.type ?? "")/\(entry.resource?["id"]?.string ?? "")"
-            }
-            return url == link || url.hasSuffix("/" + link)
-        }
-    }
+    func place(of link: String?) -> Int? { link.flatMap { places[$0] } }
 
     mutating func set(_ changes: KeyValuePairs<String, (any JSONWritable)?>, at place: Int) throws {
         entries[place].resource = try entries[place].resource?.setting(changes).view
@@ -158,7 +159,7 @@ struct Submission {
     }
 
     /// The stored record that a link to an entry means, if that entry is not written.
-    func resolved(_ link: String) -> String? {
+    private func resolved(_ link: String) -> String? {
         place(of: link).flatMap { entries[$0].existing?.reference }
     }
 }

@@ -61,7 +61,7 @@ enum HL7Values {
     /// A DTM with 14 digits: the first second that it covers. `nil` if it is no DTM.
     static func padded(_ dtm: String) -> String? {
         guard [4, 6, 8, 10, 12, 14].contains(dtm.utf8.count),
-            dtm.utf8.allSatisfy((0x30...0x39).contains)
+            dtm.utf8.allSatisfy({ (0x30...0x39).contains($0) })
         else { return nil }
         return dtm + "00000101000000".dropFirst(dtm.count)
     }
