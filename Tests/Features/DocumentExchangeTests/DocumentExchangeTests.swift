@@ -1,6 +1,7 @@
 import FeatureKit
 import Foundation
 import Identity
+import LedgerCore
 @testable import NodeTestSupport
 import RecordStore
 import TestSupport
