@@ -23,7 +23,8 @@ import Threads
                     id, identifiers: #",{"system":"urn:oid:2.999.1","value":"\#(id)"}"#)
             }
             let people = [
-                try await member.enrol(.practitioner), try await enrol("ada"), try await enrol("bo"),
+                try await member.enrol(.practitioner), try await enrol("ada"),
+                try await enrol("bo"),
             ]
             let folder = SharedData.root?.appending(path: "ccda").path
             if folder == nil { print("The C-CDA files are left out: \(SharedData.absence)") }

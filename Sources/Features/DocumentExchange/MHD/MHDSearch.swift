@@ -122,7 +122,8 @@ extension Handlers {
         _ matches: [Registered], _ page: SearchPage, total: Int?, _ links: SearchLinks, _ call: Call
     ) throws -> [UInt8] {
         var writer = BundleWriter(
-            .searchset, total: total, selfLink: links.own, nextLink: page.nextCursor.map(links.next))
+            .searchset, total: total, selfLink: links.own, nextLink: page.nextCursor.map(links.next)
+        )
         let included = try page.included.map(Registered.init)
         for (group, mode) in [(matches, BundleWriter.SearchMode.match), (included, .include)] {
             let subset = ResourceSubset(summary: page.summary, elements: page.elements, mode: mode)

@@ -60,13 +60,16 @@ extension Submission {
             else { continue }
             let json = try JSONDocument(parsing: resource.json.bytes).root
             let request = JSONObject(["method": "PUT", "url": resource.reference])
-            writes.append(JSONObject(["resource": Self.adding(labels, to: json), "request": request]))
+            writes.append(
+                JSONObject(["resource": Self.adding(labels, to: json), "request": request]))
             targets.append(.reference(resource.reference))
         }
         guard !writes.isEmpty else { return }
         let caller = reader.request.caller
         let person = JSONObject(["system": Records.personSystem, "value": "\(caller.person)"])
-        let source = JSONObject(["role": "source", "what": JSONObject.reference(stored.row.reference)])
+        let source = JSONObject([
+            "role": "source", "what": JSONObject.reference(stored.row.reference),
+        ])
         let provenance = JSONObject([
             "meta": JSONObject(["security": labels]), "target": [.reference(patient)] + targets,
             "recorded": Instant.format(Int64(clamping: reader.records.clock())),
@@ -74,7 +77,8 @@ extension Submission {
         ])
         writes.append(.creating("Provenance", provenance))
         let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": writes])
-        _ = try await reader.records.bundle(bundle.bytes, WriteRequest(caller: caller, reader: reader))
+        _ = try await reader.records.bundle(
+            bundle.bytes, WriteRequest(caller: caller, reader: reader))
     }
 
     /// What the metadata restricts stays restricted, even if the document itself does not say so.

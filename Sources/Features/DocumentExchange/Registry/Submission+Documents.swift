@@ -30,13 +30,15 @@ extension Submission {
         else { throw RegistryError.submissionTooLarge }
         if let size = attachment["size"]?.numberText, size != String(bytes.count) {
             throw RegistryError(
-                .repositoryMetadata, "The size is \(size), but the document has \(bytes.count) bytes.",
+                .repositoryMetadata,
+                "The size is \(size), but the document has \(bytes.count) bytes.",
                 at: id)
         }
         let hash = Self.sha1(bytes)
         guard attachment["hash"] == nil || attachment.sha1 == hash else {
             throw RegistryError(
-                .repositoryMetadata, "The hash differs from the document's SHA-1, \(Hex.encode(hash)).",
+                .repositoryMetadata,
+                "The hash differs from the document's SHA-1, \(Hex.encode(hash)).",
                 at: id)
         }
         let measured = attachment.setting(["size": bytes.count, "hash": Base64.encode(hash)])

@@ -6,7 +6,9 @@ enum HL7Values {
     private static let escapes = [("^", "\\S\\"), ("&", "\\T\\"), ("|", "\\F\\"), ("~", "\\R\\")]
 
     static func escaped(_ text: String?) -> String {
-        escapes.reduce((text ?? "").replacing("\\", with: "\\E\\")) { $0.replacing($1.0, with: $1.1) }
+        escapes.reduce((text ?? "").replacing("\\", with: "\\E\\")) {
+            $0.replacing($1.0, with: $1.1)
+        }
     }
 
     /// One component, counted from 1 and unescaped; or one of its subcomponents.
@@ -32,7 +34,8 @@ enum HL7Values {
         guard let value = identifier?["value"]?.string,
             let authority = identifier?["system"]?.string.map(OID.scheme)
         else { return nil }
-        return "\(escaped(value))^^^&\(escaped(authority))&\(OID.isValid(authority) ? "ISO" : "URI")"
+        return
+            "\(escaped(value))^^^&\(escaped(authority))&\(OID.isValid(authority) ? "ISO" : "URI")"
     }
 
     /// The HumanName of an XPN, or of an XCN, whose family name is its second component.
@@ -55,7 +58,8 @@ enum HL7Values {
             given.dropFirst().joined(separator: " "), name.items("suffix").first?.string,
             name.items("prefix").first?.string,
         ]
-        return parts.map(escaped).reversed().drop(while: \.isEmpty).reversed().joined(separator: "^")
+        return parts.map(escaped).reversed().drop(while: \.isEmpty).reversed().joined(
+            separator: "^")
     }
 
     /// A DTM with 14 digits: the first second that it covers. `nil` if it is no DTM.

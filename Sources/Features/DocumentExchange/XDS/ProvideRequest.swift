@@ -53,7 +53,8 @@ struct ProvideRequest {
     private mutating func addSubmissionSet(_ xds: XDSRegistry) throws {
         let memberships = associations.filter { $0.type == Association.hasMember }
         let members = memberships.filter { $0.source == set.id && !folders.contains($0.target) }
-        if let stray = documents.first(where: { one in !members.contains { $0.target == one.id } }) {
+        if let stray = documents.first(where: { one in !members.contains { $0.target == one.id } })
+        {
             throw stray.invalid("The DocumentEntry is not a member of the SubmissionSet.")
         }
         if !folders.isEmpty || members.count < memberships.count {

@@ -31,7 +31,9 @@ struct QueryParameters {
                     .parameterNumber, "\(slot.name) has over \(ExchangeLimits.valuesMax) values.")
             }
             guard Self.bound(slot.name) == nil || values.allSatisfy({ HL7Values.padded($0) != nil })
-            else { throw RegistryError(.registry, "\(slot.name) must be YYYY[MM[DD[hh[mm[ss]]]]].") }
+            else {
+                throw RegistryError(.registry, "\(slot.name) must be YYYY[MM[DD[hh[mm[ss]]]]].")
+            }
             return Slot(name: slot.name, values: values)
         }.filter { !$0.values.isEmpty }
         guard slots.reduce(0, { $0 + $1.values.count }) <= ExchangeLimits.entriesMax else {

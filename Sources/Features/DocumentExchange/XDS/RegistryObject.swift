@@ -100,7 +100,8 @@ extension RegistryObject {
         (mimeType, slots) = (element.attributes["mimeType"], Slot.all(in: element))
         (title, comments) = (text(element["Name"]), text(element["Description"]))
         classifications = (element.all("Classification") + others).compactMap { one in
-            let kind = one.attributes["classificationScheme"] ?? one.attributes["classificationNode"]
+            let kind =
+                one.attributes["classificationScheme"] ?? one.attributes["classificationNode"]
             return Scheme(urn: kind).map {
                 Classification(
                     scheme: $0, code: one.attributes["nodeRepresentation"]?.trimmed ?? "",

@@ -12,7 +12,9 @@ struct SOAPFault: Error {
     let reason: String
 
     var markup: Markup {
-        let detail = subcode.map { [Markup("s:Subcode", [:], [Markup("s:Value", text: "a:" + $0)])] }
+        let detail = subcode.map {
+            [Markup("s:Subcode", [:], [Markup("s:Value", text: "a:" + $0)])]
+        }
         return Markup(
             "s:Fault", [:],
             [
@@ -50,7 +52,8 @@ struct SOAPMessage {
                 let all = try reader.read(bytes)
                 try reader.finish()
                 for part in all { parts[Self.bare(part.headers["content-id"] ?? "")] = part }
-                let start = type?.parameters["start"].map(Self.bare).flatMap { [parts] in parts[$0] }
+                let start = type?.parameters["start"].map(Self.bare).flatMap { [parts] in parts[$0]
+                }
                 root = try (start ?? all.first).map(Self.decoded) ?? []
             }
             envelope = try XMLNode(parsing: root)

@@ -75,7 +75,8 @@ struct RegistryResponse {
     }
 
     var markup: Markup {
-        Markup("rs:RegistryResponse", ["xmlns:rs": Namespace.services, "status": status], errorList)
+        Markup(
+            "rs:RegistryResponse", ["xmlns:rs": Namespace.services, "status": status], errorList)
     }
 
     /// `AdhocQueryResponse`.
@@ -90,6 +91,7 @@ struct RegistryResponse {
 
     /// `RetrieveDocumentSetResponse`.
     func retrieval(_ documents: [Markup]) -> Markup {
-        Markup("xds:RetrieveDocumentSetResponse", ["xmlns:xds": Namespace.xds], [markup] + documents)
+        Markup(
+            "xds:RetrieveDocumentSetResponse", ["xmlns:xds": Namespace.xds], [markup] + documents)
     }
 }

@@ -70,7 +70,9 @@ struct StoredQuery {
     private mutating func collect() async throws {
         switch name {
         case .findDocuments, .findDocumentsByReferenceID:
-            if name != .findDocuments { _ = try parameters.required(Self.documents + "ReferenceIdList") }
+            if name != .findDocuments {
+                _ = try parameters.required(Self.documents + "ReferenceIdList")
+            }
             found = try await ofPatient(Self.documents + "PatientId", Self.documents)
         case .findSubmissionSets: found = try await ofPatient(Self.sets + "PatientId", Self.sets)
         case .getAll:
@@ -100,7 +102,8 @@ struct StoredQuery {
     }
 
     /// An unknown patient has no objects, just as a hidden one.
-    private mutating func ofPatient(_ parameter: String, _ kind: String) async throws -> [Registered]
+    private mutating func ofPatient(_ parameter: String, _ kind: String) async throws
+        -> [Registered]
     {
         let id = try parameters.single(parameter)
         _ = try parameters.required(kind + "Status")
@@ -161,7 +164,10 @@ struct StoredQuery {
         for (reference, type) in source.targets {
             guard let target = try await registry.open(reference), target.isInXDS else { continue }
             links.append(
-                (Association(type: type, source: source.entryUUID, target: target.entryUUID), target))
+                (
+                    Association(type: type, source: source.entryUUID, target: target.entryUUID),
+                    target
+                ))
         }
         return links
     }
@@ -171,7 +177,10 @@ struct StoredQuery {
         let criterion = (type == Registry.list ? "item" : "relatesto", reference)
         return try await registry.search(type, [criterion]).filter(\.isInXDS).flatMap { source in
             source.targets.filter { $0.reference == reference }.map {
-                (Association(type: $0.type, source: source.entryUUID, target: target.entryUUID), source)
+                (
+                    Association(type: $0.type, source: source.entryUUID, target: target.entryUUID),
+                    source
+                )
             }
         }
     }
@@ -202,7 +211,9 @@ extension Registered {
                 let each = Association.relationships.filter {
                     $0.value.count == 1 && codes.contains($0.value[0])
                 }
-                return (whole.isEmpty ? each : whole).map { (reference, Association.prefix + $0.key) }
+                return (whole.isEmpty ? each : whole).map {
+                    (reference, Association.prefix + $0.key)
+                }
             }
     }
 }

@@ -20,12 +20,15 @@ extension XDSRegistry {
                         .unknownRepository, "This repository's id is \(repositoryID).", at: id)
                 }
                 let (bytes, mediaType) = try await document(id, atMost: room)
-                let home = one["HomeCommunityId"].map { [Markup("xds:HomeCommunityId", text: $0.text)] }
+                let home = one["HomeCommunityId"].map {
+                    [Markup("xds:HomeCommunityId", text: $0.text)]
+                }
                 let link = "cid:" + SOAPReply.contentID(attachments.count)
                 let include = Markup("xop:Include", ["xmlns:xop": Namespace.xop, "href": link], [])
                 let members = [
                     Markup("xds:RepositoryUniqueId", text: repositoryID),
-                    Markup("xds:DocumentUniqueId", text: id), Markup("xds:mimeType", text: mediaType),
+                    Markup("xds:DocumentUniqueId", text: id),
+                    Markup("xds:mimeType", text: mediaType),
                     Markup("xds:Document", [:], [include]),
                 ]
                 documents.append(Markup("xds:DocumentResponse", [:], (home ?? []) + members))
@@ -48,7 +51,9 @@ extension XDSRegistry {
             guard let bytes = try await registry.content(of: found, atMost: room) else {
                 throw RegistryError(.repository, "The content is kept elsewhere.", at: id)
             }
-            return (bytes, found.json.attachment?["contentType"]?.string ?? "application/octet-stream")
+            return (
+                bytes, found.json.attachment?["contentType"]?.string ?? "application/octet-stream"
+            )
         } catch let error as NodeError where [.notFound, .gone].contains(error.code) {
             throw unknown
         }

@@ -21,7 +21,8 @@ struct XDSRegistry {
     func object(_ stored: Registered, patientID: String?) async throws -> RegistryObject {
         let (json, isDocument) = (stored.json, stored.row.type == Registry.document)
         var object = RegistryObject(id: stored.entryUUID, isDocument: isDocument)
-        object.status = stored.status == "current" ? RegistryObject.approved : RegistryObject.deprecated
+        object.status =
+            stored.status == "current" ? RegistryObject.approved : RegistryObject.deprecated
         object.slots = Self.slots(of: json)
         let patient = if let patientID { patientID } else { try await self.patientID(of: stored) }
         object.identifiers[isDocument ? .documentPatientID : .setPatientID] = patient
@@ -38,7 +39,9 @@ struct XDSRegistry {
     private func describe(document json: JSONView, _ object: inout RegistryObject) async throws {
         let (attachment, context) = (json.attachment, json["context"])
         object.mimeType = attachment?["contentType"]?.string ?? "application/octet-stream"
-        (object.title, object.comments) = (attachment?["title"]?.string, json["description"]?.string)
+        (object.title, object.comments) = (
+            attachment?["title"]?.string, json["description"]?.string
+        )
         let url = attachment?["url"]?.string.map { url in
             if case .relative = ReferenceTarget(url) { "\(fhirBase)/\(url)" } else { url }
         }
@@ -49,7 +52,8 @@ struct XDSRegistry {
             "serviceStartTime": HL7Values.dtm(context?["period"]?["start"]),
             "serviceStopTime": HL7Values.dtm(context?["period"]?["end"]),
             "languageCode": attachment?["language"]?.string,
-            "hash": attachment?.sha1.map { Hex.encode($0) }, "size": attachment?["size"]?.numberText,
+            "hash": attachment?.sha1.map { Hex.encode($0) },
+            "size": attachment?["size"]?.numberText,
             "repositoryUniqueId": repositoryID, "URI": url,
             "legalAuthenticator": signer.flatMap(HL7Values.xcn),
             "sourcePatientId": HL7Values.cx(source?.items("identifier").first),
@@ -72,7 +76,8 @@ struct XDSRegistry {
     private func describe(list json: JSONView, _ object: inout RegistryObject) async throws {
         object.title = json["title"]?.string
         object.comments = json.items("note").first?["text"]?.string
-        object.slots.add("submissionTime", HL7Values.dtm(json["date"] ?? json["meta"]?["lastUpdated"]))
+        object.slots.add(
+            "submissionTime", HL7Values.dtm(json["date"] ?? json["meta"]?["lastUpdated"]))
         object.identifiers[.sourceID] = OID.uniqueID(
             json.extensions(MHD.sourceID).first?["valueIdentifier"])
         let types = json.extensions(MHD.designationType).compactMap { $0["valueCodeableConcept"] }

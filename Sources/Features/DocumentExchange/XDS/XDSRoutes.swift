@@ -63,7 +63,8 @@ extension Handlers {
                     isMultipart: message.isMultipart || transaction == .retrieve)
             } catch let fault as SOAPFault {
                 return SOAPReply(body: fault.markup).response(
-                    action: Namespace.addressing + (fault.subcode == nil ? "/soap/fault" : "/fault"),
+                    action: Namespace.addressing
+                        + (fault.subcode == nil ? "/soap/fault" : "/fault"),
                     to: messageID, isMultipart: false, status: .badRequest)
             }
         }
@@ -142,6 +143,8 @@ extension RegistryError {
             default: .registry
             }
         let details = error.issues.filter(\.isError).prefix(Self.issuesShownMax).map(\.diagnostics)
-        self.init(code, ([error.message] + details.filter { $0 != error.message }).joined(separator: "; "))
+        self.init(
+            code, ([error.message] + details.filter { $0 != error.message }).joined(separator: "; ")
+        )
     }
 }
