@@ -7,6 +7,7 @@ import hashlib
 import pathlib
 import random
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from lxml import etree
@@ -41,7 +42,8 @@ def provide_by_xds() -> None:
     sent = entry(FIRST, ONE, ADA)
     for path in ("rim:Slot//text()", "rim:Classification/@nodeRepresentation", ".//@value",
                  "rim:Classification/rim:Slot//text()", "@mimeType", "@id"):
-        lost = set(sent.xpath(path, namespaces=NS)) - set(found.all("//rim:ExtrinsicObject/" + path))
+        kept = found.all("//rim:ExtrinsicObject/" + path)
+        lost = set(sent.xpath(path, namespaces=NS)) - set(kept)
         assert not lost, (lost, found.text)
     assert found.slot("hash") == [hashlib.sha1(LETTER).hexdigest()]
     assert found.slot("repositoryUniqueId") == [clinician.json("/xds")["repository_unique_id"]]
@@ -99,7 +101,8 @@ def refuse_messages() -> None:
 
 def query_by_xds() -> None:
     for expected, *slots in [
-        ([ONE], ("CreationTimeFrom", "20240302140500")), ([TWO], ("CreationTimeTo", "202403021405")),
+        ([ONE], ("CreationTimeFrom", "20240302140500")),
+        ([TWO], ("CreationTimeTo", "202403021405")),
         ([ONE, TWO], ("TypeCode", "('x^^2.999', '18842-5^^2.16.840.1.113883.6.1')")),
         ([], ("TypeCode", "('18842-5^^2.999')")),
         ([ONE, TWO], ("ClassCode", "('REPORTS^^Local class codes')")),
@@ -147,8 +150,8 @@ def replace_by_xds() -> None:
     folder = (RIM.RegistryPackage(id="Folder"), association(HAS_MEMBER, "Set", "Folder"))
     relate(3, "Addendum", "APND", FIRST, *folder).expect(
         "Success", "PartialFolderContentNotProcessed")
-    for _ in range(2):
-        relate(4, SECOND, "RPLC", FIRST).expect("Success")
+    for reply in ThreadPoolExecutor().map(lambda _: relate(4, SECOND, "RPLC", FIRST), range(3)):
+        reply.expect("Success")
     relate(5, "Late", "RPLC", FIRST).expect("Failure", "XDSRegistryDeprecatedDocumentError")
     assert clinician.documents(ADA).unique_ids == ["2.999.2.4", TWO]
     assert clinician.documents(ADA, status="Deprecated").unique_ids == [ONE, "2.999.2.3"]
@@ -197,7 +200,8 @@ def exchange_by_mhd() -> None:
     assert b"sourceId" in clinician.send("/fhir/mhd/metadata")[2]
 
     # Once with the PATCH that MHD prescribes, and once without it but with the Patient.
-    change = [{"name": "type", "valueCode": "replace"}, {"name": "value", "valueCode": "superseded"},
+    change = [{"name": "type", "valueCode": "replace"},
+              {"name": "value", "valueCode": "superseded"},
               {"name": "path", "valueString": "DocumentReference.status"}]
     patch = {"request": {"method": "PATCH", "url": created[1][1]}, "resource": {
         "resourceType": "Parameters", "parameter": [{"name": "operation", "part": change}]}}
@@ -221,7 +225,8 @@ def find_other_documents() -> None:
         "resourceType": "DocumentReference", "status": "current",
         "subject": {"reference": "Patient/" + patient},
         "content": [{"attachment": {"contentType": "text/plain", "data": "aGk="}}]}, 201)
-    found = clinician.documents(f"{patient}^^^&{clinician.json('/xds')['repository_unique_id']}&ISO")
+    authority = clinician.json("/xds")["repository_unique_id"]
+    found = clinician.documents(f"{patient}^^^&{authority}&ISO")
     assert clinician.retrieve(*found.unique_ids).documents == [b"hi"]
     [name] = found.all("//rim:ExtrinsicObject/@id")
     again = clinician.query("GetDocuments", ("XDSDocumentEntryEntryUUID", f"('{name}')"))
@@ -255,8 +260,8 @@ def provide_ccda(folder: pathlib.Path) -> None:
         own = etree.fromstring(content).find("{*}recordTarget/{*}patientRole/{*}id")
         identifier = {"system": "urn:oid:" + own.get("root"), "value": own.get("extension")}
         query = "Patient?identifier={system}|{value}".format(**identifier)
-        patient = (clinician.find(query) or [clinician.json(
-            "/fhir/Patient", {"resourceType": "Patient", "identifier": [identifier]}, 201)])[0]["id"]
+        new = {"resourceType": "Patient", "identifier": [identifier]}
+        patient = (clinician.find(query) or [clinician.json("/fhir/Patient", new, 201)])[0]["id"]
         name = f"{own.get('extension')}^^^&{own.get('root')}&ISO"
         for _ in range(2 if "Discharge" in path.name else 1):
             document = entry("Doc", unique, name, "text/xml", level="R")

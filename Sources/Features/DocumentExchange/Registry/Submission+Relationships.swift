@@ -63,13 +63,12 @@ extension Submission {
             // An MHD sender supersedes it by an entry of its own, and a transaction may change a
             // resource only once.
             let isChanged = entries.contains {
-                $0.method != "POST" && ($0.url == old.row.reference || $0.url.hasPrefix(byQuery))
+                let isByQuery = $0.url.hasPrefix(Registry.document + "?")
+                return $0.url == old.row.reference || isByQuery && old.row.reference == reference
             }
             if !isChanged { try update(old, ["status": "superseded"]) }
         }
     }
-
-    private var byQuery: String { Registry.document + "?" }
 
     private func document(_ reference: JSONView?) async throws -> Registered {
         let link = reference?["reference"]?.string
