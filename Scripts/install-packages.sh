@@ -33,6 +33,7 @@ if [ "${1:-}" = --tests ]; then
         python3-hl7:bin/mllp_send
         python3-yaml:lib/python3/dist-packages/yaml/__init__.py
         python3-sklearn:lib/python3/dist-packages/sklearn/__init__.py
+        python3-lxml:lib/python3/dist-packages/lxml/__init__.py
     )
 fi
 [ "${1:-}" != --ceph ] || needed+=(

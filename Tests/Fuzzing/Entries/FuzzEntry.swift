@@ -3,13 +3,8 @@
 /// Whatever the bytes are, a decoder takes them or throws its own error. What it takes it writes
 /// again as the same bytes. Anything else is a `BrokenPromise`, or a trap of the process.
 package enum FuzzEntry: String, CaseIterable, Sendable {
-    case csv
-    case edf
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
-    case reads, application
-    case hl7
-    case dicom, dicomweb
-    case document
+    case reads, application, csv, hl7, document, dicom, dicomweb, edf
 
     /// Longest input that a fuzzer makes; the limits themselves have tests of their own.
     package static let inputBytesMax = 64 * 1024
