@@ -19,23 +19,33 @@ package struct ResourceFile {
 
     /// Writes the view's rows. `flush` gets the table in pieces, all but what stays in `writer`.
     package func run(
-        _ view: ViewDefinition, options: FHIRPathOptions, into writer: inout TableWriter,
+        _ view: ViewDefinition, options: @autoclosure @escaping @Sendable () -> FHIRPathOptions,
+        into writer: inout TableWriter,
         flush: ([UInt8]) throws -> Void
     ) throws {
         let flushBytes = 64 << 10
         var hasWarned = false
-        try forEachResource(for: view) { resource, keys in
-            // A misspelt type would lose its rows unnoticed. A view may lie beside its data.
-            let type = resource["resourceType"]?.string ?? ""
-            if type != view.resourceType, !hasWarned, !FHIRDefinitions.shared.isResourceType(type),
-                !ViewDefinition.isViewDefinition(type)
-            {
+        let batches = LineBatches(view, options: options, lineBytesMax: documentBytesMax)
+        // What a batch left over is read on one core, so that no byte is in two batches.
+        var serialEnd = 0
+        func runBatches() throws {
+            while stream.offset >= serialEnd {
+                let batch = try batches.run(stream, part: writer.part, hasWarned: hasWarned)
+                for part in batch.parts {
+                    writer.append(part: part)
+                    if writer.pendingBytes >= flushBytes { try flush(writer.take()) }
+                }
+                serialEnd = stream.offset + batch.serialBytes
+            }
+        }
+        try forEachResource(for: view, beforeEachValue: runBatches) { resource, keys in
+            if !hasWarned, view.hasUnknownType(resource) {
                 hasWarned = true
                 let text = "\(stream.place): skipping resources whose type is not one of FHIR R4"
                 Output.error("warning: \(TerminalText.escaped(text))\n")
             }
             do {
-                for row in try view.rows(of: resource, keys: keys, options: options) {
+                for row in try view.rows(of: resource, keys: keys, options: options()) {
                     try writer.append(row)
                     if writer.pendingBytes >= flushBytes { try flush(writer.take()) }
                 }
@@ -52,6 +62,14 @@ package struct ResourceFile {
     package func forEachResource(
         for view: ViewDefinition, _ visit: (JSONView, ViewKeys) throws -> Void
     ) throws {
+        try forEachResource(for: view, beforeEachValue: {}, visit)
+    }
+
+    /// - Parameter beforeEachValue: may consume whole values at the file's top level.
+    private func forEachResource(
+        for view: ViewDefinition, beforeEachValue: () throws -> Void,
+        _ visit: (JSONView, ViewKeys) throws -> Void
+    ) throws {
         func document() throws {
             guard let json = try stream.value() else {
                 guard view.resourceType != "Bundle" else { throw tooLarge }
@@ -62,7 +80,9 @@ package struct ResourceFile {
             }
             try view.forEachResource(in: json, visit)
         }
-        while try stream.peek() != nil {
+        while true {
+            try beforeEachValue()
+            guard try stream.peek() != nil else { return }
             if try stream.skip("[") {
                 try stream.forEachItem(until: "]", document)
             } else {
