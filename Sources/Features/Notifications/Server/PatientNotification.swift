@@ -80,6 +80,7 @@ extension AccessControl {
         // The ledger may have been put back to before that place.
         let first = min(place.height, newest.height)
         let last = min(newest.height, first + AccessControl.blocksMax)
+        let urgent = subject == nil && first < last ? try await urgentNotices(for: listener) : [:]
         var height = first
         while height < last {
             height += 1
@@ -87,6 +88,8 @@ extension AccessControl {
                 let found: PatientNotification?
                 if let subject {
                     found = try change(one, about: subject, for: listener)
+                } else if case .written(let record) = one.what, let notice = urgent[record] {
+                    found = PatientNotification(notice: notice, subject: nil)
                 } else {
                     found = try await self.news(one, for: listener.request)
                 }

@@ -22,6 +22,13 @@ extension RecordNoticeSource {
     package func takeUrgentRecipients(atMs nowMs: UInt64) async throws -> Set<Identifier> { [] }
 }
 
+/// A source whose notices cannot wait for the next minute. Streams and subscriptions announce each
+/// with the block that writes its record.
+package protocol UrgentNoticeSource: RecordNoticeSource {
+    /// What concerns the reader's caller now, by the id of its record.
+    func noticesByRecord(for reader: RecordReader) async throws -> [Identifier: Notice]
+}
+
 extension AccessControl {
     var recordNoticeSources: [any RecordNoticeSource] {
         services.all((any RecordNoticeSource).self)
@@ -36,13 +43,25 @@ extension AccessControl {
         return notices
     }
 
-    /// The same between two moments, the oldest first, so that each is announced once.
+    /// The notices of all urgent sources.
+    func urgentNotices(for reader: RecordReader) async throws -> [Identifier: Notice] {
+        var notices = [Identifier: Notice]()
+        for source in services.all((any UrgentNoticeSource).self) {
+            notices.merge(try await source.noticesByRecord(for: reader)) { first, _ in first }
+        }
+        return notices
+    }
+
+    /// Those that are not urgent between two moments, the oldest first, so that each is announced once.
     func sourcedNews(
         for listener: RecordReader, after beforeMs: UInt64, upTo nowMs: UInt64
     ) async throws -> [PatientNotification] {
         guard beforeMs < nowMs else { return [] }
-        return try await sourcedNotices(for: listener, upTo: nowMs)
-            .filter { $0.atMs > beforeMs && $0.atMs <= nowMs }
+        var notices = [Notice]()
+        for source in recordNoticeSources where !(source is any UrgentNoticeSource) {
+            notices += try await source.notices(for: listener, upTo: nowMs)
+        }
+        return notices.filter { $0.atMs > beforeMs && $0.atMs <= nowMs }
             .sorted { ($0.atMs, $0.about) < ($1.atMs, $1.about) }
             .map { PatientNotification(notice: $0, subject: nil) }
     }
