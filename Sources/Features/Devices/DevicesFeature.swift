@@ -1,6 +1,19 @@
 package import FeatureKit
+import LedgerRuntime
+import NodeSupport
 
-/// Devices and remote monitoring.
+/// Enrols devices, stores their readings by a filter policy, and raises alerts.
 package enum DevicesFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {}
+    package static func open(_ context: NodeContext) throws {
+        let service = DeviceService(context.access)
+        context.services.add(service)
+        context.services.add(service.alerts)
+        context.services.add(SilenceWatch(service))
+        context.services.add(
+            MQTTSubscriber(try MQTTSettings(in: context.configuration.directory), service))
+    }
+}
+
+extension CairnNode {
+    var devices: DeviceService { services[DeviceService.self] }
 }

@@ -1,3 +1,22 @@
 extension FeatureRoutes {
-    static let devices = FeatureRoutes()
+    static let devices = FeatureRoutes(
+        permissions: [("POST /api/v1/devices/{id}/readings", "*")]
+            + [
+                "POST /api/v1/devices", "PUT /api/v1/devices/{id}/policy",
+                "POST /api/v1/devices/{id}/revoke", "POST /api/v1/device-alerts/{id}/acknowledge",
+                "POST /device-alerts/{id}/acknowledge", "GET /devices/{id}/revoke",
+                "POST /devices/{id}/revoke",
+            ].map { ($0, "p") }
+            + [
+                "GET /api/v1/devices", "GET /api/v1/devices/{id}/chart",
+                "GET /api/v1/device-alerts", "GET /devices/{id}",
+            ].map { ($0, "pcr") },
+        apart: [
+            // Only the holder of a device's key gets an answer.
+            "sendDeviceReadings",
+            // The family has no enrolled device: DevicesTests asks as another patient.
+            "enrolDevice", "listDevices", "setDevicePolicy", "revokeDevice", "deviceChart",
+            "listDeviceAlerts", "acknowledgeDeviceAlert", "acknowledgeDeviceAlertSubmit",
+            "devicePage", "revokeDevicePage", "revokeDevicePageSubmit",
+        ])
 }

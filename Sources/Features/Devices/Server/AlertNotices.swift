@@ -1,0 +1,110 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+package import FeatureKit
+import Identity
+import LedgerCore
+import NodeSupport
+import Notifications
+import RecordStore
+import SearchIndex
+import Synchronization
+
+extension Notice.Kind {
+    /// A device raised an alert that nobody has acknowledged: the Task's id.
+    static let deviceAlert = Notice.Kind(
+        "device-alert", isAwaited: true, headline: "A monitoring device has raised an alert"
+    ) { _ in "a monitoring device has raised an alert: cairn device alerts" }
+}
+
+extension DevicesFeature: NoticeKindProvider {
+    package static let noticeKinds: [Notice.Kind] = [.deviceAlert]
+}
+
+/// Tells the patient and the care team of open alerts. All of it follows from the records.
+final class AlertNotices: UrgentNoticeSource {
+    private let access: AccessControl
+    /// The open alerts at a height of the ledger, and the authors of those that were opened.
+    private let known = Mutex((height: UInt64?.none, open: [FoundRecord]()))
+    private let authors = Mutex([Identifier: Identifier]())
+
+    /// The newest ones are told.
+    private static let openMax = 1_000
+    /// While an alert is this young and open, the same cause raises no other.
+    private static let repeatMs: Int64 = 15 * 60_000
+    private static let isOpen: [IndexClause] = [
+        .token(parameter: "code", anyOf: [.exact(system: AlertCause.system, code: AlertCause.code)]),
+        .token(parameter: "status", anyOf: [.anySystem(code: "requested")]),
+    ]
+
+    init(_ access: AccessControl) { self.access = access }
+
+    private var index: RecordIndex { access.records.index }
+
+    /// The newest first.
+    func open() throws -> [FoundRecord] {
+        let (height, before) = (try index.appliedHeight, known.withLock { $0 })
+        guard height != before.height else { return before.open }
+        let query = IndexQuery(
+            type: "Task", clauses: Self.isOpen, sort: .lastUpdatedDescending, limit: Self.openMax)
+        let open = try index.rows(query, in: .whole).filter { $0.data.share == nil }
+        known.withLock { $0 = (height, open) }
+        authors.withLock { if $0.count > 2 * Self.openMax { $0.removeAll() } }
+        return open
+    }
+
+    /// Whether an alert for a cause would repeat one.
+    func repeats(_ cause: AlertCause, _ device: EnrolledDevice, nowMs: Int64) throws -> Bool {
+        let key = TokenMatch.exact(
+            system: AlertCause.keySystem, code: device.recordID("cause", cause.key))
+        let query = IndexQuery(
+            type: "Task", clauses: [.token(parameter: "identifier", anyOf: [key])] + Self.isOpen,
+            sort: .lastUpdatedDescending, limit: 1)
+        return try index.rows(query, in: .whole).contains {
+            $0.row.lastUpdatedMs > nowMs - Self.repeatMs
+        }
+    }
+
+    /// The open alerts of the caller's own record, of their devices and of those whom they are
+    /// named to treat, as far as they may read them.
+    func open(for reader: RecordReader) async throws -> [FoundRecord] {
+        let (request, nowMs) = (reader.request, Int64(clamping: access.clock()))
+        var mine: [FoundRecord] = []
+        for found in try open() {
+            guard let subject = found.data.subject else { continue }
+            var isMine =
+                try request.own.contains(subject)
+                || index.treatment(
+                    of: subject, by: request.caller.person, holding: reader.caller.roleNames,
+                    atMs: nowMs, afterMs: 0, isNamed: true) != nil
+            if !isMine { isMine = await author(of: found.row) == request.caller.person }
+            if isMine, try reader.judge(found, .read).decision.isPermitted { mine.append(found) }
+        }
+        return mine
+    }
+
+    /// `nil` while the record cannot be opened, which must not hold up other alerts.
+    private func author(of row: VersionRow) async -> Identifier? {
+        if let author = authors.withLock({ $0[row.record] }) { return author }
+        let author = try? await access.records.open(row).sidecar.author
+        authors.withLock { $0[row.record] = author }
+        return author
+    }
+
+    func noticesByRecord(for reader: RecordReader) async throws -> [Identifier: Notice] {
+        var notices = [Identifier: Notice]()
+        for row in try await open(for: reader).map(\.row) {
+            notices[row.record] = Notice(
+                kind: .deviceAlert, atMs: UInt64(clamping: row.lastUpdatedMs), about: row.fhirID)
+        }
+        return notices
+    }
+
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
+        Array(try await noticesByRecord(for: reader).values)
+    }
+
+    func address(of notice: Notice) -> String? {
+        notice.kind == .deviceAlert ? "/devices/\(DeviceAlert.device(of: notice.about))" : nil
+    }
+}

@@ -1,0 +1,127 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+import DevicesParser
+import FHIR
+import FHIRAPI
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Synchronization
+
+/// What people do with devices, through their own reader.
+extension DeviceService {
+    /// Each is a record to open.
+    static let listedMax = 500
+
+    func enrol(name: String, patient: String, keyPEM: String, policy: String, as reader: RecordReader)
+        async throws -> EnrolledDevice
+    {
+        guard let key = DeviceKey.publicKey(pem: keyPEM) else {
+            throw NodeError(.unprocessable, "public_key must be an Ed25519 or P-256 public key in PEM")
+        }
+        _ = try NodeError.reading { try FilterPolicy(Array(policy.utf8)) }
+        let owner = try await reader.read(type: "Patient", id: patient).row
+        let id = DeviceKey.deviceID(key)
+        let turn = await turns.take([id])
+        defer { turn.end() }
+        guard try records.index.current(type: "Device", fhirID: id) == nil else {
+            throw NodeError(
+                .conflict, "this key has been enrolled before", hint: "give the device a new key")
+        }
+        let members = EnrolledDevice.members(
+            name: name, patient: owner.reference, keyPEM: keyPEM, policy: policy)
+        try await reader.write(transaction: [.writing("Device", id: id, members)])
+        hasChanged.store(true, ordering: .releasing)
+        return try await read(id, as: reader)
+    }
+
+    /// Sets the policy, which makes the caller responsible. Without one, revokes the device.
+    func change(_ id: String, policy: String?, as reader: RecordReader) async throws
+        -> EnrolledDevice
+    {
+        if let policy { _ = try NodeError.reading { try FilterPolicy(Array(policy.utf8)) } }
+        let turn = await turns.take([id])
+        defer { turn.end() }
+        let device = try await read(id, as: reader)
+        guard device.isActive else {
+            if policy == nil { return device }
+            throw NodeError(.conflict, "this device is revoked", hint: "enrol it with a new key")
+        }
+        let entry = device.entry(
+            status: policy == nil ? "inactive" : "active", policy: policy ?? device.policyText)
+        try await reader.write(transaction: [entry])
+        hasChanged.store(true, ordering: .releasing)
+        return try await read(id, as: reader)
+    }
+
+    func read(_ id: String, as reader: RecordReader) async throws -> EnrolledDevice {
+        guard let device = try EnrolledDevice(try await reader.read(type: "Device", id: id)) else {
+            throw NodeError(.notFound, "this Device is not enrolled for monitoring here")
+        }
+        return device
+    }
+
+    /// Those that the caller may read, the last changed first.
+    func list(patient: String?, as reader: RecordReader) async throws -> [EnrolledDevice] {
+        var clauses = [Self.isMonitor]
+        if let patient {
+            clauses.append(
+                .reference(parameter: "patient", anyOf: [ReferenceMatch(type: "Patient", id: patient)]))
+        }
+        return try await reader.opening(try reader.newest("Device", clauses), EnrolledDevice.init)
+    }
+
+    /// The Observations of a device that were written after a moment, the last written first.
+    func observations(of id: String, afterMs: Int64, as reader: RecordReader) async throws
+        -> [StoredVersion]
+    {
+        let clauses: [IndexClause] = [
+            .reference(parameter: "device", anyOf: [ReferenceMatch(type: "Device", id: id)]),
+            .lastUpdated(anyOf: [DateMatch(.greater, lowMs: afterMs, highMs: afterMs)]),
+        ]
+        return try await reader.opening(try reader.newest("Observation", clauses)) { $0 }
+    }
+
+    /// A device's open alerts that the caller may read. Not audited.
+    func openAlerts(of id: String, as reader: RecordReader) throws -> [FoundRecord] {
+        try alerts.open().filter {
+            try DeviceAlert.device(of: $0.row.fhirID) == id
+                && reader.judge($0, .read).decision.isPermitted
+        }
+    }
+
+    func acknowledge(_ id: String, by clinician: JSONObject, as reader: RecordReader) async throws
+        -> DeviceAlert
+    {
+        let turn = await turns.take([DeviceAlert.device(of: id)])
+        defer { turn.end() }
+        let alert = try DeviceAlert(try await reader.read(type: "Task", id: id))
+        guard alert.isAlert else { throw NodeError(.notFound, "this Task is no device alert") }
+        guard alert.isOpen else { return alert }
+        try await reader.write(transaction: [alert.acknowledgement(by: clinician)])
+        return try DeviceAlert(try await reader.read(type: "Task", id: id))
+    }
+}
+
+extension RecordReader {
+    fileprivate func newest(_ type: String, _ clauses: [IndexClause]) throws -> [FoundRecord] {
+        let query = IndexQuery(
+            type: type, clauses: clauses, sort: .lastUpdatedDescending,
+            limit: DeviceService.listedMax)
+        return try records.index.rows(query, in: scope)
+    }
+
+    /// Audits and opens records.
+    func opening<Value>(_ found: [FoundRecord], _ make: (StoredVersion) throws -> Value?)
+        async throws -> [Value]
+    {
+        var values: [Value] = []
+        try await scan(found) { stored in
+            if let value = try make(stored) { values.append(value) }
+            return true
+        }
+        return values
+    }
+}

@@ -1,0 +1,108 @@
+import DevicesParser
+import FHIR
+import FHIRAPI
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+/// A version of a FHIR Device that names its patient, its public key and its policy.
+struct EnrolledDevice: Sendable {
+    let row: VersionRow
+    let resource: JSONView
+    /// Who wrote this version. Readings are written in their name.
+    let clinician: Identifier
+    /// `Patient/id`.
+    let patient: String
+    let key: WalletPublicKey
+    let policy: FilterPolicy
+    let policyText: String
+
+    static let system = "urn:cairn:device"
+    static let code = "remote-monitor"
+    private static let keyExtension = "urn:cairn:extension:device-key"
+    private static let policyExtension = "urn:cairn:extension:device-policy"
+
+    var id: String { row.fhirID }
+    var name: String { resource.items("deviceName").first?["name"]?.string ?? "Device" }
+    var isActive: Bool { resource["status"]?.isString("active") ?? false }
+    var patientID: String { String(patient.dropFirst("Patient/".count)) }
+
+    /// `nil` for any other Device, and for a copy of another member's.
+    init?(_ stored: StoredVersion) throws {
+        guard !stored.row.deleted, stored.sidecar.origin == nil else { return nil }
+        let resource = try JSONDocument(parsing: try stored.served()).root
+        guard let key = resource.extensionText(Self.keyExtension).flatMap(DeviceKey.publicKey),
+            DeviceKey.deviceID(key) == stored.row.fhirID,
+            let patient = resource["patient"]?["reference"]?.string, patient.hasPrefix("Patient/"),
+            let text = resource.extensionText(Self.policyExtension),
+            let policy = try? FilterPolicy(Array(text.utf8))
+        else { return nil }
+        (row, clinician, self.resource) = (stored.row, stored.sidecar.author, resource)
+        (self.patient, self.key, self.policy, policyText) = (patient, key, policy, text)
+    }
+
+    /// The elements of a new one.
+    static func members(name: String, patient: String, keyPEM: String, policy: String) -> JSONObject
+    {
+        JSONObject([
+            "extension": [
+                JSONObject.text(keyExtension, keyPEM), JSONObject.text(policyExtension, policy),
+            ],
+            "status": "active",
+            "deviceName": [JSONObject(["name": name, "type": "user-friendly-name"])],
+            "type": JSONObject.concept(system, code, "Remote monitoring device"),
+            "patient": JSONObject.reference(patient),
+        ])
+    }
+
+    /// The transaction entry of the next version.
+    func entry(status: String, policy: String) -> JSONObject {
+        var next = resource.object(without: ["status", "extension"])
+        let others = resource.items("extension").filter {
+            $0["url"]?.string != Self.policyExtension
+        }
+        next.add("status", status)
+        next.add(
+            "extension", others.map { $0.object() } + [.text(Self.policyExtension, policy)])
+        return .updating(row.reference, with: next, etag: row.etag)
+    }
+
+    /// The id of a record that follows from this device and some facts, so that it is written once.
+    func recordID(_ kind: String, _ facts: String...) -> String {
+        let digest = Digest.sha256(Array(([id, patient] + facts).joined(separator: "\n").utf8))
+        return "\(kind)-" + "\(digest)".prefix(32)
+    }
+}
+
+extension JSONView {
+    func extensionText(_ url: String) -> String? {
+        items("extension").first { $0["url"]?.string == url }?["valueString"]?.string
+    }
+
+    var double: Double? { numberText.flatMap(Double.init) }
+
+    func object(without names: [String] = []) -> JSONObject {
+        var object = JSONObject([:])
+        for (key, value) in members {
+            if let name = key.string, !names.contains(name) { object.add(name, value) }
+        }
+        return object
+    }
+}
+
+extension JSONObject {
+    /// An extension with a string.
+    static func text(_ url: String, _ text: String) -> Self {
+        JSONObject(["url": url, "valueString": text])
+    }
+
+    /// A transaction entry that writes a resource under a given id.
+    static func writing(_ type: String, id: String, _ members: Self) -> Self {
+        var resource = JSONObject(["resourceType": type, "id": id])
+        resource.add(contentsOf: members)
+        return JSONObject([
+            "resource": resource, "request": JSONObject(["method": "PUT", "url": "\(type)/\(id)"]),
+        ])
+    }
+}

@@ -1,0 +1,149 @@
+import AccessPolicy
+package import ConsoleAssets
+package import ConsoleKit
+import DevicesParser
+import FHIR
+import FeatureKit
+package import HTTPKit
+import Hummingbird
+import Identity
+import LedgerCore
+import NodeSupport
+import RecordStore
+
+extension DevicesFeature: PageContributor {
+    package static let assets = [
+        "devices.css": Asset.File(PackageResources.devices_css, "text/css; charset=utf-8"),
+        "devices.js": Asset.File(PackageResources.devices_js, "text/javascript; charset=utf-8"),
+    ]
+
+    package static func content(_ slot: ContentSlot, _ call: Call, _ handlers: Handlers)
+        async throws -> PageSection?
+    {
+        switch slot {
+        case .home:
+            guard let caller = call.caller, caller.member == handlers.node.identity.member,
+                caller.roles.contains(where: Permissions.readers.contains)
+            else { return nil }
+            let items = try await handlers.deviceAlerts(call).map {
+                WorkItem(
+                    $0.words, path: "/devices/\(DeviceAlert.device(of: $0.row.fhirID))",
+                    detail: FHIRTime.minute($0.atMs), badge: "Alert", isUrgent: true)
+            }
+            return list("Device alerts", items)
+        case .patient(let patient):
+            let (service, reader) = (handlers.node.devices, try handlers.reader(call))
+            let items = try await service.list(patient: patient.row.fhirID, as: reader).map {
+                let alerts = try service.openAlerts(of: $0.id, as: reader)
+                return WorkItem(
+                    $0.name, path: "/devices/\($0.id)", detail: "Readings and alerts",
+                    badge: !alerts.isEmpty ? "Alert" : $0.isActive ? nil : "Revoked",
+                    isUrgent: !alerts.isEmpty)
+            }
+            return list("Monitoring devices", items)
+        default: return nil
+        }
+    }
+
+    private static func list(_ title: String, _ items: [WorkItem]) -> PageSection? {
+        guard !items.isEmpty else { return nil }
+        return { $0.section(title, id: "devices") { $0.worklist(items, empty: "") } }
+    }
+}
+
+extension Handlers {
+    func devicePage(_ call: Call) async throws -> Response {
+        let (service, reader) = (node.devices, try reader(call))
+        let device = try await service.read(call.argument(0), as: reader)
+        let alerts = try await reader.opening(
+            try service.openAlerts(of: device.id, as: reader), DeviceAlert.init)
+        let treats = try call.requireCaller().roles.contains(where: Permissions.treating.contains)
+        let isOrphaned = try device.isActive && service.author(for: device) == nil
+        let patient = try? await reader.read(type: "Patient", id: device.patientID).served()
+        let name = try patient.flatMap { try JSONDocument(parsing: $0).root["name"]?.humanName }
+        return await page(call, title: device.name) { html in
+            html.styleSheet("devices.css")
+            html.element("p", [("class", "lead")]) { html in
+                html.element("a", [("href", "/patients/\(device.patientID)")], name ?? "Patient")
+                html.text(device.isActive ? "" : ". This device is revoked.")
+            }
+            if isOrphaned {
+                html.element(
+                    "p", [("class", "alert")],
+                    "Readings are refused: the responsible clinician may no longer write records. "
+                        + "Set the policy again to take over.")
+            }
+            for alert in alerts { html.deviceAlert(alert, mayAcknowledge: treats) }
+            let ids = alerts.map(\.row.fhirID).joined(separator: " ")
+            html.element(
+                "div", [("id", "device-chart"), ("data-device", device.id), ("data-alerts", ids)]
+            ) { $0.element("p", [("class", "quiet")], "Numbers appear here as they arrive.") }
+            html.element("p", [("id", "device-status"), ("class", "quiet"), ("role", "status")], "")
+            html.section("What is kept", id: "policy") { $0.devicePolicy(device.policy) }
+            if treats, device.isActive { html.linkButton("Revoke", "/devices/\(device.id)/revoke") }
+            html.script("devices.js")
+        }
+    }
+
+    func acknowledgeDeviceAlertSubmit(_ call: Call) async throws -> Response {
+        let form = Form("Acknowledge the alert", action: call.path, fields: [])
+        return try await answer(call, form: form) { _ in
+            let alert = try await node.devices.acknowledge(
+                call.argument(0), by: try await author(call), as: try reader(call))
+            return .saved(next: "/devices/\(DeviceAlert.device(of: alert.row.fhirID))")
+        }
+    }
+
+    func revokeDevicePage(_ call: Call) async throws -> Response {
+        let reader = try reader(call)
+        let device = try await node.devices.read(call.argument(0), as: reader)
+        let path = "/devices/\(device.id)"
+        let form = Form(
+            "Revoke \(device.name)", action: path + "/revoke", fields: [], button: "Revoke",
+            cancel: path
+        ) {
+            $0.element(
+                "p", [("class", "lead")],
+                "Its readings are refused from now on, and it raises no more alerts. Stored "
+                    + "readings stay in the record.")
+        }
+        return try await answer(call, form: form) { _ in
+            _ = try await node.devices.change(device.id, policy: nil, as: reader)
+            return .saved(next: path)
+        }
+    }
+}
+
+extension HTML {
+    fileprivate mutating func deviceAlert(_ alert: DeviceAlert, mayAcknowledge: Bool) {
+        element("div", [("class", "alert device-alert"), ("role", "alert")]) { html in
+            html.element("span") { html in
+                html.element("strong", alert.words + ". ")
+                html.time(ms: alert.atMs)
+            }
+            guard mayAcknowledge else { return }
+            html.postButton("Acknowledge", action: "/device-alerts/\(alert.row.fhirID)/acknowledge")
+        }
+    }
+
+    fileprivate mutating func devicePolicy(_ policy: FilterPolicy) {
+        let lines =
+            (policy.rules + [policy.fallback]).map { rule in
+                let name = !rule.name.isEmpty ? rule.name : policy.rules.isEmpty ? "All" : "Others"
+                let action =
+                    switch rule.action {
+                    case .store: "every reading is stored"
+                    case .summarise: "summarised every \(rule.windowSeconds) s"
+                    case .drop: "dropped"
+                    }
+                let limits = [("below", rule.below), ("above", rule.above)]
+                    .compactMap { word, limit in limit.map { "\(word) \($0.decimalText)" } }
+                let alert = limits.isEmpty ? "" : ", alert " + limits.joined(separator: " or ")
+                return "\(name): \(action)\(alert)."
+            } + [policy.silenceSeconds.map { "Alert after \($0) s without readings." }]
+            .compactMap { $0 }
+        element("ul") { html in
+            for line in lines + ["An alarm is always stored."] { html.element("li", line) }
+        }
+    }
+}

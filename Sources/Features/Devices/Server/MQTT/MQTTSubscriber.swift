@@ -1,0 +1,155 @@
+import DevicesParser
+import FeatureKit
+import Logging
+import NIOCore
+import NIOPosix
+import NIOSSL
+import NodeSupport
+import Synchronization
+
+/// Subscribes to the devices' topics at QoS 1, and acknowledges a message once it is durable.
+///
+/// The session is persistent, so the broker sends again whatever was not acknowledged.
+final class MQTTSubscriber: PrimaryWorker, HealthSource {
+    private typealias Connection = NIOAsyncChannel<ByteBuffer, ByteBuffer>
+
+    private struct Refusal: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    private struct State {
+        var isSubscribed = false
+        /// Whether the broker has sent anything since the last ping.
+        var isHeard = true
+        /// Whether a message could not be stored, and needs a new connection to come again.
+        var owesMessages = false
+    }
+
+    private let settings: MQTTSettings?
+    private let service: DeviceService
+    private let state = Mutex(State())
+    let logger = Mutex<Logger?>(nil)
+
+    private static let pingSeconds: UInt16 = 30
+    private static let retrySecondsMax = 15
+    /// Messages that are stored side by side, and so share blocks.
+    private static let batchMessages = 64
+
+    init(_ settings: MQTTSettings?, _ service: DeviceService) {
+        (self.settings, self.service) = (settings, service)
+    }
+
+    var healthWarnings: [String] {
+        let state = state.withLock { $0 }
+        if state.owesMessages { return ["Some messages from the MQTT broker cannot be stored."] }
+        return settings == nil || state.isSubscribed ? [] : ["The MQTT broker is not connected."]
+    }
+
+    func run(_ environment: WorkerEnvironment) async {
+        guard let settings else { return }
+        var pauseSeconds = 1
+        repeat {
+            guard environment.servesRecords() else { continue }
+            do {
+                try await subscribe(settings)
+            } catch {
+                if !Task.isCancelled { warn("The MQTT connection failed", "\(error)") }
+            }
+            let wasSubscribed = state.withLock { exchange(&$0.isSubscribed, with: false) }
+            pauseSeconds = wasSubscribed ? 1 : min(2 * pauseSeconds, Self.retrySecondsMax)
+        } while (try? await Task.sleep(for: .seconds(pauseSeconds))) != nil
+    }
+
+    private func connect(_ settings: MQTTSettings) async throws -> Connection {
+        try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
+            .connect(host: settings.host, port: settings.port) { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    if let tls = settings.tls {
+                        try channel.pipeline.syncOperations.addHandler(
+                            NIOSSLClientHandler(context: tls, serverHostname: settings.serverName))
+                    }
+                    return try Connection(wrappingChannelSynchronously: channel)
+                }
+            }
+    }
+
+    /// Returns when the connection ends.
+    private func subscribe(_ settings: MQTTSettings) async throws {
+        let connection = try await connect(settings)
+        state.withLock { $0 = State() }
+        let pings = keepAlive(connection.channel)
+        defer { pings.cancel() }
+        try await connection.executeThenClose { inbound, outbound in
+            let hello = MQTTPacket.connect(
+                client: settings.clientID, user: settings.user, password: settings.password,
+                keepAliveSeconds: 2 * Self.pingSeconds)
+            try await outbound.write(ByteBuffer(bytes: hello))
+            var framer = MQTTFramer()
+            for try await buffer in inbound {
+                state.withLock { $0.isHeard = true }
+                var packets = try framer.take(Array(buffer.readableBytesView))[...]
+                while !packets.isEmpty {
+                    let batch = Array(packets.prefix(Self.batchMessages))
+                    try await outbound.write(ByteBuffer(bytes: try await answers(batch, settings)))
+                    packets = packets.dropFirst(batch.count)
+                }
+            }
+        }
+    }
+
+    private func keepAlive(_ channel: any Channel) -> RepeatedTask {
+        let pause = TimeAmount.seconds(Int64(Self.pingSeconds))
+        return channel.eventLoop.scheduleRepeatedTask(initialDelay: pause, delay: pause) { _ in
+            let goesOn = self.state.withLock {
+                exchange(&$0.isHeard, with: false) && !$0.owesMessages
+            }
+            guard goesOn else { return channel.close(promise: nil) }
+            channel.writeAndFlush(ByteBuffer(bytes: MQTTPacket.ping), promise: nil)
+        }
+    }
+
+    /// In the order of the packets, as MQTT requires.
+    private func answers(_ packets: [MQTTPacket], _ settings: MQTTSettings) async throws -> [UInt8] {
+        try await withThrowingTaskGroup(of: (Int, [UInt8]).self) { group in
+            for (index, packet) in packets.enumerated() {
+                group.addTask { (index, try await self.answer(packet, settings)) }
+            }
+            var answers = [[UInt8]](repeating: [], count: packets.count)
+            for try await (index, answer) in group { answers[index] = answer }
+            return Array(answers.joined())
+        }
+    }
+
+    private func answer(_ packet: MQTTPacket, _ settings: MQTTSettings) async throws -> [UInt8] {
+        switch packet {
+        case .connected(code: 0): return MQTTPacket.subscribe(settings.topic + "/+")
+        case .connected(let code):
+            throw Refusal(description: "the broker refused the client with return code \(code)")
+        case .subscribed(code: 1): state.withLock { $0.isSubscribed = true }
+        case .subscribed: throw Refusal(description: "the broker refused the topic at QoS 1")
+        case .pong: break
+        case .message(let topic, let id, let payload):
+            let device = String(topic.split(separator: "/").last ?? "")
+            if await isSettled(payload, from: device), let id { return MQTTPacket.acknowledge(id) }
+        }
+        return []
+    }
+
+    /// Whether a message is stored, or is no device's and never will be.
+    private func isSettled(_ message: [UInt8], from device: String) async -> Bool {
+        do {
+            _ = try await service.take(message, from: device, via: "mqtt", keepsUnreadable: true)
+        } catch let error as NodeError where error.code == .unauthorized {
+            warn("An MQTT message was refused", "no active device signed it, or it is too large")
+        } catch {
+            state.withLock { $0.owesMessages = true }
+            warn("An MQTT message stays with the broker", (error as? NodeError)?.code.rawValue ?? "internal")
+            return false
+        }
+        return true
+    }
+
+    private func warn(_ message: Logger.Message, _ reason: String) {
+        logger.withLock { $0 }?.warning(message, metadata: ["reason": "\(reason)"])
+    }
+}

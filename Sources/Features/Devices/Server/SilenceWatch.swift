@@ -1,0 +1,71 @@
+import DevicesParser
+import FHIRAPI
+import FeatureKit
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Synchronization
+
+/// Raises an alert, once, for each device that has sent nothing for as long as its policy allows.
+struct SilenceWatch: PrimaryWorker {
+    /// When each version of a device is next looked at. Between looks nothing is read.
+    private typealias Schedule = [String: (version: UInt32, dueMs: Int64)]
+
+    private let service: DeviceService
+
+    private static let pause = Duration.milliseconds(500)
+    /// Between looks for devices that were changed through FHIR, and attempts after a failure.
+    private static let refreshMs: Int64 = 30_000
+    /// After a start, devices and the broker get this long to send what they held back.
+    private static let graceMs: Int64 = 60_000
+
+    init(_ service: DeviceService) { self.service = service }
+
+    func run(_ environment: WorkerEnvironment) async {
+        let startMs = service.nowMs
+        var (schedule, refreshedMs) = (Schedule(), Int64(0))
+        while (try? await Task.sleep(for: Self.pause)) != nil {
+            guard environment.servesRecords() else { continue }
+            let nowMs = service.nowMs
+            if service.hasChanged.exchange(false, ordering: .acquiringAndReleasing)
+                || abs(nowMs - refreshedMs) >= Self.refreshMs
+            {
+                (schedule, refreshedMs) = ((try? refreshed(schedule)) ?? schedule, nowMs)
+            }
+            for (id, entry) in schedule where entry.dueMs <= nowMs {
+                let next = try? await check(id, startMs: startMs)
+                schedule[id]?.dueMs = next ?? nowMs + Self.refreshMs
+            }
+        }
+    }
+
+    private func refreshed(_ old: Schedule) throws -> Schedule {
+        let query = IndexQuery(type: "Device", clauses: [DeviceService.isMonitor], limit: .max)
+        var schedule = Schedule()
+        for row in try service.records.index.rows(query, in: .whole).map(\.row) {
+            let known = old[row.fhirID]
+            schedule[row.fhirID] = known?.version == row.version ? known : (row.version, 0)
+        }
+        return schedule
+    }
+
+    /// Returns when to look again.
+    private func check(_ id: String, startMs: Int64) async throws -> Int64 {
+        let turn = await service.turns.take([id])
+        defer { turn.end() }
+        guard let device = try await service.active(id), let seconds = device.policy.silenceSeconds
+        else { return .max }
+        let (silenceMs, nowMs) = (Int64(seconds) * 1_000, service.nowMs)
+        let heardMs = try service.lastHeardMs(device)
+        let dueMs = max(heardMs + silenceMs, startMs + min(silenceMs, Self.graceMs))
+        guard dueMs <= nowMs else { return dueMs }
+        let span = seconds < 120 ? "\(seconds) s" : "\(seconds / 60) minutes"
+        let cause = AlertCause(key: "silence", words: "No readings for \(span)", atMs: heardMs)
+        if try service.records.index.current(type: "Task", fhirID: cause.alertID(device)) == nil {
+            try await service.write(
+                [cause.entry(device, nowMs: nowMs)], for: device, via: "silence", evidence: .zero)
+        }
+        return nowMs + silenceMs
+    }
+}
