@@ -1,0 +1,104 @@
+import CairnClient
+import Devices
+import DevicesParser
+import FHIR
+import FHIRAPI
+import Identity
+import Synchronization
+
+/// Signed SenML packs over HTTP, each durable before its answer.
+enum DevicesBench {
+    private static let connections = 8
+    private static let devices = 64
+    /// Two series at 4 Hz, sent every 30 seconds: a summary is written, then extended once.
+    private static let samples = 120
+    private static let stepMs: UInt64 = 250
+    /// The devices catch up on so much, so that no time lies ahead.
+    private static let backlogMs: UInt64 = 30 * 86_400_000
+    private static let policy = """
+        {"default":"summarise","rules":[{"name":"heart-rate","below":40,"above":130},\
+        {"name":"spo2","below":90}]}
+        """
+
+    static func run(seconds: Int, folder: BenchFolder) async throws -> BenchResult {
+        let server = try ServerProcess(data: folder.path + "/data")
+        defer { server.stop() }
+        let keys = try await enrol(at: server)
+        let firstMs = WallClock.nowMs() - backlogMs
+        let requests = PreparedRequests(
+            server: try server.address(), headers: [("Content-Type", "application/jose")])
+        let (next, results, start) = (Atomic(0), Results(), ContinuousClock.now)
+        try await requests.send(connections: connections) { _ in
+            guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
+            let (round, device) = next.add(1, ordering: .relaxed).oldValue
+                .quotientAndRemainder(dividingBy: devices)
+            let (key, atMs) = (keys[device], firstMs + UInt64(round * samples) * stepMs)
+            return .init(
+                "/api/v1/devices/\(DeviceKey.deviceID(key.publicKey))/readings",
+                body: try SignedPack.sign(pack(atMs: atMs), with: key, atMs: WallClock.nowMs()))
+        } take: { _, answer in
+            guard answer.status == 200,
+                try JSONDocument(parsing: Array(answer.body)).root["summarised"]?.numberText
+                    == "\(2 * samples)"
+            else { throw failure("a pack was not stored whole: status \(answer.status)") }
+            results.add(answer.took)
+        }
+        let packs = Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
+        return BenchResult(
+            name: "devices", value: packs.perSecond * Double(2 * samples), unit: "readings/s",
+            bound: try bound(keys[0], atMs: firstMs),
+            boundName: "verifying and parsing the packs alone, on one core",
+            p50Ms: packs.latencies.percentile(0.5), p99Ms: packs.latencies.percentile(0.99),
+            fsyncP99Ms: Machine.fsyncP99(folder: folder.path, bytes: 16 * 1024),
+            sample: packs.done * 2 * samples, seconds: packs.seconds)
+    }
+
+    private static func enrol(at server: ServerProcess) async throws -> [WalletKey] {
+        let keys = (0..<devices).map { _ in WalletKey.generate() }
+        let policy = try JSONDocument(parsing: Array(policy.utf8)).root
+        try await CairnHTTPClient.with(
+            server: try server.address(), credentials: .wallet(try server.administrator())
+        ) { client in
+            func send(_ method: ClientRequest.Method, _ path: String, _ body: JSONObject) async throws
+            {
+                _ = try await client.send(
+                    ClientRequest(
+                        method, path, headers: [("Content-Type", "application/json")],
+                        body: .bytes(body.bytes, digest: nil)))
+            }
+            for (number, key) in keys.enumerated() {
+                let id = "wearer-\(number)"
+                try await send(
+                    .put, "/fhir/Patient/\(id)", JSONObject(["resourceType": "Patient", "id": id]))
+                let device = JSONObject([
+                    "name": "Monitor", "patient": id, "policy": policy,
+                    "public_key": DeviceKey.pem(publicHalfOf: key),
+                ])
+                try await send(.post, "/api/v1/devices", device)
+            }
+        }
+        return keys
+    }
+
+    private static func pack(atMs: UInt64) -> [UInt8] {
+        let records = (0..<samples).map { index in
+            let time = Double(index) * Double(stepMs) / 1_000
+            return #"{"n":"heart-rate","u":"beat/min","t":\#(time),"v":\#(60 + index % 30)},"#
+                + #"{"n":"spo2","u":"/100","t":\#(time),"v":\#(95 + index % 4)}"#
+        }
+        return Array(#"[{"bt":\#(atMs / 1_000)},\#(records.joined(separator: ","))]"#.utf8)
+    }
+
+    /// Readings a second.
+    private static func bound(_ key: WalletKey, atMs: UInt64) throws -> Double {
+        let pack = pack(atMs: atMs)
+        let (signature, start) = (try key.sign(pack), ContinuousClock.now)
+        var count = 0
+        while ContinuousClock.now < start + .seconds(1),
+            key.publicKey.isValid(signature, for: pack, lowSRequired: false)
+        {
+            count += try SenMLPack(pack, nowMs: Int64(WallClock.nowMs())).readings.count
+        }
+        return Double(count) / (ContinuousClock.now - start).inSeconds
+    }
+}
