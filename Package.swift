@@ -129,7 +129,7 @@ struct Feature {
                     swiftSettings: strict))
         }
         if parts.contains(.tests) {
-            targets.append(tests("Features", name + "Tests", ["NodeTestSupport"]))
+            targets.append(tests("Features", name + "Tests", ["NodeTestSupport", "LocalEtcd"]))
         }
         return targets
     }
@@ -273,7 +273,7 @@ let api: [Target] = [
 
 let app: [Target] = [
     target(.app, "LocalEtcd", ["Identity"]),
-    target(.app, "Demo", ["CLIKit", "LocalEtcd", "SampleData", "SampleLogin", signals]),
+    target(.app, "Demo", ["CLIKit", "Devices", "LocalEtcd", "SampleData", "SampleLogin", signals]),
     target(
         .app, "CairnServer",
         ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),

@@ -26,6 +26,7 @@ if [ "${1:-}" = --tests ]; then
         curl:bin/curl openssl:bin/openssl chromium:bin/chromium chromium-driver:bin/chromedriver
         zbar-tools:bin/zbarimg golang-go:bin/go softhsm2:bin/softhsm2-util xz-utils:bin/xz
         python3-aiosmtpd:lib/python3/dist-packages/aiosmtpd/smtp.py
+        mosquitto:sbin/mosquitto mosquitto-clients:bin/mosquitto_pub
         golang-golang-x-mod-dev:share/gocode/src/golang.org/x/mod/sumdb/note/note.go
         etcd-server:bin/etcd etcd-client:bin/etcdctl prometheus:bin/promtool
         python3-yaml:lib/python3/dist-packages/yaml/__init__.py

@@ -51,6 +51,7 @@ let package = Package(
     targets: [
         shared("SpreadsheetsParser", ["FHIR"], path: "Features/Spreadsheets/Parser"),
         shared("LedgerCore", [crypto, protobuf]),
+        shared("DevicesParser", ["FHIR"], path: "Features/Devices/Parser"),
         shared("Contracts", ["LedgerCore", protobuf]),
         shared(
             "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
@@ -86,6 +87,7 @@ let package = Package(
         .target(
             name: "FuzzEntries",
             dependencies: [
+                "DevicesParser",
                 "SpreadsheetsParser",
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
                 protobuf,
@@ -98,6 +100,7 @@ let package = Package(
         fuzzer("proof"),
         fuzzer("checkpoint"),
         fuzzer("policy"),
+        fuzzer("devices"),
         fuzzer("snapshot"),
         fuzzer("disclosure"),
         fuzzer("envelope"),

@@ -63,10 +63,10 @@ enum Imports {
         ],
         "NIOPosix": [
             "Threads", "ChildProcess", "Vault", "S3Backend", "Etcd", "CairnClient", "API", "HL7v2",
-            "App",
+            "Devices", "App",
         ],
         "NIOHTTP1": ["S3Backend", "Etcd", "CairnClient", "API"],
-        "NIOSSL": ["Identity", "Etcd", "CairnClient", "PeerAPI", "HL7v2"],
+        "NIOSSL": ["Identity", "Etcd", "CairnClient", "PeerAPI", "HL7v2", "Devices"],
         "ArgumentParser": ["CLIKit", "RecordsCLI", "AdminCLI", "Features", "App"],
         // HTTP code never touches the index.
         "SearchIndex": ["FHIRSearch", "Services", "Features", "App"],

@@ -70,6 +70,9 @@ package struct BenchCommand: AsyncParsableCommand {
               views   Observations per second that one core turns from an NDJSON file into CSV \
             with a ViewDefinition of ten columns, as `cairn view run` does. The bound is reading \
             and parsing the file alone.
+              devices readings per second from 64 devices, in signed SenML packs of 240 over \
+            HTTP, checked against thresholds and summarised by the minute, each pack durable \
+            before its answer. The bound is verifying and parsing the packs on one core.
               cohort  cohort queries per second at a member with 100,000 patients (or --prefill \
             N), each paid for on the ledger, with consent applied and its use logged. Also the \
             latency by code, by code and value, and with a breakdown. The bound is a FHIR count.
@@ -96,7 +99,7 @@ package struct BenchCommand: AsyncParsableCommand {
         case vaultRepair = "vault-repair"
         case file
         case vaultSmall = "vault-small"
-        case receipts
+        case receipts, devices
         case vaultShare = "vault-share"
         case vaultErase = "vault-erase"
         case decision, timing, match, epcis, dispense, claims, views, cohort
@@ -106,6 +109,7 @@ package struct BenchCommand: AsyncParsableCommand {
         help: """
             ledger, catchup, load, submit, consortium, read, vault-put, vault-get, vault-repair, \
             file, vault-small, vault-share, vault-erase, receipts, decision, timing, match, \
+            devices, \
             epcis, dispense, claims, views or cohort.
             """)
     var name: Name
@@ -200,6 +204,7 @@ package struct BenchCommand: AsyncParsableCommand {
             case .timing: try await TimingBench.run(seconds: seconds, folder: folder)
             case .epcis: try await EPCISBench.run(seconds: seconds, packs: prefill, folder: folder)
             case .dispense: try await DispenseBench.run(seconds: seconds, folder: folder)
+            case .devices: try await DevicesBench.run(seconds: seconds, folder: folder)
             case .claims: try await ClaimsBench.run(seconds: seconds, folder: folder)
             case .views: try ViewsBench.run(seconds: seconds, folder: folder)
             case .cohort:

@@ -3,6 +3,7 @@
 /// Whatever the bytes are, a decoder takes them or throws its own error. What it takes it writes
 /// again as the same bytes. Anything else is a `BrokenPromise`, or a trap of the process.
 package enum FuzzEntry: String, CaseIterable, Sendable {
+    case devices
     case csv
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
     case reads, application
@@ -21,6 +22,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
         case .block: try BlockEntry.run(bytes)
         case .proof: try ProofEntry.run(bytes)
         case .checkpoint: try CheckpointEntry.run(bytes)
+        case .devices: try DevicesEntry.run(bytes)
         case .policy: try PolicyEntry.run(bytes)
         case .snapshot: try SnapshotEntry.run(bytes)
         case .disclosure: try DisclosureEntry.run(bytes)
