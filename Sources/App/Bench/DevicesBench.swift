@@ -1,3 +1,4 @@
+import CLIKit
 import CairnClient
 import Devices
 import DevicesParser
@@ -27,7 +28,8 @@ enum DevicesBench {
         let firstMs = WallClock.nowMs() - backlogMs
         let requests = PreparedRequests(
             server: try server.address(), headers: [("Content-Type", "application/jose")])
-        let (next, results, start) = (Atomic(0), Results(), ContinuousClock.now)
+        let next = Atomic(0)
+        let (results, start) = (Results(), ContinuousClock.now)
         try await requests.send(connections: connections) { _ in
             guard ContinuousClock.now < start + .seconds(seconds) else { return nil }
             let (round, device) = next.add(1, ordering: .relaxed).oldValue
@@ -35,13 +37,20 @@ enum DevicesBench {
             let (key, atMs) = (keys[device], firstMs + UInt64(round * samples) * stepMs)
             return .init(
                 "/api/v1/devices/\(DeviceKey.deviceID(key.publicKey))/readings",
-                body: try SignedPack.sign(pack(atMs: atMs), with: key, atMs: WallClock.nowMs()))
+                body: try? SignedPack.sign(pack(atMs: atMs), with: key, atMs: WallClock.nowMs()))
         } take: { _, answer in
             guard answer.status == 200,
                 try JSONDocument(parsing: Array(answer.body)).root["summarised"]?.numberText
                     == "\(2 * samples)"
-            else { throw failure("a pack was not stored whole: status \(answer.status)") }
-            results.add(answer.took)
+            else {
+                throw CommandFailure(
+                    .checkFailed, "not-accepted", "a pack was not stored whole: status \(answer.status)",
+                    hint: "run the benchmark again")
+            }
+            results.measured.withLock { measured in
+                measured.done += 1
+                measured.latencies.add(answer.took)
+            }
         }
         let packs = Results.sum([results], seconds: (ContinuousClock.now - start).inSeconds)
         return BenchResult(
