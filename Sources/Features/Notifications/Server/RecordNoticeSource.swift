@@ -52,7 +52,7 @@ extension AccessControl {
         return notices
     }
 
-    /// Those that are not urgent between two moments, the oldest first, so that each is announced once.
+    /// The others between two moments, the oldest first, so that each is announced once.
     func sourcedNews(
         for listener: RecordReader, after beforeMs: UInt64, upTo nowMs: UInt64
     ) async throws -> [PatientNotification] {
