@@ -44,7 +44,8 @@ enum DevicesBench {
                     == "\(2 * samples)"
             else {
                 throw CommandFailure(
-                    .checkFailed, "not-accepted", "a pack was not stored whole: status \(answer.status)",
+                    .checkFailed, "not-accepted",
+                    "a pack was not stored whole: status \(answer.status)",
                     hint: "run the benchmark again")
             }
             results.measured.withLock { measured in
@@ -68,7 +69,8 @@ enum DevicesBench {
         try await CairnHTTPClient.with(
             server: try server.address(), credentials: .wallet(try server.administrator())
         ) { client in
-            func send(_ method: ClientRequest.Method, _ path: String, _ body: JSONObject) async throws
+            func send(_ method: ClientRequest.Method, _ path: String, _ body: JSONObject)
+                async throws
             {
                 _ = try await client.send(
                     ClientRequest(

@@ -23,7 +23,9 @@ import Testing
     @Test func readingsAreFilteredAndAlertsReachThoseConcerned() async throws {
         try await TestNetwork.with(["North"]) { network in
             let member = network[0]
-            let (nurse, ada) = (try await member.enrol(.nurse), try await member.enrolPatient("ada"))
+            let (nurse, ada) = (
+                try await member.enrol(.nurse), try await member.enrolPatient("ada")
+            )
             let watch = try await TestDevice("ada", by: nurse, Self.policy)
             try await filters(watch)
             try await network.restart(member)
@@ -92,7 +94,8 @@ import Testing
         #expect(try await doctor.page("/patients/ada").contains("/devices/\(watch.id)"))
         try await _ = doctor.save("/device-alerts/\(chart.at("alerts") ?? "")/acknowledge")
         #expect(try await ada.alerts() == [])
-        let dropped = #"[{"n":"spo2","v":97},{"n":"spo2","t":-1,"v":85},{"n":"fall-alarm","vb":true}]"#
+        let dropped =
+            #"[{"n":"spo2","v":97},{"n":"spo2","t":-1,"v":85},{"n":"fall-alarm","vb":true}]"#
         #expect(try await watch.send(dropped) == [2, 0, 1, 0, 2])
         #expect(try await ada.alerts().count == 2)
     }

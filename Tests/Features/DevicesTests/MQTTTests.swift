@@ -35,7 +35,8 @@ import Testing
             defer { broker.stop() }
             try await member.put("Patient", "ada")
             let nurse = try await member.enrol(.nurse)
-            let watch = try await TestDevice("ada", by: nurse, #"{"rules":[{"name":"spo2","below":90}]}"#)
+            let watch = try await TestDevice(
+                "ada", by: nurse, #"{"rules":[{"name":"spo2","below":90}]}"#)
             try Data(#"{"url":"mqtt://127.0.0.1:\#(port)"}"#.utf8)
                 .write(to: URL(filePath: member.directory.path + "/mqtt.json"))
             try await network.restart(member)
@@ -54,8 +55,10 @@ import Testing
             }
             try await network.start(member)
             try await network.eventually("both alerts") { try await nurse.alerts().count == 2 }
-            #expect(try await nurse.alerts().contains { $0.contains("could not be read: record 1") })
-            #expect(try await watch.observations().map { $0.at("valueQuantity.value") } == ["97", "85"])
+            #expect(
+                try await nurse.alerts().contains { $0.contains("could not be read: record 1") })
+            #expect(
+                try await watch.observations().map { $0.at("valueQuantity.value") } == ["97", "85"])
         }
     }
 }

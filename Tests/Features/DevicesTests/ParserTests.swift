@@ -25,7 +25,9 @@ import Testing
         #expect(all.map(\.value) == [.number(120.2), .number(0.3), .flag(true), .number(15)])
         #expect(all.map(\.unit) == ["V", "A", "A", "W.s"])
         #expect(
-            all.map(\.timeMs) == [1_276_020_076_001, 1_276_020_071_001, Self.nowMs - 1_500, Self.nowMs])
+            all.map(\.timeMs) == [
+                1_276_020_076_001, 1_276_020_071_001, Self.nowMs - 1_500, Self.nowMs,
+            ])
     }
 
     @Test(arguments: [

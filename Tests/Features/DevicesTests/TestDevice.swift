@@ -13,7 +13,9 @@ struct TestDevice {
     var id: String { DeviceKey.deviceID(key.publicKey) }
     var path: String { "/api/v1/devices/\(id)" }
 
-    init(_ patient: String, by clinician: TestPerson, _ policy: String, scheme: KeyScheme = .ed25519)
+    init(
+        _ patient: String, by clinician: TestPerson, _ policy: String, scheme: KeyScheme = .ed25519
+    )
         async throws
     {
         (key, self.clinician) = (WalletKey.generate(scheme), clinician)
@@ -32,7 +34,8 @@ struct TestDevice {
 
     /// The route ignores the person's credentials.
     func post(_ message: [UInt8]) async throws -> TestReply {
-        try await clinician.send("POST", path + "/readings", body: message, type: "application/jose")
+        try await clinician.send(
+            "POST", path + "/readings", body: message, type: "application/jose")
     }
 
     /// Stored, summarised, dropped, repeated and alarms.

@@ -77,12 +77,15 @@ extension DemoResearch {
     private func send(_ seconds: ClosedRange<UInt64>, with key: WalletKey, _ pulse: (UInt64) -> Int)
         async throws
     {
-        let records = seconds.map { #"{"n":"heart-rate","u":"beat/min","t":\#($0),"v":\#(pulse($0))}"# }
+        let records = seconds.map {
+            #"{"n":"heart-rate","u":"beat/min","t":\#($0),"v":\#(pulse($0))}"#
+        }
         let pack = Array("[\(records.joined(separator: ","))]".utf8)
         let request = ClientRequest(
             .post, "/api/v1/devices/\(DeviceKey.deviceID(key.publicKey))/readings",
             headers: [("content-type", "application/jose")],
-            body: .bytes(try SignedPack.sign(pack, with: key, atMs: WallClock.nowMs()), digest: nil))
+            body: .bytes(try SignedPack.sign(pack, with: key, atMs: WallClock.nowMs()), digest: nil)
+        )
         guard let address = ServerAddress(layout.url(.hospital)) else { return }
         _ = try await CairnHTTPClient.with(server: address, credentials: .none) {
             try await $0.send(request)

@@ -26,7 +26,9 @@ extension DeviceCommand {
             do { _ = try SenMLPack(pack, nowMs: Int64(clamping: nowMs)) } catch {
                 throw CommandFailure.usage("\(file): \(error.message)", hint: "correct the pack")
             }
-            return (DeviceKey.deviceID(key.publicKey), try SignedPack.sign(pack, with: key, atMs: nowMs))
+            return (
+                DeviceKey.deviceID(key.publicKey), try SignedPack.sign(pack, with: key, atMs: nowMs)
+            )
         }
     }
 

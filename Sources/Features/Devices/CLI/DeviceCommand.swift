@@ -60,8 +60,10 @@ struct DeviceCommand: ParsableCommand {
         let request = ClientRequest(
             method, "/api/v1/" + target, headers: [("Content-Type", "application/json")],
             body: .bytes(body, digest: nil))
-        let answer = try await server.withClient { client, _ in try await client.send(request).body }
-        output.json ? Output.json(answer) : Output.line(line(try JSONDocument(parsing: answer).root))
+        let answer = try await server.withClient { client, _ in try await client.send(request).body
+        }
+        output.json
+            ? Output.json(answer) : Output.line(line(try JSONDocument(parsing: answer).root))
     }
 
     struct Enrol: AsyncParsableCommand {
@@ -122,7 +124,8 @@ struct DeviceCommand: ParsableCommand {
 
         func run() async throws {
             let body = Array(try policy(file).rawBytes)
-            try await change(.put, "devices/\(SearchLinks.encoded(id))/policy", body, server, output)
+            try await change(
+                .put, "devices/\(SearchLinks.encoded(id))/policy", body, server, output)
         }
     }
 

@@ -74,7 +74,9 @@ package struct SenMLPack: Sendable {
         }
         hasRelativeTimes = hasRelativeTimes || isRelative
         let unit = try fields.text("u") ?? base.unit
-        if let value { readings.append(SensorReading(name: name, unit: unit, timeMs: timeMs, value: value)) }
+        if let value {
+            readings.append(SensorReading(name: name, unit: unit, timeMs: timeMs, value: value))
+        }
         if let sum {
             // A sum is the value's integral over time, so its unit is another (section 4.2).
             let unit = unit.map { $0 + ".s" }

@@ -33,7 +33,8 @@ final class AlertNotices: UrgentNoticeSource {
     /// While an alert is this young and open, the same cause raises no other.
     private static let repeatMs: Int64 = 15 * 60_000
     private static let isOpen: [IndexClause] = [
-        .token(parameter: "code", anyOf: [.exact(system: AlertCause.system, code: AlertCause.code)]),
+        .token(
+            parameter: "code", anyOf: [.exact(system: AlertCause.system, code: AlertCause.code)]),
         .token(parameter: "status", anyOf: [.anySystem(code: "requested")]),
     ]
 

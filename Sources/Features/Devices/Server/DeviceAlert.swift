@@ -29,7 +29,8 @@ struct AlertCause {
             ],
             "status": "requested", "intent": "order", "priority": "urgent",
             "code": JSONObject.concept(Self.system, Self.code, "Device alert"),
-            "description": words, "focus": observation.map { JSONObject.reference("Observation/\($0)") },
+            "description": words,
+            "focus": observation.map { JSONObject.reference("Observation/\($0)") },
             "for": JSONObject.reference(device.patient),
             "executionPeriod": JSONObject(["start": Instant.format(atMs)]),
             "authoredOn": Instant.format(nowMs),
@@ -40,7 +41,9 @@ struct AlertCause {
 }
 
 extension AlertCause {
-    init(_ alarm: FilterPolicy.Alarm, _ reading: SensorReading, _ series: Series, observation: String) {
+    init(
+        _ alarm: FilterPolicy.Alarm, _ reading: SensorReading, _ series: Series, observation: String
+    ) {
         var subject = series.label
         if case .number(let number) = reading.value { subject += " " + series.words(number) }
         if case .text(let text) = reading.value { subject += " \"\(text.prefix(100))\"" }

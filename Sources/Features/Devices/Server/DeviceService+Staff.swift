@@ -15,11 +15,14 @@ extension DeviceService {
     /// Each is a record to open.
     static let listedMax = 500
 
-    func enrol(name: String, patient: String, keyPEM: String, policy: String, as reader: RecordReader)
+    func enrol(
+        name: String, patient: String, keyPEM: String, policy: String, as reader: RecordReader
+    )
         async throws -> EnrolledDevice
     {
         guard let key = DeviceKey.publicKey(pem: keyPEM) else {
-            throw NodeError(.unprocessable, "public_key must be an Ed25519 or P-256 public key in PEM")
+            throw NodeError(
+                .unprocessable, "public_key must be an Ed25519 or P-256 public key in PEM")
         }
         _ = try NodeError.reading { try FilterPolicy(Array(policy.utf8)) }
         let owner = try await reader.read(type: "Patient", id: patient).row
@@ -68,7 +71,8 @@ extension DeviceService {
         var clauses = [Self.isMonitor]
         if let patient {
             clauses.append(
-                .reference(parameter: "patient", anyOf: [ReferenceMatch(type: "Patient", id: patient)]))
+                .reference(
+                    parameter: "patient", anyOf: [ReferenceMatch(type: "Patient", id: patient)]))
         }
         return try await reader.opening(try reader.newest("Device", clauses), EnrolledDevice.init)
     }

@@ -27,7 +27,8 @@ final class DeviceService: Sendable {
         .unauthorized, "the message is not a JWS signed by an active device with this id",
         hint: "sign the SenML pack with the enrolled key, as `cairn device sign` does")
     static let isMonitor = IndexClause.token(
-        parameter: "type", anyOf: [.exact(system: EnrolledDevice.system, code: EnrolledDevice.code)])
+        parameter: "type", anyOf: [.exact(system: EnrolledDevice.system, code: EnrolledDevice.code)]
+    )
 
     init(_ access: AccessControl) { (self.access, alerts) = (access, AlertNotices(access)) }
 

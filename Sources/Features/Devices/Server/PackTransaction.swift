@@ -82,7 +82,9 @@ struct PackTransaction {
         if summary.times.count > before { observations[id] = series.observation(summary) }
     }
 
-    private mutating func store(_ reading: SensorReading, of series: Series, _ alarm: FilterPolicy.Alarm?)
+    private mutating func store(
+        _ reading: SensorReading, of series: Series, _ alarm: FilterPolicy.Alarm?
+    )
         throws
     {
         let value =

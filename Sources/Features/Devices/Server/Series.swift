@@ -51,7 +51,8 @@ struct Series {
         switch reading.value {
         case .number(let number): members.add("valueQuantity", quantity(number))
         case .flag(let flag): members.add("valueBoolean", flag)
-        case .text(let text): members.add("valueString", text.allSatisfy(\.isWhitespace) ? "" : text)
+        case .text(let text):
+            members.add("valueString", text.allSatisfy(\.isWhitespace) ? "" : text)
         }
         if let alarm, alarm != .unchecked {
             let code = alarm == .low ? "L" : alarm == .high ? "H" : "A"
@@ -121,7 +122,8 @@ struct Series {
     private static func quantity(_ value: Double, _ unit: String?) -> JSONObject {
         let code = unit.flatMap { ucum[$0] }
         return JSONObject([
-            "value": JSONDecimal(value), "unit": unit?.allSatisfy(\.isWhitespace) == true ? nil : unit,
+            "value": JSONDecimal(value),
+            "unit": unit?.allSatisfy(\.isWhitespace) == true ? nil : unit,
             "system": code == nil ? nil : "http://unitsofmeasure.org", "code": code,
         ])
     }

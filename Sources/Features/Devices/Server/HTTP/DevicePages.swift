@@ -78,7 +78,8 @@ extension Handlers {
             html.element(
                 "div", [("id", "device-chart"), ("data-device", device.id), ("data-alerts", ids)]
             ) { $0.element("p", [("class", "quiet")], "Numbers appear here as they arrive.") }
-            html.element("p", [("id", "device-status"), ("class", "quiet"), ("role", "status")], "")
+            html.element(
+                "p", [("id", "device-status"), ("class", "quiet"), ("role", "status")], "")
             html.section("What is kept", id: "policy") { $0.devicePolicy(device.policy) }
             if treats, device.isActive { html.linkButton("Revoke", "/devices/\(device.id)/revoke") }
             html.script("devices.js")
@@ -140,7 +141,8 @@ extension HTML {
                     .compactMap { word, limit in limit.map { "\(word) \($0.decimalText)" } }
                 let alert = limits.isEmpty ? "" : ", alert " + limits.joined(separator: " or ")
                 return "\(name): \(action)\(alert)."
-            } + [policy.silenceSeconds.map { "Alert after \($0) s without readings." }]
+            }
+            + [policy.silenceSeconds.map { "Alert after \($0) s without readings." }]
             .compactMap { $0 }
         element("ul") { html in
             for line in lines + ["An alarm is always stored."] { html.element("li", line) }

@@ -25,7 +25,8 @@ extension Handlers {
             throw NodeError(.badRequest, "expected name, patient, public_key and optionally policy")
         }
         guard (1...DeviceLimits.nameBytesMax).contains(name.utf8.count) else {
-            throw NodeError(.unprocessable, "name must have 1 to \(DeviceLimits.nameBytesMax) bytes")
+            throw NodeError(
+                .unprocessable, "name must have 1 to \(DeviceLimits.nameBytesMax) bytes")
         }
         let device = try await node.devices.enrol(
             name: name, patient: patient, keyPEM: key, policy: body["policy"]?.source ?? "{}",

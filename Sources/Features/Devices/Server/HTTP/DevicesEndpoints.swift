@@ -13,50 +13,55 @@ extension DevicesFeature: EndpointProvider {
         handlers.node.services[MQTTSubscriber.self].logger.withLock { $0 = handlers.logger }
     }
 
-    package static let endpoints: [Endpoint] = [
-        Endpoint(
-            .post, "/api/v1/devices", name: "enrolDevice", permission: clinicians,
-            traits: .onRecords, documentation: .enrolDevice
-        ) { try await $0.enrolDevice($1) },
-        Endpoint(
-            .get, "/api/v1/devices", name: "listDevices", permission: readers, traits: .onRecords,
-            documentation: .listDevices
-        ) { try await $0.listDevices($1) },
-        Endpoint(
-            .put, "/api/v1/devices/{id}/policy", name: "setDevicePolicy", permission: clinicians,
-            traits: .onRecords, documentation: .setDevicePolicy
-        ) { try await $0.setDevicePolicy($1) },
-        Endpoint(
-            .post, "/api/v1/devices/{id}/revoke", name: "revokeDevice", permission: clinicians,
-            traits: .onRecords, documentation: .revokeDevice
-        ) { try await $0.revokeDevice($1) },
-        // The body's signature is the credential.
-        Endpoint(
-            .post, "/api/v1/devices/{id}/readings", name: "sendDeviceReadings", permission: .open,
-            documentation: .sendDeviceReadings
-        ) { try await $0.sendDeviceReadings($1) },
-        Endpoint(
-            .get, "/api/v1/devices/{id}/chart", name: "deviceChart", permission: readers,
-            traits: [.onRecords, .stream], documentation: .deviceChart
-        ) { try await $0.deviceChart($1) },
-        Endpoint(
-            .get, "/api/v1/device-alerts", name: "listDeviceAlerts", permission: readers,
-            traits: .onRecords, documentation: .listDeviceAlerts
-        ) { try await $0.listDeviceAlerts($1) },
-        Endpoint(
-            .post, "/api/v1/device-alerts/{id}/acknowledge", name: "acknowledgeDeviceAlert",
-            permission: clinicians, traits: .onRecords, documentation: .acknowledgeDeviceAlert
-        ) { try await $0.acknowledgeDeviceAlert($1) },
-        Endpoint(
-            .get, "/devices/{id}", name: "devicePage", permission: readers,
-            traits: [.page, .onRecords],
-            documentation: .page("A device with its alerts and a live chart.", problems: [404, 410])
-        ) { try await $0.devicePage($1) },
-        Endpoint.post(
-            "/device-alerts/{id}/acknowledge", name: "acknowledgeDeviceAlertSubmit",
-            permission: clinicians, summary: "Acknowledges a device's alert."
-        ) { try await $0.acknowledgeDeviceAlertSubmit($1) },
-    ]
+    package static let endpoints: [Endpoint] =
+        [
+            Endpoint(
+                .post, "/api/v1/devices", name: "enrolDevice", permission: clinicians,
+                traits: .onRecords, documentation: .enrolDevice
+            ) { try await $0.enrolDevice($1) },
+            Endpoint(
+                .get, "/api/v1/devices", name: "listDevices", permission: readers,
+                traits: .onRecords,
+                documentation: .listDevices
+            ) { try await $0.listDevices($1) },
+            Endpoint(
+                .put, "/api/v1/devices/{id}/policy", name: "setDevicePolicy",
+                permission: clinicians,
+                traits: .onRecords, documentation: .setDevicePolicy
+            ) { try await $0.setDevicePolicy($1) },
+            Endpoint(
+                .post, "/api/v1/devices/{id}/revoke", name: "revokeDevice", permission: clinicians,
+                traits: .onRecords, documentation: .revokeDevice
+            ) { try await $0.revokeDevice($1) },
+            // The body's signature is the credential.
+            Endpoint(
+                .post, "/api/v1/devices/{id}/readings", name: "sendDeviceReadings",
+                permission: .open,
+                documentation: .sendDeviceReadings
+            ) { try await $0.sendDeviceReadings($1) },
+            Endpoint(
+                .get, "/api/v1/devices/{id}/chart", name: "deviceChart", permission: readers,
+                traits: [.onRecords, .stream], documentation: .deviceChart
+            ) { try await $0.deviceChart($1) },
+            Endpoint(
+                .get, "/api/v1/device-alerts", name: "listDeviceAlerts", permission: readers,
+                traits: .onRecords, documentation: .listDeviceAlerts
+            ) { try await $0.listDeviceAlerts($1) },
+            Endpoint(
+                .post, "/api/v1/device-alerts/{id}/acknowledge", name: "acknowledgeDeviceAlert",
+                permission: clinicians, traits: .onRecords, documentation: .acknowledgeDeviceAlert
+            ) { try await $0.acknowledgeDeviceAlert($1) },
+            Endpoint(
+                .get, "/devices/{id}", name: "devicePage", permission: readers,
+                traits: [.page, .onRecords],
+                documentation: .page(
+                    "A device with its alerts and a live chart.", problems: [404, 410])
+            ) { try await $0.devicePage($1) },
+            Endpoint.post(
+                "/device-alerts/{id}/acknowledge", name: "acknowledgeDeviceAlertSubmit",
+                permission: clinicians, summary: "Acknowledges a device's alert."
+            ) { try await $0.acknowledgeDeviceAlertSubmit($1) },
+        ]
         + Endpoint.form(
             "/devices/{id}/revoke", name: "revokeDevicePage", permission: clinicians,
             summary: "A form to revoke a device."

@@ -30,7 +30,10 @@ struct MQTTSettings: Sendable {
         let bytes = try FileSystem.read(path, limitBytes: Self.fileBytesMax)
         guard let root = try? JSONDocument(input: bytes).root,
             root.members.allSatisfy({ Self.fields.contains($0.string ?? "") && $1.string != nil })
-        else { throw invalid("expected a JSON object of strings: \(Self.fields.joined(separator: ", "))") }
+        else {
+            throw invalid(
+                "expected a JSON object of strings: \(Self.fields.joined(separator: ", "))")
+        }
         guard let url = root["url"]?.string.flatMap({ URL(string: $0) }), let host = url.host(),
             url.scheme == "mqtt" || url.scheme == "mqtts", url.user() == nil,
             (1...65_535).contains(url.port ?? 1)

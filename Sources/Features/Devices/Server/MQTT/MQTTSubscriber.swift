@@ -109,7 +109,8 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
     }
 
     /// In the order of the packets, as MQTT requires.
-    private func answers(_ packets: [MQTTPacket], _ settings: MQTTSettings) async throws -> [UInt8] {
+    private func answers(_ packets: [MQTTPacket], _ settings: MQTTSettings) async throws -> [UInt8]
+    {
         try await withThrowingTaskGroup(of: (Int, [UInt8]).self) { group in
             for (index, packet) in packets.enumerated() {
                 group.addTask { (index, try await self.answer(packet, settings)) }
@@ -143,7 +144,9 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
             warn("An MQTT message was refused", "no active device signed it, or it is too large")
         } catch {
             state.withLock { $0.owesMessages = true }
-            warn("An MQTT message stays with the broker", (error as? NodeError)?.code.rawValue ?? "internal")
+            warn(
+                "An MQTT message stays with the broker",
+                (error as? NodeError)?.code.rawValue ?? "internal")
             return false
         }
         return true
