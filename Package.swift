@@ -129,7 +129,7 @@ struct Feature {
                     swiftSettings: strict))
         }
         if parts.contains(.tests) {
-            targets.append(tests("Features", name + "Tests", ["NodeTestSupport"]))
+            targets.append(tests("Features", name + "Tests", ["NodeTestSupport", "LocalEtcd"]))
         }
         return targets
     }
@@ -275,7 +275,7 @@ let app: [Target] = [
     target(.app, "LocalEtcd", ["Identity"]),
     target(
         .app, "Demo",
-        ["CLIKit", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin", signals]),
+        ["CLIKit", "Devices", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin", signals]),
     target(
         .app, "CairnServer",
         ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),

@@ -58,6 +58,7 @@ let package = Package(
             path: "Features/ClinicalDocuments/Parser"),
         shared("SignalsParser", ["FHIR"], path: "Features/Signals/Parser"),
         shared("LedgerCore", [crypto, protobuf]),
+        shared("DevicesParser", ["FHIR"], path: "Features/Devices/Parser"),
         shared("Contracts", ["LedgerCore", protobuf]),
         shared(
             "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
@@ -95,8 +96,7 @@ let package = Package(
         .target(
             name: "FuzzEntries",
             dependencies: [
-                "ClinicalDocumentsParser", "SpreadsheetsParser",
-                "SignalsParser",
+                "ClinicalDocumentsParser", "DevicesParser", "SignalsParser", "SpreadsheetsParser",
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
                 "HL7v2Parser", "ImagingParser", protobuf,
             ],
@@ -110,6 +110,7 @@ let package = Package(
         fuzzer("proof"),
         fuzzer("checkpoint"),
         fuzzer("policy"),
+        fuzzer("devices"),
         fuzzer("snapshot"),
         fuzzer("disclosure"),
         fuzzer("envelope"),

@@ -131,6 +131,7 @@ package struct DemoCommand: AsyncParsableCommand {
             prescription: prescription, people: asJSON ? try await people.withLinks() : [],
             clinicLink: layout.usesEtcd && !asJSON ? try await people.link(at: .clinic) : nil)
         if asJSON { Output.json(report.json) } else { report.lines.forEach(Output.line) }
+        async let _ = research?.runWearable()
         try await network.supervise()
     }
 }

@@ -4,7 +4,7 @@
 /// again as the same bytes. Anything else is a `BrokenPromise`, or a trap of the process.
 package enum FuzzEntry: String, CaseIterable, Sendable {
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
-    case reads, application, csv, hl7, document, dicom, dicomweb, edf
+    case reads, application, csv, hl7, document, dicom, dicomweb, edf, devices
 
     /// Longest input that a fuzzer makes; the limits themselves have tests of their own.
     package static let inputBytesMax = 64 * 1024
@@ -22,6 +22,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
         case .document: try DocumentEntry.run(bytes)
         case .proof: try ProofEntry.run(bytes)
         case .checkpoint: try CheckpointEntry.run(bytes)
+        case .devices: try DevicesEntry.run(bytes)
         case .policy: try PolicyEntry.run(bytes)
         case .snapshot: try SnapshotEntry.run(bytes)
         case .disclosure: try DisclosureEntry.run(bytes)

@@ -59,6 +59,7 @@ struct DemoResearch: DemoSetup {
         let parts: [@Sendable () async throws -> Void] = [
             setUpExtracts, setUpTrials, setUpPublicHealth, setUpGenomes, setUpIntake, setUpHL7v2,
             setUpImaging, setUpDocuments, setUpSignals,
+            { try await layout.step("wearable", setUpDevices) },
         ]
         try await concurrently(parts) { try await $0() }
         // Last, so that the same fits are free until somebody writes.
