@@ -38,6 +38,15 @@ func fuzzer(_ name: String) -> Target {
         swiftSettings: strict)
 }
 
+let parsers = ["ClinicalDocuments", "Devices", "HL7v2", "Imaging", "Signals", "Spreadsheets"].map {
+    shared($0 + "Parser", ["CLibXML2", "FHIR", "FHIRXML"], path: "Features/\($0)/Parser")
+}
+
+let entries = [
+    "transaction", "block", "proof", "checkpoint", "policy", "snapshot", "disclosure", "envelope",
+    "reads", "application", "csv", "hl7", "document", "dicom", "dicomweb", "edf", "devices",
+]
+
 let package = Package(
     name: "cairn",
     dependencies: [
@@ -49,16 +58,7 @@ let package = Package(
         .package(url: "https://github.com/vapor/jwt-kit", from: "5.7.0"),
     ],
     targets: [
-        shared("SpreadsheetsParser", ["FHIR"], path: "Features/Spreadsheets/Parser"),
-        .systemLibrary(
-            name: "CLibXML2", path: sources + "System/CLibXML2", pkgConfig: "libxml-2.0"),
-        shared("FHIRXML", ["CLibXML2", "FHIR"]),
-        shared(
-            "ClinicalDocumentsParser", ["CLibXML2", "FHIR", "FHIRXML"],
-            path: "Features/ClinicalDocuments/Parser"),
-        shared("SignalsParser", ["FHIR"], path: "Features/Signals/Parser"),
         shared("LedgerCore", [crypto, protobuf]),
-        shared("DevicesParser", ["FHIR"], path: "Features/Devices/Parser"),
         shared("Contracts", ["LedgerCore", protobuf]),
         shared(
             "ReleasesContract", ["LedgerCore", "Contracts", protobuf],
@@ -82,8 +82,9 @@ let package = Package(
                 "PrescriptionsContract", "InsuranceContract", "StudiesContract", protobuf,
             ]),
         shared("FHIR", []),
-        shared("HL7v2Parser", ["FHIR"], path: "Features/HL7v2/Parser"),
-        shared("ImagingParser", ["FHIR"], path: "Features/Imaging/Parser"),
+        .systemLibrary(
+            name: "CLibXML2", path: sources + "System/CLibXML2", pkgConfig: "libxml-2.0"),
+        shared("FHIRXML", ["CLibXML2", "FHIR"]),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
             "Identity",
@@ -96,28 +97,10 @@ let package = Package(
         .target(
             name: "FuzzEntries",
             dependencies: [
-                "ClinicalDocumentsParser", "DevicesParser", "SignalsParser", "SpreadsheetsParser",
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
-                "HL7v2Parser", "ImagingParser", protobuf,
-            ],
+                protobuf,
+            ] + parsers.map { .target(name: $0.name) },
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
-        fuzzer("csv"),
-        fuzzer("edf"),
-        fuzzer("transaction"),
-        fuzzer("block"),
-        fuzzer("document"),
-        fuzzer("proof"),
-        fuzzer("checkpoint"),
-        fuzzer("policy"),
-        fuzzer("devices"),
-        fuzzer("snapshot"),
-        fuzzer("disclosure"),
-        fuzzer("envelope"),
-        fuzzer("reads"),
-        fuzzer("hl7"),
-        fuzzer("application"),
-        fuzzer("dicom"),
-        fuzzer("dicomweb"),
-    ]
+    ] + parsers + entries.map(fuzzer)
 )
