@@ -124,11 +124,52 @@ import Testing
         }
     }
 
+    @Test func paddingAndLineEndsDoNotHideAFile() {
+        var bytes = SampleEDF(channels: [Self.ramp], patient: "Ada\r\n").bytes
+        #expect(EDFHeader.recognises(bytes))
+        bytes[1..<8] = [0, 0, 0, 0, 0, 0, 0]
+        #expect(EDFHeader.recognises(bytes))
+        #expect(!EDFHeader.recognises(Array(String(repeating: "0       1\n", count: 40).utf8)))
+    }
+
+    @Test func textsHaveNoControlCharacters() async throws {
+        let file = SampleEDF(channels: [Self.ramp], notes: "+1\u{14} a\u{9B}2J\r\n\u{1B}b \u{14}")
+        #expect(try await Recording(file.bytes).annotations().found.map(\.text) == ["a 2J b"])
+    }
+
+    @Test func annotationsBeyondTheLimitCountForTheLength() async throws {
+        let notes = "+0\u{14}\u{14}\0+1" + String(repeating: "\u{14}a", count: 10_001)
+        let record = Array((notes + "\u{14}\0+9\u{14}End\u{14}").utf8.prefix(20_100))
+        let channel = SampleEDF.Channel(
+            label: "EDF Annotations", rateHz: 10_050, samples: Array(repeating: 0, count: 10_050))
+        var bytes = SampleEDF(channels: [channel]).bytes
+        bytes[768..<768 + record.count] = record[...]
+        let recording = try await Recording(bytes)
+        let (found, more) = try await recording.annotations()
+        #expect(found.count == 10_000 && more)
+        #expect(try await recording.seconds() == 9)
+    }
+
+    @Test func intracranialContactsAreNoChestLeads() async throws {
+        for (labels, lead) in [
+            (["V1", "V2", "A1"], nil), (["V1", "V7", "EKG"], "EKG"), (["V5", "Resp"], "V5"),
+        ] as [([String], String?)] {
+            let channels = labels.map {
+                SampleEDF.Channel(label: $0, rateHz: 50, samples: Array(0..<50))
+            }
+            let header = try await Recording(SampleEDF(channels: channels).bytes).header
+            #expect(EDFChannel.rhythmLead(among: header.channels)?.label == lead)
+        }
+    }
+
     @Test func thePatientFieldIsReadOnlyAsEDFPlusDefinesIt() {
         for name in ["Ada_Maria_Okafor", "Okafor,Ada_Maria", "Okafor^Ada^Maria extra"] {
             let patient = EDFPatient("A-1 F 14-Feb-1980 \(name)")
             #expect(patient.family == "Okafor" && patient.given == ["Ada", "Maria"])
             #expect(patient.code == "A-1" && patient.birthDate == "1980-02-14")
+        }
+        for name in ["No_Name", "anonymous", "XXXX", "00000258", "Subject_12"] {
+            #expect(EDFPatient("1 F 14-FEB-1980 \(name)").family == nil, "\(name)")
         }
         for field in ["X X X X", "X X X X,X", "A 3Hz sinewave and more", "1 F 31-FEB-1980 Ada"] {
             #expect(EDFPatient(field) == EDFPatient(""), "\(field)")

@@ -55,6 +55,7 @@ extension JSONView {
             try await keepsTheFileAndItsHeartRate(nurse, document)
             try await servesWindows(nurse, document)
             try await refusesWhatIsWrong(nurse, document)
+            try await aFewBeatsAreNoRate(nurse)
             try await servesOtherStoredFiles(nurse, bo)
             try await othersSeeNothing(nurse, bo, document)
             try await aRateIsAsSensitiveAsItsRecording(member)
@@ -112,11 +113,20 @@ extension JSONView {
         #expect(short.status == 422 && short.shows("nothing was stored"))
         let cut = try await nurse.load(Array(Self.ecg.bytes.dropLast()))
         #expect(cut.status == 422 && cut.shows("truncated: it has 19 of its 20"))
-        for field in ["X X X X", "7 M X X", "A-1 M 01-JAN-1950 X"] {
+        try await nurse.member.put("Patient", "seven", #","identifier":[{"value":"7"}]"#)
+        for field in ["X X X X", "7 M X X", "A-1 M 01-JAN-1950 X", "0 X 01-JAN-2019 No_Name"] {
             var unclear = Self.ecg
             unclear.patient = field
             #expect(try await nurse.load(unclear.bytes).json.at("queued") == "1", "\(field)")
         }
+    }
+
+    private func aFewBeatsAreNoRate(_ nurse: TestPerson) async throws {
+        var channel = SampleEDF.ecg(beats: [1, 1.5, 2, 2.5], seconds: 4)
+        channel.samples += repeatElement(channel.samples[999], count: 250 * 16)
+        let document = try await nurse.store(SampleEDF(channels: [channel]).bytes, patient: "ada")
+        #expect(try await nurse.signal("\(document)/heart-rate").at("beats_per_minute") != nil)
+        #expect(try await nurse.find("Observation?derived-from=\(document)").isEmpty)
     }
 
     /// As `cairn put` stores them, and as a Binary in JSON.
@@ -158,6 +168,15 @@ extension JSONView {
             "POST", "/api/v1/signals/DocumentReference/ecg/heart-rate")
         let stored = try await doctor.get("/fhir/\(reply.json.at("observation") ?? "")")
         #expect(try stored.json.at("meta.security.code") == "R", "\(reply.text) \(stored.text)")
+        let slower = SampleEDF.ecg(beats: SampleEDF.beats(perMinute: 60, seconds: 20), seconds: 20)
+        _ = try await doctor.send(
+            "PUT", "/fhir/Binary/ecg",
+            body: SampleEDF(channels: [Self.ecg.channels[0], slower]).bytes,
+            type: Recording.mediaType)
+        let again = try await doctor.send(
+            "POST", "/api/v1/signals/DocumentReference/ecg/heart-rate")
+        let replaced = try await doctor.get("/fhir/\(again.json.at("observation") ?? "")")
+        #expect(try replaced.json.at("valueQuantity.value") == "60", "\(again.text)")
     }
 
     private func othersSeeNothing(_ nurse: TestPerson, _ bo: TestPerson, _ document: String)
@@ -226,6 +245,8 @@ extension JSONView {
 
     @Test func cellsAreNeverFormulas() {
         #expect(SignalCommand.cell(#"=A1,"x""#) == #""'=A1,""x""""#)
+        #expect(SignalCommand.cell("a\u{600},=1") == "\"a\u{600},=1\"")
+        #expect(SignalCommand.cell("=\u{301}\"\u{301}") == "\"'=\u{301}\"\"\u{301}\"")
         #expect(SignalCommand.cell("EEG Fpz-Cz") == "EEG Fpz-Cz")
     }
 }

@@ -73,11 +73,11 @@ struct SignalCommand: ParsableCommand {
 
     /// A text of the file as a CSV cell, which no spreadsheet takes for a formula.
     static func cell(_ text: String) -> String {
-        let text = text.first.map("=+-@".contains) == true ? "'" + text : text
-        guard text.contains(where: "\",;".contains) else { return text }
-        return "\""
-            + text.split(separator: "\"", omittingEmptySubsequences: false)
-            .joined(separator: "\"\"") + "\""
+        // By bytes: a combining mark makes another Character of a comma or a quote.
+        let text = text.utf8.first.map { "=+-@".utf8.contains($0) } == true ? "'" + text : text
+        guard text.utf8.contains(where: { "\",;".utf8.contains($0) }) else { return text }
+        let doubled = text.utf8.flatMap { $0 == UInt8(ascii: "\"") ? [$0, $0] : [$0] }
+        return "\"" + String(decoding: doubled, as: UTF8.self) + "\""
     }
 
     struct Show: AsyncParsableCommand {

@@ -35,11 +35,22 @@ package struct EDFChannel: Sendable {
     }
 
     /// Whether its label names an ECG, or one of the twelve leads.
-    package var isECG: Bool {
+    private var isECG: Bool {
         let words = Self.words(label)
         let name = words.filter { $0 != "LEAD" && $0 != "ML" }.joined(separator: " ")
         return words.contains { $0.hasPrefix("ECG") || $0.hasPrefix("EKG") }
             || Self.leads.contains(name)
+    }
+
+    /// Whether it is named as the contacts of an intracranial electrode are: `A1`, `V3`.
+    private var isContact: Bool {
+        label.first?.isLetter == true && Int(label.dropFirst()) != nil
+    }
+
+    /// The ECG channels. `V1` to `V6` are not among them beside contacts such as `V7` or `A1`.
+    package static func ecg(among channels: [Self]) -> [Self] {
+        let hasContacts = channels.contains { $0.isContact && !$0.isECG }
+        return channels.filter { $0.isECG && !(hasContacts && $0.isContact) }
     }
 
     /// Whether its label names another electrical signal, whose sharp waves would pass for beats.
@@ -57,7 +68,7 @@ package struct EDFChannel: Sendable {
 
     /// The channel to take a heart rate from: lead II, or else the first ECG.
     package static func rhythmLead(among channels: [Self]) -> Self? {
-        let leads = channels.filter { $0.isECG && HeartRate.ratesHz.contains($0.rateHz) }
+        let leads = ecg(among: channels).filter { HeartRate.ratesHz.contains($0.rateHz) }
         return leads.first { words($0.label).contains { $0 == "II" || $0 == "MLII" } }
             ?? leads.first
     }

@@ -30,6 +30,8 @@ package struct EDFHeader: Sendable {
     /// Whether a file begins as EDF or BDF does. It may still be malformed.
     package static func recognises(_ head: [UInt8]) -> Bool {
         if head.starts(with: biosemi) { return true }
+        // Some recorders pad with NULs, or leave a line end in a text field.
+        if let length = try? length(head), Fields(head).text(184, 8) == "\(length)" { return true }
         // A table of fixed width may begin with the same digit, but has line ends.
         return head.starts(with: "0       ".utf8) && head.count >= 88
             && !head.prefix(EDFLimits.blockBytes).contains { $0 == 0x0A || $0 == 0x0D }
@@ -145,11 +147,21 @@ struct Fields {
 
     /// The standard says ASCII, but devices write UTF-8 and Latin-1 (`µV`).
     static func text(_ bytes: ArraySlice<UInt8>) -> String {
-        let spaced = bytes.map { $0 < 0x20 || $0 == 0x7F ? 0x20 : $0 }
-        let text =
-            String(validating: spaced, as: UTF8.self)
-            ?? String(decoding: spaced.map(UInt16.init), as: UTF16.self)
-        return text.split(whereSeparator: \.isWhitespace).joined(separator: " ")
+        let decoded =
+            String(validating: bytes, as: UTF8.self)
+            ?? String(decoding: bytes.map(UInt16.init), as: UTF16.self)
+        // Each run of spaces and control characters becomes one space.
+        var (text, isApart) = (String.UnicodeScalarView(), false)
+        for scalar in decoded.unicodeScalars {
+            if scalar.properties.isWhitespace || scalar.properties.generalCategory == .control {
+                isApart = !text.isEmpty
+            } else {
+                if isApart { text.append(" ") }
+                text.append(scalar)
+                isApart = false
+            }
+        }
+        return String(text)
     }
 
     func text(_ offset: Int, _ width: Int) -> String {

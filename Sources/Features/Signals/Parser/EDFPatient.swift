@@ -11,6 +11,12 @@ package struct EDFPatient: Equatable, Sendable {
     package private(set) var family: String?
     package private(set) var given: [String] = []
 
+    /// What recorders and anonymisers write for a name, without spaces and digits.
+    private static let placeholders: Set<String> = [
+        "NONAME", "NONE", "NN", "UNKNOWN", "ANONYMOUS", "ANONYMIZED", "ANONYMISED", "PATIENT",
+        "SUBJECT",
+    ]
+
     package init(_ field: String) {
         let parts = field.split(separator: " ").map(String.init)
         guard parts.count >= 4, ["M", "F", "X"].contains(parts[1].uppercased()),
@@ -23,7 +29,10 @@ package struct EDFPatient: Equatable, Sendable {
         let groups = parts[3].split { $0 == "," || $0 == "^" }.map {
             $0.split(separator: "_").map(String.init)
         }.filter { !$0.isEmpty && $0 != ["X"] }
-        guard let first = groups.first else { return }
+        let letters = groups.joined().joined().uppercased().filter(\.isLetter)
+        guard let first = groups.first, !letters.allSatisfy({ $0 == "X" }),
+            !Self.placeholders.contains(letters)
+        else { return }
         family = groups.count > 1 ? first.joined(separator: " ") : first.last
         given = groups.count > 1 ? Array(groups.dropFirst().joined()) : Array(first.dropLast())
     }

@@ -21,7 +21,7 @@ package struct EDFTimeline: Sendable {
     package let originSeconds: Double
 
     /// A time-stamped annotation list (TAL): `+onset[␕duration]␔text␔…␀`.
-    private typealias List = (onset: Double, duration: Double?, texts: [ArraySlice<UInt8>])
+    private typealias List = (onset: Double, duration: Double?, texts: ArraySlice<UInt8>)
 
     package init(_ header: EDFHeader, firstRecord: ArraySlice<UInt8>) throws(EDFError) {
         self.header = header
@@ -65,47 +65,57 @@ package struct EDFTimeline: Sendable {
         return record.onset > end + tolerance ? end..<record.onset : nil
     }
 
-    /// The annotations that a record stores. They may be about any time of the recording.
-    package func annotations(in record: EDFRecord) throws(EDFError) -> [EDFAnnotation] {
-        var found: [EDFAnnotation] = []
+    /// Checks and visits the annotations that a record stores, about any time of the recording.
+    /// One record may have millions, so none are kept.
+    package func annotations(in record: EDFRecord, _ visit: (EDFAnnotation) -> Void = { _ in })
+        throws(EDFError)
+    {
         for range in header.annotationRanges {
-            for list in Self.lists(record.bytes, range) {
-                let (onset, duration, texts) = try Self.parse(list, index: record.index)
-                found += texts.map(Fields.text).filter { !$0.isEmpty }.map {
-                    EDFAnnotation(onset: onset - originSeconds, duration: duration, text: $0)
+            var rest = record.bytes.dropFirst(range.lowerBound).prefix(range.count)
+            while let list = rest.popPart(separator: 0) {
+                let parsed = try Self.parse(list, index: record.index)
+                var texts = parsed.texts
+                while let text = texts.popPart(separator: 0x14).map(Fields.text) {
+                    guard !text.isEmpty else { continue }
+                    let onset = parsed.onset - originSeconds
+                    visit(EDFAnnotation(onset: onset, duration: parsed.duration, text: text))
                 }
             }
         }
-        return found
     }
 
     /// The first list of a record has an empty text, and says when the record begins.
     private static func stamp(_ header: EDFHeader, _ record: ArraySlice<UInt8>, index: Int)
         throws(EDFError) -> Double?
     {
-        guard let range = header.annotationRanges.first, let first = lists(record, range).first
-        else { return nil }
+        guard let range = header.annotationRanges.first else { return nil }
+        var bytes = record.dropFirst(range.lowerBound).prefix(range.count)
+        guard let first = bytes.popPart(separator: 0) else { return nil }
         let list = try parse(first, index: index)
-        return list.texts.first?.isEmpty == false ? nil : list.onset
-    }
-
-    private static func lists(_ record: ArraySlice<UInt8>, _ range: Range<Int>)
-        -> [ArraySlice<UInt8>]
-    {
-        record.dropFirst(range.lowerBound).prefix(range.count).split(separator: 0)
+        return list.texts.isEmpty || list.texts.first == 0x14 ? list.onset : nil
     }
 
     private static func parse(_ list: ArraySlice<UInt8>, index: Int) throws(EDFError) -> List {
-        let parts = list.split(separator: 0x14, omittingEmptySubsequences: false)
-        let times = parts[0].split(separator: 0x15).map {
+        let head = list.prefix { $0 != 0x14 }
+        let times = head.split(separator: 0x15, maxSplits: 2).map {
             Double(String(decoding: $0, as: UTF8.self)) ?? .nan
         }
-        guard parts.count > 1, (1...2).contains(times.count),
+        guard head.count < list.count, (1...2).contains(times.count),
             times.allSatisfy({ abs($0) <= EDFLimits.secondsMax }), times.count == 1 || times[1] >= 0
         else {
             throw EDFError(
                 "an annotation in data record \(index + 1) has no valid onset or duration")
         }
-        return (times[0], times.dropFirst().first, Array(parts.dropFirst()))
+        return (times[0], times.dropFirst().first, list.dropFirst(head.count + 1))
+    }
+}
+
+extension ArraySlice<UInt8> {
+    /// Removes the next run of bytes between separators; `nil` if there is none.
+    fileprivate mutating func popPart(separator: UInt8) -> Self? {
+        let rest = drop { $0 == separator }
+        let part = rest.prefix { $0 != separator }
+        self = rest.dropFirst(part.count)
+        return part.isEmpty ? nil : part
     }
 }

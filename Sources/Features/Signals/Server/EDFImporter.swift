@@ -22,9 +22,18 @@ struct EDFImporter: Importer {
         // This checks every time stamp and annotation.
         _ = try await recording.annotations()
         let seconds = try await recording.seconds()
-        var rate: HeartRate?
+        var (rate, warnings) = (HeartRate?.none, header.warnings)
         if let lead = EDFChannel.rhythmLead(among: header.channels) {
-            rate = try await recording.heartRate(of: lead, span: 0..<seconds)
+            let found = try await recording.heartRate(of: lead, span: 0..<seconds)
+            // A few artefacts on a loose electrode must not become the rate of a whole night.
+            if found.perMinute != nil,
+                found.analysedSeconds >= Double(header.recordCount) * header.recordSeconds / 2
+            {
+                rate = found
+            } else {
+                warnings.append(
+                    "no heart rate is stored: channel \(lead.number) has too few clear beats")
+            }
         }
         let (sizeBytes, name) = (input.bytes.count, input.source)
         var item = ImportItem(patient: Self.patient(header.patient).bytes, title: header.format) {
@@ -43,17 +52,16 @@ struct EDFImporter: Importer {
         // A bare code is often a study's running number, which makes no patient record.
         let isNamed = header.patient.family != nil && header.patient.birthDate != nil
         item.authority = isNamed ? .describes : .refers
-        item.warnings = header.warnings
-        if let rate, rate.perMinute == nil {
-            item.warnings.append("no heartbeats were found in channel \(rate.channel.number)")
-        }
+        item.warnings = warnings
         return item
     }
 
     private static func patient(_ patient: EDFPatient) -> JSONObject {
-        JSONObject([
+        // The code has no issuer. Alone, it would match whoever has that number elsewhere.
+        let code = patient.family == nil && patient.birthDate == nil ? nil : patient.code
+        return JSONObject([
             "resourceType": "Patient",
-            "identifier": patient.code.map { [JSONObject(["value": $0])] },
+            "identifier": code.map { [JSONObject(["value": $0])] },
             "name": patient.family.map { [JSONObject(["family": $0, "given": patient.given])] },
             "gender": patient.gender, "birthDate": patient.birthDate,
         ])

@@ -47,7 +47,9 @@ extension Recording {
     func title(seconds: Double) -> String {
         let channels = header.channels
         let kinds = ["EEG", "ECG", "EOG", "EMG"].filter { kind in
-            channels.contains { kind == "ECG" ? $0.isECG : $0.label.uppercased().hasPrefix(kind) }
+            kind == "ECG"
+                ? !EDFChannel.ecg(among: channels).isEmpty
+                : channels.contains { $0.label.uppercased().hasPrefix(kind) }
         }
         let whole = Int(seconds.rounded())
         let length = [(whole / 3_600, "h"), (whole / 60 % 60, "min"), (whole % 60, "s")]
@@ -89,8 +91,10 @@ extension Recording {
         let (from, to) = (
             Number(seconds: rate.span.lowerBound).text, Number(seconds: rate.span.upperBound).text
         )
+        // With the rate, because a Binary's content can be replaced.
+        let value = Int(perMinute.rounded())
         let key = Digest.sha256(
-            Array("\(patient) \(binary) \(rate.channel.number) \(from) \(to)".utf8))
+            Array("\(patient) \(binary) \(rate.channel.number) \(from) \(to) \(value)".utf8))
         let note =
             "Mean of \(rate.beatCount) beats in channel \(rate.channel.label), from second \(from) "
             + "to second \(to) of the recording. Detected automatically."
@@ -104,7 +108,7 @@ extension Recording {
             "code": JSONObject.concept(Self.loinc, "8867-4", "Heart rate"),
             "subject": JSONObject.reference(patient), "effectivePeriod": period(rate.span),
             "valueQuantity": JSONObject([
-                "value": Int(perMinute.rounded()), "unit": "beats/min",
+                "value": value, "unit": "beats/min",
                 "system": "http://unitsofmeasure.org", "code": "/min",
             ]),
             "note": [JSONObject(["text": note])],

@@ -47,7 +47,11 @@ struct Recording: Sendable {
         guard header.channels.isEmpty else {
             return max(try await onset(of: header.recordCount - 1), 0) + header.recordSeconds
         }
-        return try await annotations().found.reduce(0) { max($0, $1.onset + ($1.duration ?? 0)) }
+        var end = 0.0
+        try await scan(0..<header.recordCount) { record, _ in
+            try timeline.annotations(in: record) { end = max(end, $0.onset + ($0.duration ?? 0)) }
+        }
+        return end
     }
 
     /// Some channels in a span of seconds, and the parts of that span which lie between records.
@@ -95,11 +99,11 @@ struct Recording: Sendable {
         var (found, more, bytes) = ([EDFAnnotation](), false, 0)
         guard header.hasAnnotations else { return (found, more) }
         try await scan(0..<header.recordCount) { record, _ in
-            for one in try timeline.annotations(in: record) {
+            try timeline.annotations(in: record) { one in
                 if let span, !span.contains(one.onset),
                     !(one.onset..<one.onset + (one.duration ?? 0)).overlaps(span)
                 {
-                    continue
+                    return
                 }
                 bytes += one.text.utf8.count
                 more = found.count == Self.listedMax || bytes > Self.annotationBytesMax
