@@ -53,6 +53,11 @@ package struct ClinicalDocument: Sendable {
         notes.append(isFull ? "There are more notes than these." : sentence)
     }
 
+    /// Keeps the strictest confidentiality of the document and its parts.
+    mutating func restrict(to code: String?) {
+        if code == "V" || code == "R" && confidentiality != "V" { confidentiality = code }
+    }
+
     static let tooManyEntries = DocumentError(
         "the document has more than \(DocumentLimits.resourcesMax) entries")
 }

@@ -16,8 +16,11 @@ enum DocumentLimits {
     static let tagsMax = 1_000_000
     /// They are stored in one transaction, which may have 4,096 entries.
     static let resourcesMax = 4_000
-    /// Characters that an entry takes from the narrative, which many entries may point to.
-    static let textMax = 2_000
+    /// Characters that an entry takes from the narrative, such as a radiology report.
+    static let textMax = 50_000
+    /// Many entries may point to one text. After this many bytes, each takes `shortTextMax`.
+    static let copiedBytesMax = 2 << 20
+    static let shortTextMax = 500
     /// More than anybody reads.
     static let notesMax = 200
 }

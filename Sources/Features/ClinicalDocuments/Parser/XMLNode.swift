@@ -16,7 +16,7 @@ package struct XMLNode: Sendable {
     /// By name without a prefix. Of two with one name, the one in no namespace counts.
     package internal(set) var attributes: [String: String] = [:]
     /// In document order.
-    package private(set) var content: [Content] = []
+    package internal(set) var content: [Content] = []
     /// Counted from 1; 0 where libxml2 does not keep it.
     package let line: Int
 

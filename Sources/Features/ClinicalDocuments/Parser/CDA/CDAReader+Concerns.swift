@@ -8,13 +8,40 @@ extension CDAReader {
     ]
     /// Problem, disease and clinical finding: negated, they say that none is known.
     private static let anyProblem: Set<String> = ["55607006", "64572001", "404684003"]
+    private static let problemList = "11450-4"
+    /// The problem types for a family member, and SNOMED CT's family history.
+    private static let familyTypes: Set<String> = [
+        "75312-9", "75313-7", "75314-5", "75315-2", "75316-0", "75317-8", "75318-6", "75319-4",
+        "57177007",
+    ]
+    /// Finding context and subject relationship context, with the values that change nothing.
+    private static let contexts = ["408729009": "410515003", "408732007": "410604004"]
+
+    /// Throws for a problem whose type or qualifiers say that the patient may not have it.
+    private func requireOwn(_ node: XMLNode) throws {
+        if concept(node["code"])?.codes.contains(where: Self.familyTypes.contains) == true {
+            throw DocumentError("it is about another person")
+        }
+        for qualifier in node["value"]?.all("qualifier") ?? [] {
+            if let usual = qualifier["name"]?.code.flatMap({ Self.contexts[$0] }),
+                qualifier["value"]?.code != usual
+            {
+                throw DocumentError("a qualifier changes whether the patient has the problem")
+            }
+        }
+    }
 
     func condition(_ node: XMLNode, _ context: Context) throws -> FHIRValue {
+        try requireOwn(node)
         guard var code = concept(node["value"]) ?? uncoded(node) else {
             throw DocumentError("it names no problem")
         }
         var isRefuted = node.isNegated
         if isRefuted, node["value"]?.code.map(Self.anyProblem.contains) == true {
+            // Such as "no complications".
+            guard context.sectionCode ?? Self.problemList == Self.problemList else {
+                throw DocumentError("it says only that this section has no problems")
+            }
             code = .concept(CodeSystems.snomed, "160245001", "No known problems") ?? code
             isRefuted = false
         }
@@ -22,14 +49,16 @@ extension CDAReader {
             Self.clinicalStatuses[$0] ?? Self.problemStatuses[$0]
         }
         let end = try time(node.at("effectiveTime/high"))
-        var status = stated ?? clinicalStatus(node, context)
+        // C-CDA writes UNK for a problem that was resolved at an unknown time.
+        let isOver = end != nil || node.at("effectiveTime/high")?.nullFlavor == "UNK"
+        var status = stated ?? (isOver ? "resolved" : concernStatus(context))
         // FHIR allows an end only for a problem that is over (con-4).
         if end != nil, !["inactive", "resolved", "remission"].contains(status) {
             status = "resolved"
         }
         let verification = verification(node, context, isRefuted: isRefuted)
         let isListed =
-            context.sectionCode == "11450-4" || context.concern?.has(.healthConcern) == true
+            context.sectionCode == Self.problemList || context.concern?.has(.healthConcern) == true
         let isDiagnosis = !isListed && context.concern?.has(.problemConcern) == false
         let category = isListed ? "problem-list-item" : isDiagnosis ? "encounter-diagnosis" : nil
         return FHIRValue([
@@ -39,9 +68,9 @@ extension CDAReader {
             "verificationStatus": FHIRValue.term("condition-ver-status", verification),
             "category": [FHIRValue.term("condition-category", category)], "code": code,
             "bodySite": node.all("targetSiteCode").map { concept($0) },
-            "onsetDateTime": try start(node["effectiveTime"]),
+            "onsetDateTime": onset(node),
             "abatementDateTime": verification == nil ? end : nil,
-            "recordedDate": try time(node.at("author/time")),
+            "recordedDate": authorTime(node),
         ])
     }
 
@@ -50,17 +79,19 @@ extension CDAReader {
         node["value"]?.nullFlavor == "OTH" ? concept(nil, text: text(node["text"])) : nil
     }
 
-    /// By the end of the observation, else by the status of the concern around it.
-    private func clinicalStatus(_ node: XMLNode, _ context: Context) -> String? {
-        let end = node.at("effectiveTime/high")
-        if end?.attribute("value") != nil { return "resolved" }
+    /// Senders also end an allergy when a reaction ends, so an active concern decides.
+    private func allergyStatus(_ node: XMLNode, _ context: Context) -> String? {
+        let (end, concern) = (node.at("effectiveTime/high"), concernStatus(context))
+        let isOver = end?.attribute("value") != nil || concern != nil && end?.nullFlavor == "UNK"
+        return isOver && concern != "active" ? "resolved" : concern
+    }
+
+    private func concernStatus(_ context: Context) -> String? {
         guard let concern = context.concern,
             [Template.problemConcern, .allergyConcern, .healthConcern].contains(where: concern.has)
         else { return nil }
         switch concern.status {
         case "active": return "active"
-        // An end at an unknown time.
-        case "completed" where end?.nullFlavor == "UNK": return "resolved"
         case "completed", "suspended", "aborted": return "inactive"
         default: return nil
         }
@@ -91,7 +122,9 @@ extension CDAReader {
         "716186003": nil, "160244002": nil, "no known allergies": nil, "no known allergy": nil,
         "nka": nil, "409137002": "medication", "no known drug allergies": "medication",
         "no known drug allergy": "medication", "nkda": "medication", "429625007": "food",
-        "428607008": "environment",
+        "428607008": "environment", "no known active allergies": nil,
+        "no known medication allergies": "medication", "no known food allergies": "food",
+        "no known environmental allergies": "environment",
     ]
     private static let (anySubstance, anyDrug) = ("105590001", "410942007")
     private static let criticalities = [
@@ -115,7 +148,7 @@ extension CDAReader {
         let stated = node.related(.allergyStatus).first?["value"]?.code
         // FHIR requires a status (ait-1), and nothing says that this allergy is over.
         let status =
-            stated.flatMap { Self.clinicalStatuses[$0] } ?? clinicalStatus(node, context)
+            stated.flatMap { Self.clinicalStatuses[$0] } ?? allergyStatus(node, context)
             ?? "active"
         var resource = FHIRValue([
             "resourceType": "AllergyIntolerance", "code": code,
@@ -124,15 +157,18 @@ extension CDAReader {
                 verification == "entered-in-error" ? nil : verification == nil ? status : "inactive"
             ),
             "verificationStatus": FHIRValue.term("allergyintolerance-verification", verification),
-            "recordedDate": try time(node.at("author/time")),
+            "recordedDate": authorTime(node),
         ])
         guard denial == nil else { return resource }
         let criticality = node.related(.criticality).first?["value"]?.code
         resource.set("type", kind?.type)
         resource.set("category", [kind?.category])
         resource.set("criticality", criticality.flatMap { Self.criticalities[$0] })
-        resource.set("onsetDateTime", try start(node["effectiveTime"]))
-        resource.set("reaction", try node.related(.reaction).map { try reaction($0, of: node) })
+        resource.set("onsetDateTime", onset(node))
+        let severity = node.related(.severity).first?["value"]
+        let reactions = node.related(.reaction).compactMap { reaction($0, severity: severity) }
+        resource.set(
+            "reaction", reactions.isEmpty ? [reaction(nil, severity: severity)] : reactions.map { $0 })
         return resource
     }
 
@@ -149,8 +185,7 @@ extension CDAReader {
             if let category = Self.statedDenials[name] { return denying(category) }
         }
         let isGeneral =
-            substance == nil || isUncoded && code?.nullFlavor == "NA"
-            || [Self.anySubstance, Self.anyDrug].contains(code?.code)
+            substance == nil || [Self.anySubstance, Self.anyDrug].contains(code?.code)
         guard node.isNegated, isGeneral else { return nil }
         guard let kind = node["value"]?.code.flatMap({ Self.allergyKinds[$0] }) else {
             // "No allergy to eggs" is refuted by the caller.
@@ -163,14 +198,15 @@ extension CDAReader {
         return denying(code?.code == Self.anyDrug ? "medication" : kind.category)
     }
 
-    private func reaction(_ node: XMLNode, of allergy: XMLNode) throws -> FHIRValue? {
-        guard let sign = concept(node["value"]) ?? concept(nil, text: text(node["text"])) else {
-            return nil
-        }
-        let severity = (node.related(.severity) + allergy.related(.severity)).first?["value"]
+    /// FHIR keeps a severity only in a reaction, so one without a manifestation is kept for it.
+    private func reaction(_ node: XMLNode?, severity overall: XMLNode?) -> FHIRValue? {
+        let severity = node?.related(.severity).first?["value"] ?? overall
+        let unnamed = severity?.code == nil ? nil : "Reaction not stated"
+        guard let sign = concept(node?["value"]) ?? concept(nil, text: text(node?["text"]) ?? unnamed)
+        else { return nil }
         let level = severity?.code.flatMap { Self.severities[$0] }
         return FHIRValue([
-            "manifestation": [sign], "onset": try start(node["effectiveTime"]), "severity": level,
+            "manifestation": [sign], "onset": node.flatMap(onset), "severity": level,
             // Such as "moderate to severe", for which FHIR has no code.
             "description": level == nil ? concept(severity)?.label.map { "Severity: \($0)" } : nil,
         ])

@@ -3,20 +3,30 @@ import FHIR
 /// HL7 v3 data types as FHIR's. A value that is absent or has a `nullFlavor` gives `nil`; one that
 /// is malformed throws.
 extension CDAReader {
+    private static let sides = ["7771000": "left", "24028007": "right", "51440002": "bilateral"]
+
     /// ED: its own text, or the narrative that it points to.
     func text(_ node: XMLNode?) -> String? {
         guard let node else { return nil }
         guard let target = node["reference"]?.attribute("value") else { return node.words }
         let id = target.hasPrefix("#") ? String(target.dropFirst()) : target
-        if let known = texts[id] { return known ?? node.words }
-        let words = narrative[id]?.words.map {
-            $0.count > DocumentLimits.textMax ? $0.prefix(DocumentLimits.textMax) + "…" : $0
+        if texts[id] == nil {
+            texts[id] = .some(narrative[id]?.words.map { cut($0, to: DocumentLimits.textMax) })
         }
-        texts[id] = .some(words)
-        return words ?? node.words
+        guard let words = texts[id] ?? nil else { return node.words }
+        copiedBytes += words.utf8.count
+        return copiedBytes > DocumentLimits.copiedBytesMax
+            ? cut(words, to: DocumentLimits.shortTextMax) : words
     }
 
-    /// CD, with its translations.
+    private func cut(_ words: String, to count: Int) -> String {
+        let kept = words.unicodeScalars.prefix(count)
+        guard kept.endIndex < words.unicodeScalars.endIndex else { return words }
+        document.note("Long texts are cut short in their entries, and end with “…”.")
+        return String(String.UnicodeScalarView(kept)) + "…"
+    }
+
+    /// CD, with its translations. Qualifiers, such as the side of the body, go into the text.
     func concept(_ node: XMLNode?, text fallback: String? = nil) -> FHIRValue? {
         guard let node else { return FHIRValue(["text": fallback]).fhir }
         let codings = ([node] + node.all("translation")).filter {
@@ -29,9 +39,15 @@ extension CDAReader {
         }
         let name =
             node.attribute("displayName") ?? codings.compactMap { $0["display"]?.string }.first
-        return FHIRValue([
-            "coding": codings, "text": text(node["originalText"]) ?? name ?? fallback,
-        ]).fhir
+        var words = text(node["originalText"]) ?? name ?? fallback
+        let said = words?.lowercased().split { !$0.isLetter } ?? []
+        let qualifiers = node.all("qualifier").compactMap { $0["value"] }.compactMap {
+            $0.attribute("displayName") ?? $0.code.map { Self.sides[$0] ?? $0 }
+        }
+        if !qualifiers.isEmpty, qualifiers.count > 1 || !said.contains(qualifiers[0].lowercased()[...]) {
+            words = "\(words ?? node.code ?? "Unknown") (\(qualifiers.joined(separator: ", ")))"
+        }
+        return FHIRValue(["coding": codings, "text": words]).fhir
     }
 
     /// II, of each `id` of an element.
@@ -140,7 +156,12 @@ extension CDAReader {
 
     /// IVL_PQ with at least one bound.
     func range(_ node: XMLNode?) throws -> FHIRValue? {
-        FHIRValue(["low": try quantity(node?["low"]), "high": try quantity(node?["high"])]).fhir
+        func bound(_ name: String) throws -> FHIRValue? {
+            guard var limit = node?[name] else { return nil }
+            if limit.attribute("unit") == nil { limit.attributes["unit"] = node?.attribute("unit") }
+            return try quantity(limit)
+        }
+        return FHIRValue(["low": try bound("low"), "high": try bound("high")]).fhir
     }
 
     /// Who an `assignedAuthor` or `assignedEntity` is.

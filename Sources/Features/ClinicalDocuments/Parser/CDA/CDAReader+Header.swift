@@ -48,7 +48,7 @@ extension CDAReader {
             "resourceType": "Patient",
             // An OID alone often names the issuer, and would match all of its patients.
             "identifier": identifiers(role).filter {
-                $0["value"]?.string?.hasPrefix("urn:oid:") != true
+                $0["value"]?.string?.hasPrefix("urn:oid:") != true && !Self.isPlaceholder($0)
             },
             "name": person?.all("name").map(humanName),
             "telecom": role.all("telecom").compactMap(contactPoint),
@@ -59,6 +59,14 @@ extension CDAReader {
             "address": role.all("addr").map(address),
             "maritalStatus": concept(person?["maritalStatusCode"]),
         ])
+    }
+
+    /// Senders fill in "unknown" or an SSN such as 999-99-9999, which would join twins.
+    private static func isPlaceholder(_ identifier: FHIRValue) -> Bool {
+        let value = (identifier["value"]?.string ?? "").lowercased().filter { $0 != "-" }
+        let isSSN = identifier["system"]?.string == "http://hl7.org/fhir/sid/us-ssn"
+        return ["unk", "unknown", "ni", "na", "n/a", "none", "null"].contains(value)
+            || isSSN && (Set(value).count <= 1 || value.contains("x") || value.contains("*"))
     }
 
     private func humanName(_ node: XMLNode) -> FHIRValue {

@@ -18,9 +18,10 @@ extension CDAReader {
 
     func addReport(_ node: XMLNode, _ context: Context) throws {
         var results: [FHIRValue] = []
+        let organizer = node.inherited
         for part in node.statements(in: "component") {
             reporting(part, context) {
-                results.append(try add(try observation(part, category: nil, in: node), part))
+                results.append(try add(try observation(part, category: nil, in: organizer), part))
             }
         }
         guard let code = concept(node["code"]) else {
@@ -37,9 +38,10 @@ extension CDAReader {
     /// One systolic and one diastolic pressure of the same time become one blood pressure.
     func addVitalSigns(_ node: XMLNode, _ context: Context) throws {
         var signs: [(node: XMLNode, resource: FHIRValue)] = []
+        let organizer = node.inherited
         for part in node.statements(in: "component") {
             reporting(part, context) {
-                signs.append((part, try observation(part, category: "vital-signs", in: node)))
+                signs.append((part, try observation(part, category: "vital-signs", in: organizer)))
             }
         }
         let pair = Self.pressures.map { code in signs.filter { $0.node["code"]?.code == code } }
@@ -85,8 +87,8 @@ extension CDAReader {
             "interpretation": node.all("interpretationCode").map { concept($0) },
             "bodySite": concept(node["targetSiteCode"]), "method": concept(node["methodCode"]),
             "performer": performers(node),
-            "referenceRange": try node.all("referenceRange").map {
-                try referenceRange($0["observationRange"])
+            "referenceRange": node.all("referenceRange").map { range in
+                detail("reference range", of: node) { try referenceRange(range["observationRange"]) }
             },
         ])
         let hasTime = try start(node["effectiveTime"]) != nil
@@ -99,9 +101,18 @@ extension CDAReader {
             resource.set("dataAbsentReason", FHIRValue.term("data-absent-reason", reason))
         }
         let stated = concept(node["category"] ?? organizer?["category"])
-        let known = category ?? (stated == nil ? "laboratory" : nil)
+        let isImaging = [node, organizer].contains { $0?["code"].map(Self.isRadiology) == true }
+        let known = category ?? (stated != nil ? nil : isImaging ? "imaging" : "laboratory")
         resource.set("category", [FHIRValue.term("observation-category", known), stated])
         return resource
+    }
+
+    /// CPT's radiology codes are 70000 to 79999.
+    private static func isRadiology(_ code: XMLNode) -> Bool {
+        ([code] + code.all("translation")).contains {
+            $0.attribute("codeSystem") == "2.16.840.1.113883.6.12"
+                && (70_000..<80_000).contains($0.code.flatMap { Int($0) } ?? 0)
+        }
     }
 
     /// The name of its FHIR type, and the value; `nil` if it has none.
@@ -112,6 +123,8 @@ extension CDAReader {
         case "PQ", "REAL": found = ("Quantity", try quantity(node))
         case "INT": found = ("Integer", try number(node))
         case "CD", "CE", "CV", "CO", "CS": found = ("CodeableConcept", concept(node))
+        case "ED" where node.attribute("representation") == "B64":
+            throw DocumentError("its value is an embedded file")
         case "ST", "ED": found = ("String", text(node)?.fhir)
         case "TS": found = ("DateTime", try time(node)?.fhir)
         case "BL":
@@ -129,11 +142,13 @@ extension CDAReader {
         return found.value.map { (found.name, $0) }
     }
 
-    /// An interval with one bound is a quantity with a comparator.
+    /// An interval with one bound, or from zero, is a quantity with a comparator.
     private func interval(_ node: XMLNode) throws -> (String, FHIRValue?) {
         guard let range = try range(node) else { return ("Quantity", try quantity(node)) }
-        guard range["low"] == nil || range["high"] == nil else { return ("Range", range) }
-        let (bound, sign) = range["low"] == nil ? ("high", "<") : ("low", ">")
+        let isFromZero = node["low"]?.attribute("value").flatMap { Double($0) } == 0
+        let isBelow = range["high"] != nil && (range["low"] == nil || isFromZero)
+        guard isBelow || range["high"] == nil else { return ("Range", range) }
+        let (bound, sign) = isBelow ? ("high", "<") : ("low", ">")
         var quantity = range[bound]
         quantity?.set(
             "comparator", node[bound]?.attribute("inclusive") == "false" ? sign : sign + "=")

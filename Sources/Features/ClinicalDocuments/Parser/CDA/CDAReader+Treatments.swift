@@ -6,6 +6,8 @@ extension CDAReader {
     ]
     /// Pharmaceutical product, and drug or medicament: negated, they say that none is known.
     private static let anyMedicine: Set<String> = ["373873005", "410942007"]
+    private static let medicationList = "10160-0"
+    private static let minutes = ["min": 1.0, "h": 60]
 
     private func product(_ node: XMLNode) -> FHIRValue? {
         let product = node.at("consumable/manufacturedProduct")
@@ -18,12 +20,16 @@ extension CDAReader {
     }
 
     /// What is taken becomes a MedicationStatement, and what is intended a MedicationRequest.
-    func medication(_ node: XMLNode) throws -> FHIRValue {
+    func medication(_ node: XMLNode, _ context: Context) throws -> FHIRValue {
         let isRequest = node.attribute("moodCode") == "INT"
         // An active request would be listed as current medication, even with `doNotPerform`.
         if isRequest, node.isNegated { throw DocumentError("it says not to give a medicine") }
         let product = product(node)
         if node.isNegated, product?.codes.contains(where: Self.anyMedicine.contains) ?? true {
+            // Such as "none given during the operation".
+            guard context.sectionCode ?? Self.medicationList == Self.medicationList,
+                node.status != "nullified"
+            else { throw DocumentError("it does not say that the patient takes no medication") }
             return FHIRValue([
                 "resourceType": "MedicationStatement", "status": "unknown",
                 "medicationCodeableConcept": FHIRValue.concept(
@@ -37,38 +43,89 @@ extension CDAReader {
         let span = node.all("effectiveTime").first {
             !["PIVL_TS", "EIVL_TS"].contains($0.dataType)
         }
+        // Some senders mean by "completed" that the prescription has been written.
+        if status == "completed", let today = document.date?.prefix(10), today.count == 10,
+            let end = try time(span?["high"]), end.prefix(10) > today
+        {
+            status = "active"
+        }
         var resource = FHIRValue([
             "resourceType": isRequest ? "MedicationRequest" : "MedicationStatement",
             "status": status, "medicationCodeableConcept": product, "reasonCode": reasons(node),
         ])
-        resource.set(isRequest ? "authoredOn" : "dateAsserted", try time(node.at("author/time")))
+        resource.set(isRequest ? "authoredOn" : "dateAsserted", authorTime(node))
         if isRequest {
             resource.set("intent", "order")
             resource.set("reportedBoolean", true)
             resource.set(
                 "requester",
                 FHIRValue(["display": name(ofAssigned: node.at("author/assignedAuthor"))]))
-            resource.set("dosageInstruction", [try dosage(node, during: span)])
+            resource.set("dosageInstruction", [dosage(node, during: span)])
         } else {
             try setTime("effective", span, in: &resource, isPoint: false)
-            resource.set("dosage", [try dosage(node, during: nil)])
+            resource.set("dosage", [dosage(node, during: nil)])
         }
         return resource
     }
 
-    private func dosage(_ node: XMLNode, during span: XMLNode?) throws -> FHIRValue {
+    /// Of a dosage that cannot be mapped whole only the text is kept: a part would mislead.
+    private func dosage(_ node: XMLNode, during span: XMLNode?) -> FHIRValue {
+        detail("coded dosage", of: node) {
+            let dosage = try codedDosage(node, during: span)
+            let probe = FHIRValue([
+                "resourceType": "MedicationStatement", "status": "unknown", "dosage": [dosage],
+                "medicationCodeableConcept": FHIRValue(["text": "-"]),
+                "subject": FHIRValue(["display": "-"]),
+            ])
+            if let problem = probe.problem { throw DocumentError(problem) }
+            return dosage
+        } ?? FHIRValue(["text": text(node.related(.freeTextSig).first?["text"])])
+    }
+
+    private func schedule(_ node: XMLNode, during span: XMLNode?) throws -> FHIRValue {
         let times = node.all("effectiveTime")
         var repeats = FHIRValue(["boundsPeriod": try period(span)])
-        if let every = times.first(where: { $0.dataType == "PIVL_TS" })?["period"],
+        let periodic = times.filter { $0.dataType == "PIVL_TS" && $0["period"] != nil }
+        guard periodic.count <= 1 else { throw DocumentError("it has several frequencies") }
+        if let every = periodic.first?["period"],
             let length = try number(every) ?? number(every["low"])
         {
+            let unit = every.attribute("unit") ?? every["low"]?.attribute("unit")
+            guard every["high"]?.attribute("unit") ?? unit == unit else {
+                throw DocumentError("the bounds of its period have different units")
+            }
             repeats.set("frequency", FHIRValue.literal("1"))
             repeats.set("period", length)
             repeats.set("periodMax", try number(every["high"]))
-            repeats.set("periodUnit", every.attribute("unit") ?? every["low"]?.attribute("unit"))
+            repeats.set("periodUnit", unit)
+            // "Three times a day" is written as 8 hours, at times that the institution chooses.
+            if periodic[0].attribute("institutionSpecified") == "true", unit == "h",
+                let hours = every.attribute("value").flatMap({ Int($0) }), hours > 0, 24 % hours == 0
+            {
+                repeats.set("frequency", FHIRValue.literal(String(24 / hours)))
+                repeats.set("period", FHIRValue.literal("1"))
+                repeats.set("periodUnit", "d")
+            }
         }
         repeats.set("when", times.map { $0["event"]?.code })
-        var dose = try quantity(node["doseQuantity"])
+        if let offset = times.compactMap({ $0["offset"] }).first.map({ $0["low"] ?? $0 }),
+            let value = offset.attribute("value")
+        {
+            guard let factor = offset.attribute("unit").flatMap({ Self.minutes[$0] }),
+                let count = Double(value).flatMap({ UInt16(exactly: $0 * factor) })
+            else { throw DocumentError("its offset is not a positive number of minutes") }
+            repeats.set("offset", FHIRValue.literal(String(count)))
+        }
+        return repeats
+    }
+
+    private func codedDosage(_ node: XMLNode, during span: XMLNode?) throws -> FHIRValue {
+        let isInSteps = node.statements(in: "entryRelationship").contains {
+            $0["doseQuantity"].map { $0.nullFlavor == nil } == true && !$0.has(.freeTextSig)
+        }
+        guard !isInSteps else { throw DocumentError("it has doses in nested entries") }
+        let repeats = try schedule(node, during: span)
+        var dose = try quantity(node["doseQuantity"]) ?? quantity(node.at("doseQuantity/center"))
         if dose?["unit"] == nil {
             dose?.set("unit", concept(node["administrationUnitCode"])?.label)
         }

@@ -14,6 +14,7 @@ final class CDAReader {
     /// The elements of the narrative by their ID, and the texts of those that were needed.
     private(set) var narrative: [String: XMLNode] = [:]
     var texts: [String: String?] = [:]
+    var copiedBytes = 0
 
     private static let namespace = "urn:hl7-org:v3"
     private static let familyHistory = "10157-6"
@@ -62,6 +63,7 @@ final class CDAReader {
                 .init(
                     title: title, depth: depth,
                     narrative: section["text"].map(NarrativeNode.content) ?? []))
+            document.restrict(to: section["confidentialityCode"]?.code)
             let context = Context(
                 section: title, sectionCode: code?.code,
                 isAboutOther: isAboutOther || section["subject"] != nil
@@ -90,7 +92,7 @@ final class CDAReader {
                 guard !node.isNegated else { throw DocumentError("it is negated as a whole") }
                 guard !inner.isEmpty else { throw DocumentError("it has no statements") }
                 var context = context
-                context.concern = node
+                context.concern = node.inherited
                 for statement in inner { map(statement, context) }
             } else {
                 if node.has(.encounter) {
@@ -107,7 +109,7 @@ final class CDAReader {
             switch template {
             case .problem: return try condition(node, context)
             case .allergy: return try allergy(node, context)
-            case .medication: return try medication(node)
+            case .medication: return try medication(node, context)
             case .immunization: return try immunization(node)
             case .procedure, .procedureAct, .procedureObservation: return try procedure(node)
             case .result: return try observation(node, category: nil)
@@ -137,9 +139,28 @@ final class CDAReader {
         }
     }
 
+    /// A detail whose fault must not cost the entry, such as the onset of an allergy.
+    func detail<Value>(_ name: String, of node: XMLNode, _ read: () throws -> Value?) -> Value? {
+        do { return try read() } catch {
+            document.note("The \(node.place) is mapped without its \(name): \(error).")
+            return nil
+        }
+    }
+
+    func authorTime(_ node: XMLNode) -> String? {
+        detail("author's time", of: node) { try time(node.at("author/time")) }
+    }
+
+    func onset(_ node: XMLNode) -> String? {
+        detail("onset", of: node) { try start(node["effectiveTime"]) }
+    }
+
     /// Completes and validates a resource. Returns a reference to it.
     @discardableResult
     func add(_ resource: FHIRValue, _ node: XMLNode) throws -> FHIRValue {
+        guard document.resources.count <= DocumentLimits.resourcesMax else {
+            throw ClinicalDocument.tooManyEntries
+        }
         var resource = resource
         let subject = ["AllergyIntolerance", "Immunization"].contains(resource.type)
         resource.set("identifier", identifiers(node))

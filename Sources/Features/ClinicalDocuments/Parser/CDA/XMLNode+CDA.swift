@@ -23,6 +23,20 @@ extension XMLNode {
 
     func has(_ template: Template) -> Bool { templates.contains(template.rawValue) }
 
+    /// What the statements inside it inherit. Looking this up does not take longer with their number.
+    var inherited: XMLNode {
+        var seen: Set<Template> = []
+        let known = all("templateId").filter { id in
+            var holder = self
+            holder.content = [.element(id)]
+            return holder.templates.compactMap(Template.init).contains { seen.insert($0).inserted }
+        }
+        var result = self
+        result.content = (known + ["statusCode", "effectiveTime", "category", "code"].compactMap { self[$0] })
+            .map(Content.element)
+        return result
+    }
+
     /// The clinical statements in its child elements of this name.
     func statements(in wrapper: String) -> [XMLNode] {
         all(wrapper).flatMap(\.children).filter { Self.statementNames.contains($0.name) }

@@ -34,6 +34,11 @@ struct IPSReader {
         var reader = try IPSReader(views.map(IPSEntry.init))
         let bundle = FHIRValue(parsed: root)
         reader.readComposition(identifier: bundle["identifier"])
+        for meta in [bundle["meta"], reader.entries[0].resource["meta"]] {
+            for label in meta?["security"]?.items ?? [] {
+                reader.document.restrict(to: label["code"]?.string)
+            }
+        }
         reader.readResources()
         reader.document.fingerprint = bundle.bytes
         return reader.document
@@ -42,6 +47,9 @@ struct IPSReader {
     private init(_ entries: [IPSEntry]) throws {
         guard let composition = entries.first?.resource, composition.type == "Composition" else {
             throw DocumentError("the first entry of a document must be its Composition")
+        }
+        guard composition["status"]?.string != "entered-in-error" else {
+            throw DocumentError("Composition.status is entered-in-error", needsReview: true)
         }
         (self.entries, index) = (entries, BundleIndex(entries))
         guard let subject = composition["subject"]?["reference"]?.string,
