@@ -58,7 +58,10 @@ extension TestPerson {
                 ("AllergyIntolerance?", "code.coding.code", ["2670", "291P45F896", "7980"]),
                 ("AllergyIntolerance?code=2670", "reaction.severity", ["moderate"]),
                 ("Immunization?", "status", ["completed", "not-done"]),
-                ("MedicationRequest?code=197806", "dosageInstruction.timing.repeat.frequency", ["4"]),
+                (
+                    "MedicationRequest?code=197806", "dosageInstruction.timing.repeat.frequency",
+                    ["4"]
+                ),
                 ("Condition?code=22298006", "id", []),
             ]
         ),

@@ -14,7 +14,9 @@ import Testing
         return (try document.mapped().first, document.notes.joined())
     }
 
-    private func allergy(_ more: String, agent: String = "<code code='7980'/>", _ attributes: String = "") -> String {
+    private func allergy(
+        _ more: String, agent: String = "<code code='7980'/>", _ attributes: String = ""
+    ) -> String {
         let content = """
             <value code="419199007"/><participant><participantRole><playingEntity>\(agent)\
             </playingEntity></participantRole></participant>\(more)
@@ -22,7 +24,9 @@ import Testing
         return Sample.statement(7, content, attributes)
     }
 
-    private func medicine(_ more: String, code: String = "1191", _ attributes: String = "") -> String {
+    private func medicine(_ more: String, code: String = "1191", _ attributes: String = "")
+        -> String
+    {
         let content = """
             <consumable><manufacturedProduct><manufacturedMaterial><code code="\(code)"/>\
             </manufacturedMaterial></manufacturedProduct></consumable>\(more)
@@ -84,7 +88,8 @@ import Testing
             </effectiveTime>
             """
         let doses = "<doseQuantity unit='mg'><low value='5'/><high value='10'/></doseQuantity>"
-        let below = "<value xsi:type='IVL_PQ'><low value='0'/><high value='5' inclusive='false'/></value>"
+        let below =
+            "<value xsi:type='IVL_PQ'><low value='0'/><high value='5' inclusive='false'/></value>"
         let xray = "<code code='71020' codeSystem='2.16.840.1.113883.6.12'/>"
         for (entry, path, value) in [
             (Sample.problem("1", knee), "bodySite.text", "Knee (left)"),
@@ -119,7 +124,9 @@ import Testing
             (medicine(dose + related(medicine(dose))), "nested"),
         ] {
             let (resource, note) = try map(entry)
-            #expect(resource != nil && resource?["dosage"] == nil && note.contains(words), "\(entry) \(note)")
+            #expect(
+                resource != nil && resource?["dosage"] == nil && note.contains(words),
+                "\(entry) \(note)")
         }
     }
 

@@ -168,7 +168,8 @@ extension CDAReader {
         let severity = node.related(.severity).first?["value"]
         let reactions = node.related(.reaction).compactMap { reaction($0, severity: severity) }
         resource.set(
-            "reaction", reactions.isEmpty ? [reaction(nil, severity: severity)] : reactions.map { $0 })
+            "reaction",
+            reactions.isEmpty ? [reaction(nil, severity: severity)] : reactions.map { $0 })
         return resource
     }
 
@@ -202,7 +203,8 @@ extension CDAReader {
     private func reaction(_ node: XMLNode?, severity overall: XMLNode?) -> FHIRValue? {
         let severity = node?.related(.severity).first?["value"] ?? overall
         let unnamed = severity?.code == nil ? nil : "Reaction not stated"
-        guard let sign = concept(node?["value"]) ?? concept(nil, text: text(node?["text"]) ?? unnamed)
+        guard
+            let sign = concept(node?["value"]) ?? concept(nil, text: text(node?["text"]) ?? unnamed)
         else { return nil }
         let level = severity?.code.flatMap { Self.severities[$0] }
         return FHIRValue([

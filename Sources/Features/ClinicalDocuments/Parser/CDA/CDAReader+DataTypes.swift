@@ -44,7 +44,9 @@ extension CDAReader {
         let qualifiers = node.all("qualifier").compactMap { $0["value"] }.compactMap {
             $0.attribute("displayName") ?? $0.code.map { Self.sides[$0] ?? $0 }
         }
-        if !qualifiers.isEmpty, qualifiers.count > 1 || !said.contains(qualifiers[0].lowercased()[...]) {
+        if !qualifiers.isEmpty,
+            qualifiers.count > 1 || !said.contains(qualifiers[0].lowercased()[...])
+        {
             words = "\(words ?? node.code ?? "Unknown") (\(qualifiers.joined(separator: ", ")))"
         }
         return FHIRValue(["coding": codings, "text": words]).fhir

@@ -88,7 +88,9 @@ extension CDAReader {
             "bodySite": concept(node["targetSiteCode"]), "method": concept(node["methodCode"]),
             "performer": performers(node),
             "referenceRange": node.all("referenceRange").map { range in
-                detail("reference range", of: node) { try referenceRange(range["observationRange"]) }
+                detail("reference range", of: node) {
+                    try referenceRange(range["observationRange"])
+                }
             },
         ])
         let hasTime = try start(node["effectiveTime"]) != nil

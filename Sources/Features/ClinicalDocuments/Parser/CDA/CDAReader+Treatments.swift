@@ -100,7 +100,8 @@ extension CDAReader {
             repeats.set("periodUnit", unit)
             // "Three times a day" is written as 8 hours, at times that the institution chooses.
             if periodic[0].attribute("institutionSpecified") == "true", unit == "h",
-                let hours = every.attribute("value").flatMap({ Int($0) }), hours > 0, 24 % hours == 0
+                let hours = every.attribute("value").flatMap({ Int($0) }), hours > 0,
+                24 % hours == 0
             {
                 repeats.set("frequency", FHIRValue.literal(String(24 / hours)))
                 repeats.set("period", FHIRValue.literal("1"))

@@ -23,7 +23,7 @@ extension XMLNode {
 
     func has(_ template: Template) -> Bool { templates.contains(template.rawValue) }
 
-    /// What the statements inside it inherit. Looking this up does not take longer with their number.
+    /// What the statements inside it inherit, without them: a look-up would scan them all.
     var inherited: XMLNode {
         var seen: Set<Template> = []
         let known = all("templateId").filter { id in
@@ -32,7 +32,8 @@ extension XMLNode {
             return holder.templates.compactMap(Template.init).contains { seen.insert($0).inserted }
         }
         var result = self
-        result.content = (known + ["statusCode", "effectiveTime", "category", "code"].compactMap { self[$0] })
+        result.content =
+            (known + ["statusCode", "effectiveTime", "category", "code"].compactMap { self[$0] })
             .map(Content.element)
         return result
     }
