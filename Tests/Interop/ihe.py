@@ -251,6 +251,88 @@ def keep_to_the_patient() -> None:
         assert hidden[0] == 404 and hidden == absent, (hidden, absent)
 
 
+def refuse_other_patients() -> None:
+    def code(body: Any) -> str:
+        return clinician.json("/fhir/mhd", body, 422)["issue"][0]["details"]["coding"][0]["code"]
+
+    [scan] = clinician.find("DocumentReference?patient=ada&creation=2023")
+    of_bo, number = {"reference": "Patient/bo"}, {"system": "urn:oid:2.999.1", "value": "ada"}
+    member, folder, summary = (bundle("30", b"x", of_bo) for _ in range(3))
+    member["entry"][0]["resource"]["entry"].append(
+        {"item": {"reference": "DocumentReference/" + scan["id"]}})
+    folder["entry"].append({"request": {"method": "POST", "url": "List"}, "resource": {
+        "resourceType": "List", "status": "current", "mode": "working", "subject": SUBJECT}})
+    summary["entry"][2].update(request={"method": "POST", "url": "Bundle"}, resource={
+        "resourceType": "Bundle", "type": "collection",
+        "entry": [{"resource": {"resourceType": "Patient", "identifier": [number]}}]})
+    file = bundle("30", b"x", of_bo, attachment={"url": scan["content"][0]["attachment"]["url"]})
+    mixed = bundle("30", b"x", {**of_bo, "identifier": number})
+    for body in (member, folder, summary, file, mixed):
+        assert code(body) == "XDSPatientIdDoesNotMatch", body
+    for one in summary["entry"][:2]:
+        one["resource"]["subject"] = SUBJECT
+    clinician.json("/fhir/mhd", summary)
+    assert clinician.retrieve("2.999.2.30").all("//x:mimeType/text()") == ["application/fhir+json"]
+
+    # Two people with one identifier, whose documents have one uniqueId.
+    for name, data in (("Lind", "YQ=="), ("Okafor", "Yg==")):
+        patient = clinician.json("/fhir/Patient", {
+            "resourceType": "Patient", "identifier": [{**number, "value": "0"}],
+            "name": [{"family": name}]}, 201)["id"]
+        clinician.json("/fhir/DocumentReference", {
+            "resourceType": "DocumentReference", "status": "current",
+            "masterIdentifier": {"value": "urn:oid:2.999.2.31"},
+            "subject": {"reference": "Patient/" + patient},
+            "content": [{"attachment": {"contentType": "text/plain", "data": data}}]}, 201)
+    clinician.documents("0^^^&2.999.1&ISO").expect("Failure", "XDSResultNotSinglePatient")
+    clinician.retrieve("2.999.2.31").expect("Failure", "XDSRepositoryError")
+
+
+def keep_to_limits() -> None:
+    content = {"contentType": "text/plain", "data": "QUFB"}
+    clinician.json("/fhir/DocumentReference", {
+        "resourceType": "DocumentReference", "status": "current", "subject": SUBJECT,
+        "masterIdentifier": {"value": "urn:oid:2.999.2.40"}, "description": "é" * 2000,
+        "author": [{"display": "x" * 300}], "content": [{"attachment": content}]}, 201)
+    found = clinician.query("GetDocuments", ("XDSDocumentEntryUniqueId", "('2.999.2.40')"))
+    assert found.all("//rim:Description/*/@value") == ["é" * 1024]
+    assert max(map(len, found.all("//rim:Value/text()"))) <= 256
+    clinician.documents(ADA, ("AuthorPerson", "'%s'" % ("%" * 257))).expect(
+        "Failure", "XDSRegistryError")
+    assert clinician.documents("^" * (5 << 20)).errors == ["s:Sender"]
+    clinician.json("/fhir/mhd", bundle("41", b"x", SUBJECT, *[{}] * 1000), 413)
+    relations = [{"code": "appends", "target": {"identifier": {"value": SECOND}}}] * 1000
+    refused = clinician.json("/fhir/mhd", bundle("41", b"x", SUBJECT, relatesTo=relations), 422)
+    assert "members and relationships" in refused["issue"][0]["diagnostics"]
+    assert clinician.retrieve("2.999.2.40").documents == [b"AAA"]
+
+
+def accept_variants() -> None:
+    """What other systems send."""
+    document = entry("Doc", "2009.9.1.2455", ADA, "text/xml; charset=UTF-8", languageCode="en-us",
+                     sourcePatientId="89765a87b^^^&3.4.5&ISO", serviceStartTime="200612230800",
+                     serviceStopTime="20061223")
+    clinician.provide("2009.9.1.2456", ADA, [(document, b"<a/>")]).expect("Success")
+    body = bundle("50", b"x", SUBJECT)
+    body["entry"][0]["resource"]["identifier"].insert(
+        0, {"use": "official", "value": "urn:oid:2.999.50"})
+    url = clinician.url + "/fhir/mhd/Binary/1"
+    body["entry"][2]["fullUrl"] = url
+    body["entry"][1]["resource"]["content"][0]["attachment"]["url"] = url
+    clinician.json("/fhir/mhd", body)
+    assert clinician.retrieve("2.999.2.50").documents == [b"x"]
+    found = clinician.query("GetSubmissionSetAndContents",
+                            ("XDSSubmissionSetUniqueId", "'2.999.3.50'"))
+    assert found.unique_ids == ["2.999.2.50"]
+    body = bundle("51", b"y", SUBJECT, attachment={"url": "Binary/1"})
+    del body["entry"][2]["fullUrl"]
+    body["entry"][2]["resource"]["id"] = "1"
+    clinician.json("/fhir/mhd", body)
+    assert clinician.retrieve("2.999.2.51").documents == [b"y"]
+    by_url = clinician.find(f"DocumentReference?patient={clinician.url}/fhir/mhd/Patient/ada")
+    assert by_url and by_url == clinician.find("DocumentReference?patient=ada")
+
+
 def provide_ccda(folder: pathlib.Path) -> None:
     """Each file goes to the patient of its header, as a restricted document."""
     files = sorted(folder.glob("*.xml"))
@@ -287,6 +369,9 @@ replace_by_xds()
 exchange_by_mhd()
 find_other_documents()
 keep_to_the_patient()
+refuse_other_patients()
+keep_to_limits()
+accept_variants()
 if sys.argv[5]:
     provide_ccda(pathlib.Path(sys.argv[5]))
 print("checked")

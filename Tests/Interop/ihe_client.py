@@ -108,7 +108,7 @@ def submission_set(unique: str, patient: str) -> list[Element]:
             identified("Set", "96fdda7c-d067-4183-912e-bf5ee74998a8", unique),
             identified("Set", "554ac39e-e3fe-47fe-b233-965d2a147832", "2.999.4"),
             identified("Set", "6b5aea1a-874d-4603-a4bc-96a0a7b38446", patient), id="Set"),
-        RIM.Classification(id="Node", classifiedObject="Set",
+        RIM.Classification(id="Node", classifiedObject="Set", classificationScheme="",
                            classificationNode="urn:uuid:a54d6aa5-d40d-43f9-88c5-b4633d873bdd")]
 
 

@@ -22,6 +22,8 @@ enum ExchangeLimits {
     static let entriesMax = 1_000
     /// Bytes of the documents of one submission. They are held in memory, and written in base64.
     static let submissionBytesMax = 20 << 20
+    /// Bytes of the texts and attribute values of one SOAP request, apart from its documents.
+    static let metadataBytesMax = 4 << 20
     /// Bytes of the documents of one retrieval, which are held in memory.
     static let retrievalBytesMax = 64 << 20
     /// Objects that one stored query opens.

@@ -86,6 +86,10 @@ extension Handlers {
         }
         guard bundle["resourceType"]?.string == "Bundle", bundle["type"]?.string == "transaction"
         else { throw NodeError(.badRequest, "the body must be a Bundle of type transaction") }
+        guard bundle.items("entry").count <= ExchangeLimits.entriesMax else {
+            throw NodeError(
+                .tooLarge, "a bundle may have \(ExchangeLimits.entriesMax) entries at most")
+        }
         let bases = [ServerBase(call.mhdBase), call.serverBase].compactMap { $0 }
         return try bundle.items("entry").map { entry in
             let relinked = entry.relinked { _, link in

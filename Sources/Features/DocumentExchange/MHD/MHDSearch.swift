@@ -41,6 +41,7 @@ struct MHDSearch {
         let hasAuthors = [Registry.document, Registry.list].contains(type)
         var (indexed, added, names): (SearchQuery.Pairs, SearchQuery.Pairs, SearchQuery.Pairs) =
             ([], [], [])
+        let base = ServerBase(call.mhdBase)
         for pair in pairs {
             let code = String(pair.name.prefix { $0 != ":" })
             if codes.contains(code) {
@@ -48,7 +49,8 @@ struct MHDSearch {
             } else if hasAuthors, [author + ".given", author + ".family"].contains(code) {
                 names.append((String(pair.name.dropFirst(author.count + 1)), pair.value))
             } else {
-                indexed.append(pair)
+                // A reference may be the `fullUrl` that this base returned.
+                indexed.append((pair.name, base?.resource(pair.value) ?? pair.value))
             }
         }
         self.indexed = try SearchQuery(

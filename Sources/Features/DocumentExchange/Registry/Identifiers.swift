@@ -115,7 +115,8 @@ extension JSONView {
         let others = items("identifier").filter { !$0.isEntryUUID }
         return OID.uniqueID(
             self["masterIdentifier"] ?? others.first { $0["type"]?.hasCode("uniqueId") == true }
-                ?? others.first { self["mode"] != nil || $0["use"]?.string == "usual" })
+                ?? others.first { $0["use"]?.string == "usual" }
+                ?? (self["mode"] == nil ? nil : others.first))
     }
 
     var isSubmissionSet: Bool {
@@ -124,6 +125,15 @@ extension JSONView {
 
     /// Of a DocumentReference.
     var attachment: JSONView? { items("content").first?["attachment"] }
+
+    /// Of a DocumentReference. A FHIR document is retrieved as JSON, however it was sent.
+    var servedMediaType: String {
+        let type = ReferenceTarget(attachment?["url"]?.string ?? "")
+        if attachment?["data"] == nil, case .relative(let name, _, _) = type, name != "Binary" {
+            return "application/fhir+json"
+        }
+        return attachment?["contentType"]?.string ?? "application/octet-stream"
+    }
 
     private var isEntryUUID: Bool {
         self["value"]?.string?.hasPrefix(UUIDName.prefix) == true

@@ -9,13 +9,23 @@ import RecordStore
 /// A stored resource that the caller may read.
 struct Registered {
     let row: VersionRow
-    let json: JSONView
+    private(set) var json: JSONView
     /// Whether another member is its custodian.
     let isCopy: Bool
 
     init(_ stored: StoredVersion) throws {
         (row, isCopy) = (stored.row, stored.sidecar.origin != nil)
         json = try JSONDocument(parsing: try stored.served()).root
+    }
+
+    /// Removes the content that a DocumentReference holds inline.
+    mutating func removeData() throws {
+        let parts = json.items("content")
+        guard parts.contains(where: { $0["attachment"]?["data"] != nil }) else { return }
+        let bare = parts.map {
+            $0.setting(["attachment": $0["attachment"]?.setting(["data": nil])])
+        }
+        json = try json.setting(["content": bare]).view
     }
 
     var entryUUID: String { json.entryUUID ?? UUIDName.of(row.record.bytes) }
@@ -27,6 +37,8 @@ struct Registered {
 /// Documents and submission sets as one caller sees them. Every read is decided and audited.
 struct Registry {
     let reader: RecordReader
+    /// Whether inline content is left out, so that a query holds only metadata in memory.
+    var omitsData = false
 
     static let document = "DocumentReference"
     static let list = "List"
@@ -84,18 +96,25 @@ struct Registry {
 
     /// The bytes of a document; `nil` if they are not on this node.
     func content(of document: Registered, atMost limit: Int) async throws -> [UInt8]? {
-        if let data = document.json.attachment?["data"]?.string { return Base64.decode(mime: data) }
-        let url = document.json.attachment?["url"]?.string ?? ""
-        guard let (id, version) = Attachments.file(at: url) else {
-            return try await open(url).map { Array($0.json.rawBytes) }
-        }
-        let file = try await reader.file(id: id, version: version)
-        // A Binary resource holds its content in base64.
-        guard file.sizeBytes / 4 * (file.sidecar.form.isFile ? 4 : 3) <= limit else {
+        func requireRoom(for sizeBytes: Int) throws {
+            guard sizeBytes > limit else { return }
             throw RegistryError(
                 .outOfResources, "The document is too large for this response. Read its URI.",
                 at: document.uniqueID)
         }
+        if let data = document.json.attachment?["data"]?.string {
+            try requireRoom(for: data.utf8.count / 4 * 3)
+            return Base64.decode(mime: data)
+        }
+        let url = document.json.attachment?["url"]?.string ?? ""
+        guard let (id, version) = Attachments.file(at: url) else {
+            guard let resource = try await open(url)?.json.rawBytes else { return nil }
+            try requireRoom(for: resource.count)
+            return Array(resource)
+        }
+        let file = try await reader.file(id: id, version: version)
+        // A Binary resource holds its content in base64.
+        try requireRoom(for: file.sizeBytes / 4 * (file.sidecar.form.isFile ? 4 : 3))
         let bytes = try await reader.head(of: file, bytes: file.sizeBytes)
         return file.sidecar.form.isFile ? bytes : try BinaryResource.content(bytes).bytes
     }
@@ -133,7 +152,9 @@ struct Registry {
     private func open(_ found: [FoundRecord]) async throws -> [Registered] {
         var opened: [Registered] = []
         try await reader.scan(found) {
-            opened.append(try Registered($0))
+            var one = try Registered($0)
+            if omitsData { try one.removeData() }
+            opened.append(one)
             return true
         }
         return opened

@@ -18,10 +18,13 @@ extension Submission {
             let reference = try await patient(subject)
             guard patient.isEmpty || patient == reference else {
                 throw RegistryError(
-                    .patientMismatch, "A document is about another patient than its SubmissionSet.",
+                    .patientMismatch, "An entry is about another patient than the SubmissionSet.",
                     at: entries[place].resource?.uniqueID)
             }
             patient = reference
+            if subject["reference"] != nil, let identifier = subject["identifier"] {
+                try requirePatient(try identify(identifier), "subject.identifier", at: place)
+            }
             try set(["subject": subject.setting(["reference": reference])], at: place)
         }
     }
@@ -32,6 +35,40 @@ extension Submission {
         throw RegistryError(
             .patientMismatch, "The registered object belongs to another patient.",
             at: stored.uniqueID)
+    }
+
+    /// Refuses content that is another patient's: a stored file or resource, or a FHIR document in
+    /// the bundle. Whoever may read the DocumentReference would get that content.
+    func checkPatient(ofContent place: Int) async throws {
+        guard let url = entries[place].resource?.attachment?["url"]?.string else { return }
+        var content = self.place(of: url).flatMap { entries[$0].resource }
+        if content == nil, let (id, _) = Attachments.file(at: url) {
+            let file = try reader.records.index.current(type: "Binary", fhirID: id)
+            for owner in try file.map(reader.records.index.found(naming:)) ?? [] {
+                guard let stored = try await registry.open(owner.row.reference),
+                    stored.subject?.hasPrefix("Patient/") == true
+                else { continue }
+                try requirePatient(of: stored)
+            }
+        } else if content == nil, let stored = try await registry.open(url) {
+            if stored.subject != nil { try requirePatient(of: stored) }
+            content = stored.json
+        }
+        // A family history may name other Patients, so only a sole one counts.
+        let patients = (content?.items("entry") ?? []).compactMap { $0["resource"] }
+            .filter { $0["resourceType"]?.string == "Patient" }
+        if patients.count == 1, case .known(let found) = try reader.identify(patients[0]) {
+            try requirePatient(found, "The FHIR document", at: place)
+        }
+    }
+
+    private func requirePatient(_ found: FoundRecord?, _ source: String, at place: Int) throws {
+        guard let found, !aliases.contains(found.row.reference), try reader.knows(found) else {
+            return
+        }
+        throw RegistryError(
+            .patientMismatch, "\(source) names another patient than the SubmissionSet.",
+            at: entries[place].resource?.uniqueID)
     }
 
     private mutating func patient(_ subject: JSONView) async throws -> String {

@@ -11,7 +11,7 @@ extension Submission {
             let replaces = relation["code"]?.string == "replaces"
             if let link = relation["target"]?["reference"]?.string,
                 let other = self.place(of: link), entries[other].method == "POST",
-                entries[other].isWritten
+                entries[other].isWritten, other != place
             {
                 if replaces { try set(["status": "superseded"], at: other) }
                 relations.append(relation.setting([:]))
@@ -29,13 +29,17 @@ extension Submission {
         try set(["relatesTo": relations], at: place)
     }
 
-    /// Resolves the members that a SubmissionSet names by entryUUID.
+    /// Checks the registered members of a SubmissionSet, and resolves those named by entryUUID.
     mutating func resolveMembers(of set: Int) async throws {
         var members: [JSONObject] = []
         for member in entries[set].resource?.items("entry") ?? [] {
             var item = member["item"]
             if item?["reference"] == nil {
                 item = try JSONObject.reference(try await document(item).row.reference).view
+            } else if let link = item?["reference"]?.string, place(of: link) == nil,
+                ReferenceTarget(link).typeName == Registry.document
+            {
+                _ = try await document(item)
             }
             members.append(member.setting(["item": item]))
         }

@@ -65,16 +65,24 @@ struct Submission {
             throw RegistryError(
                 .registryMetadata, "A submission needs one SubmissionSet; it has \(sets.count).")
         }
-        guard entries.count <= ExchangeLimits.entriesMax else {
-            throw RegistryError(
-                .outOfResources, "A bundle may have \(ExchangeLimits.entriesMax) entries at most.")
-        }
         let documents = try newDocuments()
+        let links = (sets + documents).compactMap { entries[$0].resource }
+            .reduce(0) { $0 + $1.items("entry").count + $1.items("relatesTo").count }
+        guard links <= ExchangeLimits.entriesMax else {
+            throw RegistryError(
+                .outOfResources,
+                "A submission may have \(ExchangeLimits.entriesMax) members and relationships.")
+        }
+        let folders = entries.indices.filter {
+            $0 != sets[0] && entries[$0].type == Registry.list
+                && entries[$0].resource?["subject"] != nil
+        }
         let names = try uniqueIDs(of: sets + documents)
         let turn = await node.services[SubmissionLocks.self].turns.take(names)
         defer { turn.end() }
-        try await resolvePatient(of: sets + documents)
+        try await resolvePatient(of: sets + documents + folders)
         for place in documents { try checkContent(of: place) }
+        for place in documents { try await checkPatient(ofContent: place) }
         for place in documents { try await reuseDocument(at: place) }
         if try await isResend(sets[0], documents) {
             return entries.map { Outcome(row: $0.existing) }
@@ -138,16 +146,27 @@ struct Submission {
 
     private func commit(base: ServerBase?) async throws -> [Outcome] {
         let written = entries.indices.filter { entries[$0].isWritten }
-        let changes =
-            written.map { entries[$0].sent.setting(["resource": entries[$0].resource]) }
-            + updates.sorted { $0.key < $1.key }.map {
-                JSONObject.updating($0.key, with: $0.value.resource, etag: $0.value.etag)
+        // A sender may name a new entry as `Binary/1`, or by a URL. Such a link must not end at a
+        // stored record of that name, so the entry gets a URN.
+        var urns: [Int: String] = [:]
+        for place in written where entries[place].method == "POST" {
+            let url = entries[place].sent["fullUrl"]?.string
+            if url?.hasPrefix("urn:") != true { urns[place] = RandomUUID.urn() }
+        }
+        var changes = try written.map { place in
+            let resource = entries[place].resource?.relinked { _, link in
+                self.place(of: link).flatMap { entries[$0].existing?.reference ?? urns[$0] }
             }
-        let relinked = try changes.map { change in
-            try JSONDocument(parsing: try change.view.relinked { _, link in resolved(link) }).root
+            return entries[place].sent.setting([
+                "fullUrl": urns[place] ?? entries[place].sent["fullUrl"]?.string,
+                "resource": try resource.map { try JSONDocument(parsing: $0).root },
+            ])
+        }
+        changes += updates.sorted { $0.key < $1.key }.map {
+            JSONObject.updating($0.key, with: $0.value.resource, etag: $0.value.etag)
         }
         let bundle = JSONObject([
-            "resourceType": "Bundle", "type": "transaction", "entry": relinked,
+            "resourceType": "Bundle", "type": "transaction", "entry": changes,
         ])
         let request = WriteRequest(caller: reader.request.caller, base: base, reader: reader)
         let results = try await reader.records.bundle(bundle.bytes, request).entries
@@ -156,10 +175,5 @@ struct Submission {
             outcomes[place] = Outcome(row: result.row, isCreated: result.effect == .created)
         }
         return outcomes
-    }
-
-    /// The stored record that a link to an entry means, if that entry is not written.
-    private func resolved(_ link: String) -> String? {
-        place(of: link).flatMap { entries[$0].existing?.reference }
     }
 }

@@ -24,16 +24,17 @@ struct ProvideRequest {
         let beside = Dictionary(grouping: all.filter { $0.name == "Classification" }) {
             $0.attributes["classifiedObject"]
         }
-        let objects = all.filter { ["ExtrinsicObject", "RegistryPackage"].contains($0.name) }.map {
+        let elements = all.filter { ["ExtrinsicObject", "RegistryPackage"].contains($0.name) }
+        guard Set(elements.map { $0.attributes["id"] ?? "" }).count == elements.count else {
+            throw RegistryError(.registryMetadata, "Two objects have the same id.")
+        }
+        let objects = elements.map {
             RegistryObject($0, classifiedBy: beside[$0.attributes["id"]] ?? [])
         }
         let sets = objects.filter { !$0.isDocument && !$0[.submissionSet].isEmpty }
         guard sets.count == 1 else {
             throw RegistryError(
                 .registryMetadata, "A submission needs one SubmissionSet; it has \(sets.count).")
-        }
-        guard Set(objects.map(\.id)).count == objects.count else {
-            throw RegistryError(.registryMetadata, "Two objects have the same id.")
         }
         (set, documents) = (sets[0], objects.filter(\.isDocument))
         folders = Set(objects.filter { !$0.isDocument }.map(\.id)).subtracting([set.id])

@@ -30,6 +30,10 @@ struct QueryParameters {
                 throw RegistryError(
                     .parameterNumber, "\(slot.name) has over \(ExchangeLimits.valuesMax) values.")
             }
+            guard values.allSatisfy({ $0.unicodeScalars.count <= Slot.lengthMax }) else {
+                throw RegistryError(
+                    .registry, "A value of \(slot.name) has over \(Slot.lengthMax) characters.")
+            }
             guard Self.bound(slot.name) == nil || values.allSatisfy({ HL7Values.padded($0) != nil })
             else {
                 throw RegistryError(.registry, "\(slot.name) must be YYYY[MM[DD[hh[mm[ss]]]]].")

@@ -2,6 +2,9 @@ import ClinicalDocumentsParser
 
 /// A named list of values.
 struct Slot {
+    /// Characters of a value in the ebRIM schema (`LongName`).
+    static let lengthMax = 256
+
     let name: String
     let values: [String]
 
@@ -10,6 +13,12 @@ struct Slot {
             let values = slot["ValueList"]?.all("Value").map(\.text.trimmed) ?? []
             return Slot(name: slot.attributes["name"] ?? "", values: values.filter { !$0.isEmpty })
         }
+    }
+
+    /// Without the values that are too long: a consumer would reject the whole response.
+    var valid: Slot? {
+        let short = values.filter { $0.unicodeScalars.count <= Self.lengthMax }
+        return short.isEmpty ? nil : Slot(name: name, values: short)
     }
 
     var markup: Markup {
@@ -76,6 +85,8 @@ struct Classification {
 struct RegistryObject {
     static let approved = "urn:oasis:names:tc:ebxml-regrep:StatusType:Approved"
     static let deprecated = "urn:oasis:names:tc:ebxml-regrep:StatusType:Deprecated"
+    /// Characters of a name or description in the ebRIM schema (`FreeFormText`).
+    private static let textLengthMax = 1_024
 
     var id: String
     var isDocument: Bool
@@ -100,9 +111,8 @@ extension RegistryObject {
         (mimeType, slots) = (element.attributes["mimeType"], Slot.all(in: element))
         (title, comments) = (text(element["Name"]), text(element["Description"]))
         classifications = (element.all("Classification") + others).compactMap { one in
-            let kind =
-                one.attributes["classificationScheme"] ?? one.attributes["classificationNode"]
-            return Scheme(urn: kind).map {
+            let scheme = Scheme(urn: one.attributes["classificationScheme"])
+            return (scheme ?? Scheme(urn: one.attributes["classificationNode"])).map {
                 Classification(
                     scheme: $0, code: one.attributes["nodeRepresentation"]?.trimmed ?? "",
                     display: text(one["Name"]), slots: Slot.all(in: one))
@@ -116,10 +126,11 @@ extension RegistryObject {
 
     var markup: Markup {
         func text(_ name: String, _ value: String?) -> [Markup] {
-            value.map { [Markup(name, [:], [Markup("rim:LocalizedString", ["value": $0], [])])] }
-                ?? []
+            guard let value else { return [] }
+            let short = String(value.unicodeScalars.prefix(Self.textLengthMax))
+            return [Markup(name, [:], [Markup("rim:LocalizedString", ["value": short], [])])]
         }
-        var children = slots.map(\.markup) + text("rim:Name", title)
+        var children = slots.compactMap(\.valid).map(\.markup) + text("rim:Name", title)
         children += text("rim:Description", comments)
         children.append(Markup("rim:VersionInfo", ["versionName": "1"], []))
         children += classifications.enumerated().map { place, one in
@@ -131,7 +142,7 @@ extension RegistryObject {
                     "objectType": Self.objectType("Classification"),
                     isNode ? "classificationNode" : "classificationScheme": one.scheme.urn,
                     "nodeRepresentation": isNode ? nil : one.code,
-                ], one.slots.map(\.markup) + text("rim:Name", one.display))
+                ], one.slots.compactMap(\.valid).map(\.markup) + text("rim:Name", one.display))
         }
         children += identifiers.sorted { $0.key.title < $1.key.title }.map { scheme, value in
             Markup(

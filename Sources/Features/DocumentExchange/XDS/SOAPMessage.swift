@@ -86,6 +86,11 @@ struct SOAPMessage {
         guard let request = envelope["Body"]?.children.first else {
             throw SOAPFault(reason: "The body is empty.")
         }
+        let metadata = request.children.filter { $0.name != "Document" }
+        guard metadata.reduce(0, { $0 + $1.valueBytes }) <= ExchangeLimits.metadataBytesMax else {
+            throw SOAPFault(
+                reason: "The metadata exceeds \(ExchangeLimits.metadataBytesMax >> 20) MiB.")
+        }
         return request
     }
 
@@ -123,6 +128,19 @@ struct SOAPMessage {
 extension String {
     /// Without white space at its ends.
     var trimmed: String {
-        String(drop(while: \.isWhitespace).reversed().drop(while: \.isWhitespace).reversed())
+        guard let last = lastIndex(where: { !$0.isWhitespace }) else { return "" }
+        return String(self[...last].drop(while: \.isWhitespace))
+    }
+}
+
+extension XMLNode {
+    /// The size of all texts and attribute values in it.
+    fileprivate var valueBytes: Int {
+        content.reduce(attributes.values.reduce(0) { $0 + $1.utf8.count }) { sum, part in
+            switch part {
+            case .element(let child): sum + child.valueBytes
+            case .text(let text): sum + text.utf8.count
+            }
+        }
     }
 }

@@ -54,7 +54,13 @@ struct StoredQuery {
             let object = try await xds.object(one, patientID: patientID)
             if parameters.admit(object) { objects.append(object) }
         }
-        if isLeafClass, patientID == nil { try requireOnePatient() }
+        if patientID != nil {
+            // Two people may have been given one identifier. Other members' Patients are not
+            // always linked with this member's, so their copies count by the identifier alone.
+            try requireOnePatient(of: found.filter { !$0.isCopy })
+        } else if isLeafClass {
+            try requireOnePatient(of: found)
+        }
         // An association is left out with an end that the parameters have filtered out.
         let dropped = seen.subtracting(objects.map(\.id))
         let associations = links.map(\.association).filter {
@@ -185,8 +191,8 @@ struct StoredQuery {
         }
     }
 
-    private func requireOnePatient() throws {
-        let subjects = Set(found.compactMap(\.subject))
+    private func requireOnePatient(of objects: [Registered]) throws {
+        let subjects = Set(objects.compactMap(\.subject))
         guard subjects.count > 1, try !registry.areOnePerson(subjects) else { return }
         throw RegistryError(.severalPatients, "The objects belong to more than one patient.")
     }

@@ -44,16 +44,22 @@ extension XDSRegistry {
 
     private func document(_ id: String, atMost room: Int) async throws -> ([UInt8], String) {
         let unknown = RegistryError(.unknownDocument, "No document has this uniqueId.", at: id)
-        guard let found = try await registry.find(Registry.document, uniqueID: id).first else {
-            throw unknown
+        let all = try await registry.find(Registry.document, uniqueID: id)
+        guard let found = all.first else { throw unknown }
+        // The FHIR API and imports do not enforce that a uniqueId is unique.
+        let subjects = Set(all.compactMap(\.subject))
+        let hashes = Set(all.map { $0.json.attachment?.sha1 })
+        if subjects.count > 1, hashes.count > 1 || hashes == [nil],
+            try !registry.areOnePerson(subjects)
+        {
+            throw RegistryError(
+                .repository, "Documents of several patients have this uniqueId.", at: id)
         }
         do {
             guard let bytes = try await registry.content(of: found, atMost: room) else {
                 throw RegistryError(.repository, "The content is kept elsewhere.", at: id)
             }
-            return (
-                bytes, found.json.attachment?["contentType"]?.string ?? "application/octet-stream"
-            )
+            return (bytes, found.json.servedMediaType)
         } catch let error as NodeError where [.notFound, .gone].contains(error.code) {
             throw unknown
         }

@@ -38,7 +38,7 @@ struct XDSRegistry {
 
     private func describe(document json: JSONView, _ object: inout RegistryObject) async throws {
         let (attachment, context) = (json.attachment, json["context"])
-        object.mimeType = attachment?["contentType"]?.string ?? "application/octet-stream"
+        object.mimeType = json.servedMediaType
         (object.title, object.comments) = (
             attachment?["title"]?.string, json["description"]?.string
         )

@@ -91,8 +91,8 @@ extension Handlers {
         _ transaction: XDSTransaction, _ request: XMLNode, _ message: SOAPMessage, _ call: Call
     ) async throws -> SOAPReply {
         let xds = XDSRegistry(
-            registry: Registry(reader: try reader(call)), repositoryID: repositoryID,
-            fhirBase: call.fhirBase)
+            registry: Registry(reader: try reader(call), omitsData: transaction == .query),
+            repositoryID: repositoryID, fhirBase: call.fhirBase)
         do {
             switch transaction {
             case .provide: return try await provide(request, message, xds, call)
