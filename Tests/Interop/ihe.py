@@ -269,6 +269,7 @@ def refuse_other_patients() -> None:
     mixed = bundle("30", b"x", {**of_bo, "identifier": number})
     for body in (member, folder, summary, file, mixed):
         assert code(body) == "XDSPatientIdDoesNotMatch", body
+    assert code(bundle("30", b"x", of_bo, attachment={"url": "Binary/no"})) == "XDSMissingDocument"
     for one in summary["entry"][:2]:
         one["resource"]["subject"] = SUBJECT
     clinician.json("/fhir/mhd", summary)

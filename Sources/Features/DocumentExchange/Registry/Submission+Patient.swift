@@ -44,6 +44,9 @@ extension Submission {
         var content = self.place(of: url).flatMap { entries[$0].resource }
         if content == nil, let (id, _) = Attachments.file(at: url) {
             let file = try reader.records.index.current(type: "Binary", fhirID: id)
+            if file?.deleted != false, case .relative = ReferenceTarget(url) {
+                throw RegistryError(.missingDocument, "The document's file is missing.", at: url)
+            }
             for owner in try file.map(reader.records.index.found(naming:)) ?? [] {
                 guard let stored = try await registry.open(owner.row.reference),
                     stored.subject?.hasPrefix("Patient/") == true
