@@ -43,6 +43,15 @@ import Testing
         #expect(error?.message.contains(reason) == true, "\(String(describing: error))")
     }
 
+    @Test func baseValuesStandAloneAndSmallNumbersSurvive() throws {
+        let all = try readings(
+            """
+            [{"bver":26,"bv":70,"n":"a"},{"bv":1e-12,"n":"b","v":2e-12},{"n":"fallAlarm","vb":true}]
+            """)
+        #expect(all.map(\.value) == [.number(70), .number(3e-12), .flag(true)])
+        #expect(all.map(\.isDeviceAlarm) == [false, false, true])
+    }
+
     @Test func aPackHasALimit() throws {
         func pack(_ count: Int) -> String {
             "[" + repeatElement(#"{"n":"a","v":1}"#, count: count).joined(separator: ",") + "]"

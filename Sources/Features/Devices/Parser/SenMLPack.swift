@@ -18,6 +18,8 @@ package struct SenMLPack: Sendable {
     /// Times below 2^28 seconds are relative (section 4.5.3).
     private static let absoluteSecondsMin = Double(1 << 28)
     private static let version = 10
+    /// Version 10 with secondary units (RFC 9100).
+    private static let secondaryUnitsVersion = "26"
 
     /// - Parameter nowMs: from when relative times count, and which no time may be far ahead of.
     package init(_ bytes: [UInt8], nowMs: Int64) throws(DeviceInputError) {
@@ -41,7 +43,9 @@ package struct SenMLPack: Sendable {
         for (key, _) in fields.view.members where key.utf8.last == UInt8(ascii: "_") {
             throw fields.error("a field that ends in _ must be understood, and none is supported")
         }
-        _ = try fields.integer("bver", in: 1...version)
+        if fields.view["bver"]?.numberText != secondaryUnitsVersion {
+            _ = try fields.integer("bver", in: 1...version)
+        }
         base.name = try fields.text("bn") ?? base.name
         base.unit = try fields.text("bu") ?? base.unit
         base.time = try fields.number("bt") ?? base.time
@@ -52,11 +56,15 @@ package struct SenMLPack: Sendable {
     private mutating func add(_ fields: Fields, _ base: Base, _ nowMs: Int64)
         throws(DeviceInputError)
     {
-        let value = try Self.value(fields, base)
-        let sum = try fields.number("s").map { own in base.sum.map { ($0 + own).denoised } ?? own }
-        guard value != nil || sum != nil else {
+        var value = try Self.value(fields, base)
+        var sum = try fields.number("s").map { own in base.sum.map { ($0 + own).denoised } ?? own }
+        if value == nil, sum == nil {
             // A record may consist of base fields alone.
             if ["n", "t", "u"].allSatisfy({ fields.view[$0] == nil }) { return }
+            // Beside its base field, a missing value or sum counts as zero (section 4.5.4).
+            (value, sum) = (base.value.map { .number($0) }, base.sum)
+        }
+        guard value != nil || sum != nil else {
             throw fields.error("it has no value; expected v, vs, vb, vd or s")
         }
         let name = base.name + (try fields.text("n") ?? "")

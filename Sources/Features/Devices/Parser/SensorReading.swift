@@ -20,9 +20,9 @@ package struct SensorReading: Hashable, Sendable {
         return name.utf8.dropLast(short.utf8.count).last.map(":/".utf8.contains) ?? true
     }
 
-    /// Whether the device itself reports an alarm: the name ends in `alarm`, and it is set.
+    /// Whether the device itself reports an alarm: the name ends in `alarm` in any case, and is set.
     package var isDeviceAlarm: Bool {
-        name.utf8.reversed().starts(with: "alarm".utf8.reversed())
+        name.utf8.suffix(5).lazy.map { $0 | 0x20 }.elementsEqual("alarm".utf8)
             && ![.flag(false), .number(0), .text("")].contains(value)
     }
 }
@@ -31,6 +31,11 @@ extension Double {
     /// As a JSON number, without a fraction if it is whole.
     package var decimalText: String { Int64(exactly: self).map { "\($0)" } ?? "\(self)" }
 
-    /// Without the noise that adding decimal fractions leaves.
-    package var denoised: Double { abs(self) < 1e6 ? (self * 1e9).rounded() / 1e9 : self }
+    /// Without the noise that adding decimal fractions leaves. At least nine digits stay.
+    package var denoised: Double {
+        guard (1e-13..<1e6).contains(abs(self)) else { return self }
+        var scale = 1e9
+        while abs(self) * scale < 1e8 { scale *= 10 }
+        return (self * scale).rounded() / scale
+    }
 }

@@ -120,7 +120,8 @@ struct Series {
     private func quantity(_ value: Double) -> JSONObject { Self.quantity(value, unit) }
 
     private static func quantity(_ value: Double, _ unit: String?) -> JSONObject {
-        let code = unit.flatMap { ucum[$0] }
+        // In SenML "%" is a ratio from 0 to 1, yet most devices mean per cent.
+        let code = unit == "%" && abs(value) <= 1 ? nil : unit.flatMap { ucum[$0] }
         return JSONObject([
             "value": JSONDecimal(value),
             "unit": unit?.allSatisfy(\.isWhitespace) == true ? nil : unit,

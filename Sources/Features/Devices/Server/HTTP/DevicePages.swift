@@ -1,3 +1,4 @@
+import AccessAudit
 import AccessPolicy
 package import ConsoleAssets
 package import ConsoleKit
@@ -58,7 +59,8 @@ extension Handlers {
         let alerts = try await reader.opening(
             try service.openAlerts(of: device.id, as: reader), DeviceAlert.init)
         let treats = try call.requireCaller().roles.contains(where: Permissions.treating.contains)
-        let isOrphaned = try device.isActive && service.author(for: device) == nil
+        let author = try service.author(for: device, via: "", evidence: .zero)?.request.caller
+        let isOrphaned = treats && device.isActive && author?.person != device.clinician
         let patient = try? await reader.read(type: "Patient", id: device.patientID).served()
         let name = try patient.flatMap { try JSONDocument(parsing: $0).root["name"]?.humanName }
         return await page(call, title: device.name) { html in
@@ -70,7 +72,8 @@ extension Handlers {
             if isOrphaned {
                 html.element(
                     "p", [("class", "alert")],
-                    "Readings are refused: the responsible clinician may no longer write records. "
+                    "The responsible clinician may no longer write this patient's records. "
+                        + (author == nil ? "Readings are refused. " : "A colleague stands in. ")
                         + "Set the policy again to take over.")
             }
             for alert in alerts { html.deviceAlert(alert, mayAcknowledge: treats) }

@@ -63,7 +63,7 @@ extension Handlers {
         if let sealed = node.sealedRecords { throw sealed }
         let outcome = try await call.body.collect(limitBytes: DeviceLimits.messageBytesMax) {
             try await node.devices.take(
-                $0, from: call.argument(0), via: call.sight.address, keepsUnreadable: false)
+                $0, from: call.argument(0), via: call.sight.address, reportsUnreadable: true)
         }
         return Response.json(outcome.json.bytes, isFHIR: false)
     }

@@ -139,7 +139,7 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
     /// Whether a message is stored, or is no device's and never will be.
     private func isSettled(_ message: [UInt8], from device: String) async -> Bool {
         do {
-            _ = try await service.take(message, from: device, via: "mqtt", keepsUnreadable: true)
+            _ = try await service.take(message, from: device, via: "mqtt", reportsUnreadable: false)
         } catch let error as NodeError where error.code == .unauthorized {
             warn("An MQTT message was refused", "no active device signed it, or it is too large")
         } catch {
