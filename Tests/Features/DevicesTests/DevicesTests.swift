@@ -9,7 +9,8 @@ import Testing
 /// The steps share one node.
 @Suite struct DevicesTests {
     private static let policy = """
-        {"default":"drop","rules":[{"name":"body-weight","action":"store"},{"name":"spo2","below":90},
+        {"default":"drop","rules":[{"name":"body-weight","action":"store"},
+         {"name":"spo2","below":90},
          {"name":"heart-rate","action":"summarise","window_seconds":60,"below":40,"above":130}]}
         """
 

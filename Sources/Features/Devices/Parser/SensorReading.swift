@@ -20,7 +20,7 @@ package struct SensorReading: Hashable, Sendable {
         return name.utf8.dropLast(short.utf8.count).last.map(":/".utf8.contains) ?? true
     }
 
-    /// Whether the device itself reports an alarm: the name ends in `alarm` in any case, and is set.
+    /// Whether the device reports an alarm: the name ends in `alarm` in any case, and is set.
     package var isDeviceAlarm: Bool {
         name.utf8.suffix(5).lazy.map { $0 | 0x20 }.elementsEqual("alarm".utf8)
             && ![.flag(false), .number(0), .text("")].contains(value)
