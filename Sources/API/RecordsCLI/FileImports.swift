@@ -5,7 +5,7 @@ import LedgerCore
 
 /// The files of a load for which the node has an importer, such as HL7 v2, DICOM and CSV.
 ///
-/// The node says which those are, so this client knows no format.
+/// The node says which those are, so this client reads no format.
 struct FileImports: Sendable {
     let client: CairnHTTPClient
     let options: ImportOptions
@@ -14,6 +14,8 @@ struct FileImports: Sendable {
 
     /// What the node gets to recognise a file by.
     private static let headBytes = 8 * 1024
+    /// As a document, such a file would lack the genetic sensitivity class.
+    private static let vcf = "vcf"
 
     /// What the imports of a load came to.
     struct Summary: Sendable {
@@ -34,9 +36,12 @@ struct FileImports: Sendable {
         let message: String
     }
 
-    /// The paths and formats of those among a plan's documents that the node imports.
-    func recognise(_ plan: LoadPlan) async throws -> [(path: String, format: String)] {
-        var found: [(String, String)] = []
+    /// A file with its format, and whether its size is within the node's limit.
+    typealias Recognised = (path: String, format: String, fits: Bool)
+
+    /// Those among a plan's documents that the node imports.
+    func recognise(_ plan: LoadPlan) async throws -> [Recognised] {
+        var found: [Recognised] = []
         for file in plan.phases[.documents] ?? [] {
             // The loader reports a file that cannot be read.
             guard let head = try? OpenFile(file.path).read(max: Self.headBytes) else { continue }
@@ -50,8 +55,9 @@ struct FileImports: Sendable {
             guard let format = answer["format"]?.string ?? options.format(of: file.path) else {
                 continue
             }
-            if file.sizeBytes <= Self.number(answer, "bytes_max") || format == ImportOptions.csv {
-                found.append((file.path, format))
+            let fits = file.sizeBytes <= Self.number(answer, "bytes_max")
+            if fits || format == ImportOptions.csv || format == Self.vcf {
+                found.append((file.path, format, fits))
             } else {
                 tell("note", file.path, "too large to import, so it counts as a document")
             }
@@ -60,9 +66,16 @@ struct FileImports: Sendable {
     }
 
     /// Sends the files in order: a message may need the one before it.
-    func send(_ files: [(path: String, format: String)]) async throws -> Summary {
+    func send(_ files: [Recognised]) async throws -> Summary {
         var summary = Summary()
-        for (path, format) in files where summary.stopped == nil {
+        for (path, format, fits) in files where summary.stopped == nil {
+            if format == Self.vcf, !fits {
+                let message =
+                    "this VCF file is too large to import; compress it with bgzip, and store it "
+                    + "with `cairn genome add`"
+                fail(Remark(place: path, key: "too-large", message: message), in: &summary)
+                continue
+            }
             do {
                 let bytes = try OpenFile(path).readAll(max: Loader.jsonBytesMax)
                 let report = try await post(
@@ -70,7 +83,7 @@ struct FileImports: Sendable {
                     headers: [("Cairn-Source", ImportOptions.encoded(LoadPlan.name(path)))])
                 add(report, of: path, to: &summary)
             } catch let error as ClientError {
-                fail(error, of: path, in: &summary)
+                fail(error, of: path, format: format, in: &summary)
             }
         }
         return summary
@@ -115,7 +128,9 @@ struct FileImports: Sendable {
         }
     }
 
-    private func fail(_ error: ClientError, of path: String, in summary: inout Summary) {
+    private func fail(
+        _ error: ClientError, of path: String, format: String, in summary: inout Summary
+    ) {
         var message = error.message
         switch error {
         case .unreachable: (summary.stopped, summary.hasServerFailure) = (error, true)
@@ -125,7 +140,11 @@ struct FileImports: Sendable {
         case .refused(let status, let answer):
             if status == 401 { summary.stopped = error }
             if !answer.hint.isEmpty { message += "; \(answer.hint)" }
-            if status == 413 || status == 422 { message += "; --as-document stores it unread" }
+            if format == Self.vcf {
+                if status == 413 { message += "; see `cairn genome add`" }
+            } else if status == 413 || status == 422 {
+                message += "; --as-document stores it unread"
+            }
         case .file(_, let cause): message = cause
         case .notFound, .follows, .unexpected: break
         }

@@ -39,16 +39,19 @@ package struct ImportFormat: Sendable {
     /// Whether every original is stored as a file that `RecordReader.stream` reads in ranges. That
     /// takes a commit of its own. Otherwise only large ones are.
     package let keepsFile: Bool
+    /// Whether an input may wait in the queue, which all staff can read. Otherwise it is refused.
+    package let mayWait: Bool
 
     /// How much of a file `Importer.recognises` gets.
     package static let headBytes = 8 * 1024
 
     package init(
         name: String, title: String, mediaType: String, isText: Bool, isOrdered: Bool = true,
-        keepsFile: Bool = false
+        keepsFile: Bool = false, mayWait: Bool = true
     ) {
         (self.name, self.title, self.mediaType) = (name, title, mediaType)
         (self.isText, self.isOrdered, self.keepsFile) = (isText, isOrdered, keepsFile)
+        self.mayWait = mayWait
     }
 }
 
@@ -79,7 +82,8 @@ package struct ImportItem: Sendable {
     /// conflicting write, and may throw `Unmappable`.
     ///
     /// `JSONObject.creating` and `.updating` make entries; conditional requests work too. An entry
-    /// needs a `fullUrl` only if another one refers to it.
+    /// needs a `fullUrl` only if another one refers to it. Name what the input repeats with
+    /// `.unchanged`, so that the original is as sensitive as that.
     package typealias Entries = @Sendable (ImportContext) async throws -> [JSONObject]
 
     /// A Patient resource as JSON, without an id: it is matched, and stored if the patient is new.
@@ -153,7 +157,7 @@ package struct ImportOutcome: Sendable {
     package var createdPatient = false
     /// `Provenance/id`, unless it is queued.
     package var provenance: String?
-    /// One for each of the item's entries, if it was stored now.
+    /// One for each of the item's entries that writes, if it was stored now.
     package var entries: [WriteOutcome] = []
     /// Resources written, with Patient, Binary and Provenance.
     package var created = 0

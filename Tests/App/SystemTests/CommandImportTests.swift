@@ -28,6 +28,10 @@ import Testing
         _ = try await run("intake", "replay", item, "--patient", id)
         #expect(try await bench.client.count("Observation?patient=\(id)&date=2024-02-01") == 1)
 
+        let genome = try bench.file(
+            "large.vcf", "##fileformat=VCFv4.2\n" + String(repeating: "#", count: 33 << 20))
+        #expect(try await run("load", "--patient", id, genome, exit: 3).contains("genome add"))
+
         #expect(try await run("load", "--as-document", message).contains("1 file stored as"))
         #expect(try await bench.client.count("DocumentReference") == 1)
     }

@@ -1,9 +1,11 @@
 import AccessPolicy
+import Contracts
 import FHIR
 import FHIRAPI
 import FeatureKit
 @testable import Intake
 import LedgerCore
+import NodeSupport
 @testable import NodeTestSupport
 import RecordStore
 import SearchIndex
@@ -46,6 +48,20 @@ extension TestPerson {
     }
 }
 
+/// A format that must not wait, and whose transaction the node refuses.
+private struct Confidential: Importer {
+    let format = ImportFormat(
+        name: "confidential", title: "Note", mediaType: "text/plain", isText: true, mayWait: false)
+
+    func recognises(_ head: [UInt8]) -> Bool { false }
+
+    func read(_ input: ImportInput) -> ImportItem {
+        ImportItem(patient: JSONObject(["resourceType": "Patient"]).bytes, title: "Note") { _ in
+            [.creating("Observation", JSONObject(["status": 1]))]
+        }
+    }
+}
+
 /// The steps share one node, and use the CSV importer.
 @Suite struct IntakeTests {
     private static let ada = "A-1,\"Okafor, Ada\",1980-02-14"
@@ -70,6 +86,8 @@ extension TestPerson {
             try await createsAndFollowsMerges(nurse)
             try await neverGuesses(nurse)
             try await refusesWhatIsMalformed(nurse)
+            try await refusesWhatMustNotWait(nurse)
+            try await originalsFollowLaterLabels(nurse)
             let stale = try await nurse.queue("\(Self.ada),2024-03-09,heavy").id
             try await network.restart(member)
             #expect(try await nurse.waiting() == [stale])
@@ -168,6 +186,26 @@ extension TestPerson {
             #expect(reply.status == status && reply.shows(words), "\(reply.text)")
         }
         #expect(try await nurse.waiting().isEmpty)
+    }
+
+    private func refusesWhatMustNotWait(_ nurse: TestPerson) async throws {
+        let intake = nurse.member.node.intake
+        await #expect(throws: NodeError.self) {
+            try await intake.take(
+                ImportInput([0x41], source: "note", patient: "ada"), Confidential(),
+                as: try intake.reader(for: nurse.caller, workstation: "test"))
+        }
+        #expect(try await nurse.waiting().isEmpty)
+    }
+
+    private func originalsFollowLaterLabels(_ nurse: TestPerson) async throws {
+        let node = nurse.member.node
+        let item = try await nurse.weigh("E-5,\"Roth, Eli\",1961-03-03,2024-03-01,70")[0]
+        let weight = try await nurse.find("Observation?patient=\(item.at("patient") ?? "")")[0]
+        let changed = try await node.access.relabel(
+            type: "Observation", id: weight.at("id") ?? "", as: Choice(names: ["psy"]),
+            by: nurse.caller)
+        #expect(changed.first { $0.reference == item.at("provenance") }?.to.codes == ["psy"])
     }
 
     private func correctsInTheConsole(_ nurse: TestPerson, _ id: String) async throws {

@@ -11,7 +11,8 @@ import RecordStore
 extension GenomeService: Importer {
     var format: ImportFormat {
         ImportFormat(
-            name: "vcf", title: "VCF file", mediaType: "application/octet-stream", isText: false)
+            name: "vcf", title: "VCF file", mediaType: "application/octet-stream", isText: false,
+            mayWait: false)
     }
 
     func recognises(_ head: [UInt8]) -> Bool {

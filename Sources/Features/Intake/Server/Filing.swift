@@ -128,7 +128,7 @@ struct Filing {
                 var transaction = try ImportTransaction(try await item.entries(context))
                 if context.existing == nil { transaction.create(described, id: id) }
                 if !original.isFile { transaction.add(original.entry(input.bytes)) }
-                transaction.addProvenance(provenance, of: self, original, context)
+                try transaction.addProvenance(provenance, of: self, original, context)
                 if var waiting {
                     waiting.complete(patient: id, provenance: provenance)
                     waiting.corrected = original == waiting.original ? nil : original
@@ -164,6 +164,7 @@ struct Filing {
 
     private mutating func queue(_ key: String, because reason: String) async throws -> ImportOutcome
     {
+        guard importer.format.mayWait else { throw NodeError(.unprocessable, reason) }
         var outcome = ImportOutcome(status: .queued)
         outcome.queued = (waiting?.id ?? key, reason)
         guard !isDryRun else { return outcome }

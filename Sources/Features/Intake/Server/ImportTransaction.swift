@@ -1,32 +1,49 @@
+import Contracts
 import FHIR
-import FHIRAPI
+package import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore
 
 /// The entries that store one input: the importer's, then Patient, Binary and Provenance.
 struct ImportTransaction {
-    private(set) var entries: [JSONObject]
-    let importedCount: Int
+    private(set) var entries: [JSONObject] = []
+    private(set) var importedCount = 0
     /// How the Provenance refers to each of the importer's resources.
     private var targets: [String] = []
+    /// The importer's resources of the `surroundings` types.
+    private var surrounding: [JSONView] = []
 
     private static let activities = "urn:cairn:import"
     private static let originalExtension = "urn:cairn:extension:original"
+    /// A Provenance inherits the labels of its targets, except of these types.
+    private static let surroundings: Set<String?> = [
+        "Appointment", "Coverage", "Device", "Encounter", "EpisodeOfCare", "Patient",
+        "RelatedPerson",
+    ]
 
     init(_ imported: [JSONObject]) throws {
-        (entries, importedCount) = (imported, imported.count)
         let parsed = try JSONDocument(parsing: JSONObject(["entry": imported]).bytes).root
-        for (index, entry) in parsed.items("entry").enumerated() where entry["resource"] != nil {
-            if let url = entry["request"]?["url"]?.string, case .relative = ReferenceTarget(url) {
+        for (entry, view) in zip(imported, parsed.items("entry")) {
+            if let reference = view["unchanged"]?.string {
+                targets.append(reference)
+                continue
+            }
+            entries.append(entry)
+            guard let resource = view["resource"] else { continue }
+            if Self.surroundings.contains(resource["resourceType"]?.string) {
+                surrounding.append(resource)
+            }
+            if let url = view["request"]?["url"]?.string, case .relative = ReferenceTarget(url) {
                 targets.append(url)
-            } else if let url = entry["fullUrl"]?.string {
+            } else if let url = view["fullUrl"]?.string {
                 targets.append(url)
             } else {
-                targets.append(Self.fullURL(index + 1))
-                entries[index].add("fullUrl", targets.last)
+                targets.append(Self.fullURL(entries.count))
+                entries[entries.count - 1].add("fullUrl", targets.last)
             }
         }
+        importedCount = entries.count
     }
 
     /// A name that holds within one transaction.
@@ -49,7 +66,7 @@ struct ImportTransaction {
 
     mutating func addProvenance(
         _ id: String, of filing: Filing, _ original: Original, _ context: ImportContext
-    ) {
+    ) throws {
         let (format, input) = (filing.importer.format, filing.input)
         let source = [input.source, input.place].compactMap { $0 }.joined(separator: ", ")
         var entities = [Self.entity(original, source)]
@@ -61,15 +78,35 @@ struct ImportTransaction {
             "identifier": JSONObject(["system": Records.personSystem, "value": person])
         ])
         let about = [context.patient] + targets.filter { $0 != context.patient }
+        let labels = try surroundingLabels(filing.records)
         add(
             .putting(
                 "Provenance", id: id,
                 JSONObject([
+                    "meta": labels.isEmpty ? nil : JSONObject(["security": labels]),
                     "target": about.map { JSONObject.reference($0) },
                     "recorded": Instant.format(Int64(clamping: filing.records.clock())),
                     "activity": JSONObject.concept(Self.activities, format.name, format.title),
                     "agent": [JSONObject(["who": who])], "entity": entities,
                 ])))
+    }
+
+    /// The labels that the Provenance must state, because the original is read through it.
+    private func surroundingLabels(_ records: Records) throws -> [JSONObject] {
+        var classes = Set(
+            surrounding.flatMap { SensitivityLabel(of: $0, by: records.sensitivity).codes })
+        for case .relative(let type, let id, _) in targets.map({ ReferenceTarget($0) })
+        where Self.surroundings.contains(type) {
+            classes.formUnion(
+                try records.index.found(type: type, fhirID: id)?.data.sensitivity.codes ?? [])
+        }
+        return classes.sorted().map { name in
+            let system = name == "r" ? "v3-Confidentiality" : "v3-ActCode"
+            return JSONObject([
+                "system": "http://terminology.hl7.org/CodeSystem/\(system)",
+                "code": SensitivityMark.code(of: name),
+            ])
+        }
     }
 
     private static func entity(_ original: Original, _ display: String) -> JSONObject {
@@ -93,6 +130,12 @@ struct ImportTransaction {
 }
 
 extension JSONObject {
+    /// An importer's entry for a stored resource that the input repeats. Nothing is written, but
+    /// the Provenance names it.
+    package static func unchanged(_ reference: String) -> Self {
+        JSONObject(["unchanged": reference])
+    }
+
     /// A transaction entry that writes a resource under a given id.
     static func putting(_ type: String, id: String, _ members: Self, etag: String? = nil) -> Self {
         var resource = JSONObject(["resourceType": type, "id": id])
