@@ -1,4 +1,5 @@
 import AccessPolicy
+import Contracts
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -55,6 +56,7 @@ import Testing
             #expect(try await scanner.get(ct.studyPath).parts.map(\.bytes) == ct.files)
             try await tellIssuersApart(scanner)
             try await acceptControlCharacters(scanner)
+            try await labelOriginals(scanner)
         }
     }
 
@@ -84,6 +86,25 @@ import Testing
         #expect(try await doctor.get(ct.studyPath).parts.map(\.bytes) == other.files)
         #expect(try await doctor.qido("studies?PatientID=B2").count == 1)
         #expect(try await doctor.qido("studies?PatientID=A1&StudyInstanceUID=2.25.1").isEmpty)
+    }
+
+    /// The second instance came in a batch, so importing it writes nothing but its original.
+    private func labelOriginals(_ scanner: TestPerson) async throws {
+        let series = SampleCT(study: "2.25.23", slices: 2, patient: "E5", name: "Roth^Eli")
+        #expect(try await scanner.stow(series.files).status == 200)
+        let study = try await scanner.find("ImagingStudy?identifier=urn:oid:2.25.23").first
+        let node = scanner.member.node
+        _ = try await node.access.relabel(
+            type: "ImagingStudy", id: study?.at("id") ?? "", as: Choice(names: ["psy"]),
+            by: scanner.caller)
+        let reply = try await scanner.send("POST", "/api/v1/imports", body: series.file(2))
+        #expect(reply.shows(#""stored":1"#), "\(reply.text)")
+        let query = "Provenance?patient.identifier=E5"
+        let labels = try await scanner.find(query).map {
+            try node.records.index.found(type: "Provenance", fhirID: $0.at("id") ?? "")?
+                .data.sensitivity.codes
+        }
+        #expect(labels == [["psy"], ["psy"], ["psy"]])
     }
 
     private func tellIssuersApart(_ scanner: TestPerson) async throws {

@@ -47,7 +47,8 @@ struct DICOMImporter: Importer {
                 else { throw Unmappable("The study with this UID belongs to another patient.") }
             }
             return try StudyUpdate(study, adding: [(instance, context.original)])?
-                .entries(patient: context.patient) ?? []
+                .entries(patient: context.patient) ?? study.map { [.unchanged($0.row.reference)] }
+                ?? []
         }
         (item.key, item.locks) = (instance.digest, ["study \(instance.study)"])
         return item
