@@ -113,9 +113,17 @@ extension RecordReader {
 }
 
 extension Comparison {
-    /// In how many of name and birth date they plainly differ. Either part of a name may change.
+    /// In how many of name and birth date they plainly differ. Either part of a name may change,
+    /// if the birth date, the address or the phone number confirms the person.
     fileprivate var contradictions: Int {
-        let isOtherName = given == .different && (family == .different || gender == .different)
+        func agrees(_ field: Agreement) -> Bool { field != .different && field != .missing }
+        var isOtherName = given == .different && (family == .different || gender == .different)
+        if ![birth, street, contact].contains(where: agrees),
+            [family, given, gender].contains(.different)
+        {
+            guard agrees(family) || agrees(given) else { return 2 }
+            isOtherName = !(agrees(family) && agrees(given))
+        }
         return (isOtherName ? 1 : 0) + (birth == .different ? 1 : 0)
     }
 }
