@@ -1,8 +1,13 @@
+import AccessPolicy
+import Contracts
 import FHIR
+import FeatureKit
 import HL7v2
 import HL7v2Parser
 import LedgerCore
 @testable import NodeTestSupport
+import RecordStore
+import SearchIndex
 import Testing
 
 /// What a hospital's systems send in the course of a stay, on one node.
@@ -20,6 +25,9 @@ import Testing
                 try await stay.merge()
                 try await stay.refuseAndQueue()
                 try await stay.tellPatientsApart()
+                try await stay.shareANumber()
+                try await stay.repeatReadings()
+                try await stay.labelOriginals()
             }
             try await Feed.with(member.node, try await member.enrol(.auditor).mllp) { feed in
                 let reason = try await feed.send(
@@ -174,6 +182,67 @@ private struct Stay {
             #expect(try await feed.send(text, expecting: "AE").contains("PID-7"))
         }
         #expect(try await doctor.find("Task?status=on-hold").count == before + 1)
+    }
+
+    func shareANumber() async throws {
+        for (type, person, code) in [
+            ("ORU^R01", "Smith^John|||M", "AA"), ("ORU^R01", "Jones^John", "AE"),
+            ("ORU^R01", "Miller|||F", "AE"), ("ADT^A08", "Miller|||F", "AE"),
+            ("ORU^R01", "|||F", "AE"), ("ORU^R01", "Smith^J", "AA"),
+        ] {
+            try await feed.send(
+                Messages.text(type, "PID|1||31^^^HIS^MR||" + person, "OBX|1|NM|N||1"),
+                expecting: code)
+        }
+    }
+
+    func repeatReadings() async throws {
+        /// Sends results as OBX-1, value, status and hour, and returns all stored values.
+        func send(_ order: String, _ results: String...) async throws -> [String] {
+            let segments = results.map { $0.split(separator: " ").map(String.init) }.map {
+                Messages.segment(
+                    "OBX",
+                    [
+                        1: $0[0], 2: "NM", 3: order, 5: $0[1], 11: $0[2],
+                        14: $0.count > 3 ? "20260301\($0[3])00" : "",
+                    ])
+            }
+            try await feed.send(
+                Messages.text(
+                    "ORU^R01", pid, "OBR|1||\(order)|GTT", segments.joined(separator: "\r")))
+            return try await doctor.find("Observation?code=\(order)")
+                .compactMap { $0.at("valueQuantity.value") }.sorted()
+        }
+        #expect(try await send("TIMED", "1 5 F 08", "2 9 F 09") == ["5", "9"])
+        #expect(try await send("TIMED", "1 7 F 10") == ["5", "7", "9"])
+        #expect(try await send("TIMED", "1 8 C 09") == ["5", "7", "8"])
+        #expect(try await send("TIMED", "1 4 C 08", "2 8 F 09", "3 7 F 10") == ["4", "7", "8"])
+        #expect(try await send("COUNTED", "1 5 F") == ["5"])
+        #expect(try await send("COUNTED", "2 9 F", "3 7 F") == ["5", "7", "9"])
+        #expect(try await send("COUNTED", "2 8 C") == ["5", "7", "8"])
+        #expect(try await send("STAMPED", "1 5 P 08") == ["5"])
+        #expect(try await send("STAMPED", "1 6 F 09") == ["6"])
+        #expect(try await send("STAMPED", "2 7 C 10") == ["7"])
+    }
+
+    /// A Binary is read through any record that names it.
+    func labelOriginals() async throws {
+        let node = doctor.member.node
+        func classes(_ text: String) async throws -> [[String]] {
+            let reply = try await doctor.send("POST", "/api/v1/imports", body: Array(text.utf8))
+            let provenance = try #require(try reply.json.at("items.provenance"), "\(reply.text)")
+            let file = try await doctor.get("/fhir/\(provenance)").json.at("entity.what.reference")
+            let id = String(file?.dropFirst("Binary/".count) ?? "")
+            let row = try #require(try node.records.index.current(type: "Binary", fhirID: id))
+            return try node.records.index.found(naming: row).map { $0.data.sensitivity.codes }
+        }
+        let result = "OBR|1||H1|24326-1^^LN\rOBX|1|ST|7917-8^HIV 1 Ab^LN||positive||||||F"
+        let stay = "PV1|1|I|||||||||||||||||V7\rPV2|||F20.0^Schizophrenia^I10"
+        // The second message of each changes no resource.
+        for id in ["1", "2"] {
+            #expect(try await classes(Messages.text("ORU^R01", id: id, pid, result)) == [["hiv"]])
+            #expect(try await classes(Messages.text("ADT^A01", id: id, pid, stay)) == [["psy"]])
+        }
     }
 
     func refuseAndQueue() async throws {

@@ -56,6 +56,8 @@ struct MessageTransaction {
             if draft.type == "DiagnosticReport" { try Self.requireNotStale(resource, old) }
             if draft.mode != .create, resource != old {
                 entries.append(.updating(row.reference, with: resource, etag: row.etag))
+            } else {
+                entries.append(.unchanged(row.reference))
             }
         }
         return entries
@@ -101,24 +103,49 @@ struct MessageTransaction {
         guard let patient = context.existing else { return [:] }
         let subjects = try reader.subjects(mergedInto: patient)
         var (stored, taken) = ([Int: Stored](), Set<Identifier>())
-        for (index, draft) in message.drafts.enumerated() {
-            let values = draft.identifierValues
-            guard !values.isEmpty, draft.parent.map({ stored[$0] != nil }) ?? true else { continue }
-            let query = IndexQuery(
-                type: draft.type,
-                clauses: [
-                    .subject(anyOf: subjects),
-                    .token(parameter: "identifier", anyOf: values.map { .anySystem(code: $0) }),
-                ], limit: Self.candidatesMax)
+        func unclaimed(_ draft: Draft, _ values: [String], onlyOpen: Bool = false) async throws
+            -> [Stored]
+        {
+            guard !values.isEmpty, draft.parent.map({ stored[$0] != nil }) ?? true else {
+                return []
+            }
+            var clauses: [IndexClause] = [
+                .subject(anyOf: subjects),
+                .token(parameter: "identifier", anyOf: values.map { .anySystem(code: $0) }),
+            ]
+            if onlyOpen {
+                let open = Reading.openStatuses.map { TokenMatch.anySystem(code: $0) }
+                clauses.append(.token(parameter: "status", anyOf: open))
+            }
+            let query = IndexQuery(type: draft.type, clauses: clauses, limit: Self.candidatesMax)
             var candidates = [Stored]()
             for found in try reader.records.index.rows(query, in: reader.scope)
             where found.data.share == nil && !taken.contains(found.row.record) {
                 let version = try await reader.read(type: draft.type, id: found.row.fhirID)
                 candidates.append((version.row, try FHIRValue(version)))
             }
+            return candidates
+        }
+        for (index, draft) in message.drafts.enumerated() {
+            let candidates = try await unclaimed(draft, draft.identifierValues)
             guard let match = draft.match(among: candidates.map(\.resource)) else { continue }
             stored[index] = candidates[match]
             if draft.mode != .refer { taken.insert(candidates[match].row.record) }
+        }
+        // Closer matches claim their Observations first.
+        for step in 0..<2 {
+            for (index, draft) in message.drafts.enumerated() where stored[index] == nil {
+                guard let reading = draft.reading else { continue }
+                let key = reading.keys[step]
+                let candidates = try await unclaimed(
+                    draft, [key], onlyOpen: reading.needsOpen(under: key))
+                let result = draft.resource(over: nil, links: [:])
+                guard
+                    let match = reading.match(result, among: candidates.map(\.resource), under: key)
+                else { continue }
+                stored[index] = candidates[match]
+                taken.insert(candidates[match].row.record)
+            }
         }
         return stored
     }

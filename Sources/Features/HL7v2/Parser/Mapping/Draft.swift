@@ -27,6 +27,8 @@ package struct Draft: Sendable {
     var defaults: [String: FHIRValue] = [:]
     /// Without one, a stored resource is found by its identifiers.
     var key: String?
+    /// Of a result under an OBR, which may be one of several readings.
+    package internal(set) var reading: Reading?
     /// Whether a stored resource with another code is another one.
     var isNewOrder = false
 
@@ -76,8 +78,12 @@ package struct Draft: Sendable {
         if mode == .replace { result = result.filter { ["id", "meta"].contains($0.key) } }
         var elements = elements
         if let key {
-            let identifier = FHIRValue(texts: ["system": Self.keySystem, "value": key])
-            elements["identifier"] = .list(ownIdentifiers + [identifier])
+            // A change of status alone may have another OBX-1, and leaves the reading its keys.
+            let isKept = reading != nil && mode == .merge && stored != nil
+            let keys = isKept ? [] : [key] + (reading?.keys ?? [])
+            elements["identifier"] = .list(
+                ownIdentifiers
+                    + keys.map { FHIRValue(texts: ["system": Self.keySystem, "value": $0]) })
         }
         for (name, value) in elements where value.resolved(links) != nil || value.hasNull {
             let old = result[name]

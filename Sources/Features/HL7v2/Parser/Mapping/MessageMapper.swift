@@ -164,6 +164,12 @@ struct MessageMapper {
             let isStatusOnly = ["U", "D", "W"].contains(group.segment[11].first)
             draft.mode = isStatusOnly && value.isEmpty ? .merge : .replace
             draft.key = draft.key.map { keyPrefix + $0 }
+            if let series = draft.key, scope.segments["OBR"] != nil {
+                draft.reading = Reading(
+                    series: series, time: group.segment[14].first, setID: group.segment[1].first,
+                    amends: isStatusOnly || ["A", "C", "X"].contains(group.segment[11].first))
+                draft.key = draft.reading?.exactKey
+            }
             indices.append(try add(draft))
         }
         return indices
