@@ -38,10 +38,6 @@ func fuzzer(_ name: String) -> Target {
         swiftSettings: strict)
 }
 
-let parsers = ["ClinicalDocuments", "Devices", "HL7v2", "Imaging", "Signals", "Spreadsheets"].map {
-    shared($0 + "Parser", ["CLibXML2", "FHIR", "FHIRXML"], path: "Features/\($0)/Parser")
-}
-
 let entries = [
     "transaction", "block", "proof", "checkpoint", "policy", "snapshot", "disclosure", "envelope",
     "reads", "application", "csv", "hl7", "document", "dicom", "dicomweb", "edf", "devices",
@@ -85,6 +81,14 @@ let package = Package(
         .systemLibrary(
             name: "CLibXML2", path: sources + "System/CLibXML2", pkgConfig: "libxml-2.0"),
         shared("FHIRXML", ["CLibXML2", "FHIR"]),
+        shared(
+            "ClinicalDocumentsParser", ["CLibXML2", "FHIR", "FHIRXML"],
+            path: "Features/ClinicalDocuments/Parser"),
+        shared("DevicesParser", ["FHIR"], path: "Features/Devices/Parser"),
+        shared("HL7v2Parser", ["FHIR"], path: "Features/HL7v2/Parser"),
+        shared("ImagingParser", ["FHIR"], path: "Features/Imaging/Parser"),
+        shared("SignalsParser", ["FHIR"], path: "Features/Signals/Parser"),
+        shared("SpreadsheetsParser", ["FHIR"], path: "Features/Spreadsheets/Parser"),
         .target(name: "CPKCS11", path: sources + "System/CPKCS11"),
         shared(
             "Identity",
@@ -98,9 +102,10 @@ let package = Package(
             name: "FuzzEntries",
             dependencies: [
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
-                protobuf,
-            ] + parsers.map { .target(name: $0.name) },
+                "ClinicalDocumentsParser", "DevicesParser", "HL7v2Parser", "ImagingParser",
+                "SignalsParser", "SpreadsheetsParser", protobuf,
+            ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),
-    ] + parsers + entries.map(fuzzer)
+    ] + entries.map(fuzzer)
 )

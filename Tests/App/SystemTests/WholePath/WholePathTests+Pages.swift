@@ -7,12 +7,12 @@ extension WholePathTests {
         let report = try FullDemo.current.report
         #expect(
             report.members.map(\.kind) == [
-                "hospital", "clinic", "pharmacy", "manufacturer", "insurer", "insurer",
+                "hospital", "clinic", "pharmacy", "manufacturer", "insurer", "insurer", "research",
             ])
         #expect(
-            report.people.suffix(5).map(\.role) == [
+            report.people.suffix(7).map(\.role) == [
                 "pharmacist", "pharmacist", "supply-chain-officer", "insurer-officer",
-                "insurer-officer",
+                "insurer-officer", "researcher", "public-health-officer",
             ])
         let browser = try await Browser.start(width: 1_600)
         try await browser.open(report.members[0].url)
@@ -114,14 +114,14 @@ extension WholePathTests {
     }
 
     /// Logs in from the hospital's start page.
-    private func logIn(_ label: String, _ browser: Browser) async throws -> ConsoleDesk {
+    func logIn(_ label: String, _ browser: Browser) async throws -> ConsoleDesk {
         let demo = try FullDemo.current
         try await browser.forget()
         try await DemoTests().logIn(as: label, demo.report, browser)
         return ConsoleDesk(browser: browser, url: try demo.person(label).url, width: 1_600)
     }
 
-    private func look(_ name: String, _ browser: Browser) async throws {
+    func look(_ name: String, _ browser: Browser) async throws {
         try await browser.wait("document.readyState === 'complete'")
         try await DemoTests().expectAFittingPage(name, browser)
     }
