@@ -23,6 +23,15 @@ extension DemoLayout {
 }
 
 extension DemoSetup {
+    func recordName(of user: DemoUser) async throws {
+        let words = user.name.split(separator: " ").map(String.init)
+        let practitioner = JSONObject([
+            "identifier": [user.identifier], "active": true,
+            "name": [JSONObject(["family": words.last, "given": Array(words.dropLast())])],
+        ])
+        try await layout.client(user.member).put("Practitioner", user.label, practitioner)
+    }
+
     /// Waits until a member's node has every block that another has now.
     func catchUp(_ member: DemoMember, with other: DemoMember) async throws {
         func height(_ member: DemoMember) async throws -> UInt64 {

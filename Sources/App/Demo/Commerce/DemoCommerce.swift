@@ -35,12 +35,7 @@ struct DemoCommerce: DemoSetup {
     /// member's wallet can do the member's work.
     private func appoint(_ user: DemoUser) async throws {
         let administrator = try layout.client(user.member)
-        let words = user.name.split(separator: " ").map(String.init)
-        let practitioner = JSONObject([
-            "identifier": [user.identifier], "active": true,
-            "name": [JSONObject(["family": words.last, "given": Array(words.dropLast())])],
-        ])
-        try await administrator.put("Practitioner", user.label, practitioner)
+        try await recordName(of: user)
         let me = try await administrator.get("/api/v1/people/me")
         let hasRole = me?.items("roles").contains { $0.string == user.role } ?? false
         guard user.member != .hospital, !hasRole else { return }

@@ -35,6 +35,9 @@ struct DemoResearch: DemoSetup {
 
     func setUpStudy() async throws {
         async let isLoaded: Void = layout.step("registry", loadRegistry)
+        for user in DemoUser.scientific {
+            try await layout.step("staff-\(user.label)") { try await recordName(of: user) }
+        }
         try await layout.step("study", propose)
         try await isLoaded
         try await concurrently(Self.sites) { member in

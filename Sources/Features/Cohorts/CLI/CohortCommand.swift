@@ -121,8 +121,7 @@ extension CohortResult {
                 [head + (mean == nil ? [] : ["mean"])]
                     + groups.map { group in
                         group.labels.map(\.name) + ["\(group.count)", group.interval.words]
-                            + (group.mean.map { [group.mayBeEmpty ? "too few patients" : $0.words] }
-                                ?? [])
+                            + (mean == nil ? [] : [mean(of: group)?.words ?? "too few patients"])
                     })
         }
         if let measure, let mean, let histogram {

@@ -17,9 +17,6 @@ struct CohortResult: Codable, Sendable {
         let count: Int64
         let interval: Interval<Int64>
         var mean: Mean?
-
-        /// Its mean is then mostly noise.
-        var mayBeEmpty: Bool { interval.low == 0 }
     }
 
     struct Bin: Codable, Sendable {
@@ -92,6 +89,16 @@ extension CohortResult.Group: Codable {
 
 extension CohortResult.Interval<Int64> {
     var words: String { "\(low) to \(high)" }
+}
+
+extension CohortResult {
+    /// A group's mean, unless the noise leaves nothing of it.
+    func mean(of group: Group) -> Mean? {
+        guard let mean = group.mean, let measure, group.interval.low > 0,
+            mean.interval.low > measure.min || mean.interval.high < measure.max
+        else { return nil }
+        return mean
+    }
 }
 
 extension CohortResult.Mean {

@@ -21,7 +21,7 @@ package struct AccessEntry: Codable, Sendable {
     package let member: String
     /// An HL7 PurposeOfUse code, in lower case.
     package let purpose: String
-    /// The kinds of audit events, as `AccessNote.Kind` names them.
+    /// The kinds of audit events, as `WireAccessReceipt.use` names them.
     package var kinds: Set<String> = []
     /// Resource types of the records; at most one more than `typesMax`.
     package var types: Set<String> = []
@@ -84,7 +84,7 @@ extension Handlers {
                     try await name(of: person, isOwn: false)
                     ?? node.access.listings.name(of: person)
             }
-            entry.kinds.insert(receipt.kind)
+            entry.kinds.insert(receipt.use)
             for record in receipt.records where entry.types.count <= AccessEntry.typesMax {
                 let row = try Identifier(record).flatMap { try records.index.current(record: $0) }
                 if let row { entry.types.insert(row.type) }
@@ -92,5 +92,15 @@ extension Handlers {
             entries[group] = entry
         }
         return entries.values.sorted { $0.lastMs > $1.lastMs }
+    }
+}
+
+extension WireAccessReceipt {
+    /// Its kind, or what left the member in place of identified records: a study's `statistics` or
+    /// `extract`, or a `count` for a health authority.
+    var use: String {
+        if StudyQueries(self) != nil { return kind == "export" ? "extract" : "statistics" }
+        return kind == "listing" && rule == AccessStep.duty.rawValue && person.isEmpty
+            ? "count" : kind
     }
 }

@@ -37,13 +37,7 @@ extension Handlers {
             let place = lookers.firstIndex(where: looker.isSame) ?? lookers.count
             if place == lookers.count { lookers.append(looker) }
             let queries = StudyQueries(receipt)
-            let use = receipt.kind == "export" ? "extract" : StudyQueries.rule
-            // No person lists records for an authority: the node counts them.
-            let isCount =
-                receipt.kind == "listing" && receipt.rule == AccessStep.duty.rawValue
-                && receipt.person.isEmpty
-            let kind = isCount ? "count" : queries == nil ? receipt.kind : use
-            lookers[place].counts[kind, default: 0] += Int(clamping: queries?.count ?? 1)
+            lookers[place].counts[receipt.use, default: 0] += Int(clamping: queries?.count ?? 1)
             if receipt.rule == AccessStep.emergency.rawValue {
                 lookers[place].usedBreakGlass = true
             }
@@ -98,7 +92,7 @@ private struct Looker {
         ("opening", "opened records"), ("listing", "found them in lists"),
         ("export", "exported records"), ("refusal", "was refused"),
         ("erasure", "had records permanently erased"),
-        (StudyQueries.rule, "used them for research in an approved study"),
+        ("statistics", "used them for research in an approved study"),
         ("extract", "received them de-identified for an approved study"),
         ("count", "received a public-health count that includes them, without names"),
     ]

@@ -25,7 +25,7 @@ extension HTML {
         }
         if let first = result.groups.first {
             let title = first.labels.map { $0.by.title.lowercased() }.joined(separator: " and ")
-            section("By \(title)", id: "groups") { $0.bars(result.groups) }
+            section("By \(title)", id: "groups") { $0.bars(result) }
         }
         guard let measure = result.measure, let mean = result.mean, let bins = result.histogram
         else { return }
@@ -39,7 +39,8 @@ extension HTML {
     /// Beyond this many groups, those without patients are left out.
     private static let barsUsual = 12
 
-    private mutating func bars(_ groups: [CohortResult.Group]) {
+    private mutating func bars(_ result: CohortResult) {
+        let groups = result.groups
         let shown = groups.filter { groups.count <= Self.barsUsual || $0.count > 0 }
         let most = shown.map(\.interval.high).max() ?? 1
         element("ul", [("class", "cohort-bars")]) { html in
@@ -52,7 +53,7 @@ extension HTML {
                         html.element("strong", "\(group.count)")
                         html.element("span", [("class", "quiet")], " (\(group.interval.words))")
                     }
-                    guard let mean = group.mean, !group.mayBeEmpty else { return }
+                    guard let mean = result.mean(of: group) else { return }
                     html.element("span", [("class", "quiet mean")], "Mean: \(mean.words)")
                 }
             }
