@@ -23,10 +23,13 @@ import Testing
                 let ends = ["events": "?blocks=1", "inboxEvents": "?seconds=0"]
                 let path = Self.path(route.pattern) + (ends[route.operation] ?? "")
                 let method = route.method.rawValue
+                // It takes a device's signature in the body, and no person's credential.
+                let isForDevices = route.operation == "sendDeviceReadings"
                 if role == Role.allCases.first {
                     let stranger = try await server.send(
                         method, path, as: TestServer.Credential.none)
-                    #expect((stranger.status == 401) == (row.who != "*"), "\(row.route)")
+                    let needsCredential = row.who != "*" || isForDevices
+                    #expect((stranger.status == 401) == needsCredential, "\(row.route)")
                 }
                 for isSigned in [false, true] {
                     let answer = try await server.send(
@@ -34,7 +37,7 @@ import Testing
                     let permitted = PermissionTests.isPermitted(
                         row.who, role, tier: isSigned ? .ownKey : .bearer)
                     // Introspection takes a client's bearer token, never a person's (RFC 7662).
-                    let isWrongToken = route.operation == "introspect" && !isSigned
+                    let isWrongToken = route.operation == "introspect" && !isSigned || isForDevices
                     #expect((answer.status == 401) == isWrongToken, "\(row.route) \(role)")
                     #expect((answer.status != 403) == permitted, "\(row.route) \(role) \(isSigned)")
                 }
