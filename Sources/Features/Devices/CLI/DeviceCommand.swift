@@ -69,7 +69,7 @@ struct DeviceCommand: ParsableCommand {
     struct Enrol: AsyncParsableCommand {
         static let configuration = DeviceCommand.configuration(
             "enrol", "Enrol a device for a patient; its readings are written in your name.",
-            example: "Watch --patient 41 --public-key watch.pub --policy policy.json")
+            example: "Watch --patient 41 --public-key watch.pub")
 
         @Argument(help: "What people call the device.") var name: String
         @Option(help: "The id of the Patient.") var patient: String

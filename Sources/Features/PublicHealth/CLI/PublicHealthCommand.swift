@@ -37,7 +37,7 @@ struct PublicHealthCommand: ParsableCommand {
     struct Enable: AsyncParsableCommand {
         static let configuration = about(
             "Start or change reporting to an authority, as a privacy officer.",
-            "enable --authority Office --statute ifsg-6 --conditions list.json")
+            "enable --authority Office --statute ifsg-6")
 
         @Option(help: "The member that receives the reports, by name or id.")
         var authority: String

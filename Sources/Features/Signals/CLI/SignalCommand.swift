@@ -104,7 +104,7 @@ struct SignalCommand: ParsableCommand {
     struct Window: AsyncParsableCommand {
         static let configuration = SignalCommand.configuration(
             "window", "Print a time window as CSV or JSON, downsampled by the node.",
-            example: "--channel 'EEG Fpz-Cz' --duration 30")
+            example: "--channel 'EEG Fpz-Cz'")
 
         @OptionGroup var span: Span
         @Option(help: "A channel's number or label (default: all). May be repeated.")
