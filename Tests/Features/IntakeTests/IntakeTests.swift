@@ -10,6 +10,7 @@ import NodeSupport
 import RecordStore
 import SearchIndex
 import Testing
+import Vault
 
 extension TestPerson {
     /// Imports rows of weights; gives the report's items.
@@ -94,14 +95,9 @@ private struct Confidential: Importer {
             try await correctsInTheConsole(nurse, stale)
             try await discards(nurse)
             try await othersSeeNothing(member, nurse)
-            try await member.erase(patient: "ada")
+            try await waitingItemsGoWithTheirPatient(member, nurse)
             #expect(try await nurse.get("/api/v1/intake/\(stale)").status >= 404)
-            for binary in try member.node.records.index.rows(.init(type: "Binary"), in: .whole) {
-                let text = try await nurse.get(
-                    "/fhir/\(binary.row.reference)", headers: ["Accept": "text/csv"]
-                ).text
-                #expect(!text.contains(Self.ada), "\(text)")
-            }
+            try await anItemOfNobodyIsErasedAlone(member, nurse)
         }
     }
 
@@ -252,6 +248,65 @@ private struct Confidential: Importer {
         #expect(throws: (any Error).self) {
             try member.node.intake.reader(for: patient.caller, workstation: "test")
         }
+    }
+
+    private func waitingItemsGoWithTheirPatient(_ member: TestMember, _ nurse: TestPerson)
+        async throws
+    {
+        let before = try await nurse.waiting()
+        let identified = try await nurse.queue("\(Self.ada),2024-03-13,x").id
+        let chosen = try await nurse.weigh(",,,2024-03-14,chosen", query: "&patient=ada")[0]
+        let later = try await nurse.queue("Y-8,,,2024-03-15,later").id
+        _ = try await nurse.post("/api/v1/intake/\(later)/replay", json: #"{"patient":"ada"}"#)
+        let nobody = Base64.encode(Array("mrn,weight_kg\nY-7,corrected\n".utf8))
+        _ = try await nurse.post(
+            "/api/v1/intake/\(identified)/replay", json: #"{"content":"\#(nobody)"}"#)
+        let ids = [identified, chosen.at("queue_id") ?? "", later]
+        #expect(try await nurse.waiting() == before + ids)
+        for id in ids {
+            let task = try await nurse.get("/fhir/Task/intake-\(id)").json
+            #expect(task.at("for.reference") == "Patient/ada")
+            #expect(task.at("meta.security.code") == "R")
+        }
+        // The number and the choice contradict each other, so this one is neither's.
+        let contested = try await nurse.weigh("C-3,,,2024-03-16,71", query: "&patient=ada")[0]
+        let words = [Self.ada, "chosen", "later", "corrected"]
+        #expect(try await Self.stored(words, at: member) == words)
+        try await member.erase(patient: "ada")
+        #expect(try await Self.stored(words, at: member).isEmpty)
+        #expect(try await nurse.waiting() == before + [contested.at("queue_id") ?? ""])
+    }
+
+    private func anItemOfNobodyIsErasedAlone(_ member: TestMember, _ nurse: TestPerson)
+        async throws
+    {
+        let row = "X-6,,,2024-03-17,nobody"
+        let id = try await nurse.queue(row).id
+        let item = try await nurse.post("/api/v1/intake/\(id)/discard", json: #"{"reason":"Test"}"#)
+        #expect(try await Self.stored([row], at: member) == [row])
+        let scope = try await member.node.records.erasureScope(
+            .record(try item.json.at("record") ?? ""))
+        let act = ErasureAct.request(
+            records: scope.map(\.record), ground: "unlawful", reason: "checked")
+        let erasure = try await member.enrol(.privacyOfficer).stamp("erasure", act.bytes)
+        _ = try await TestNetwork.value("the item is erased") {
+            try member.node.engine.state.erasure(erasure)?.standing == .done ? true : nil
+        }
+        #expect(try await Self.stored([row], at: member).isEmpty)
+        #expect(try await nurse.queue(row).id == id)
+    }
+
+    /// Those of the texts that some Binary holds, whoever may read it.
+    private static func stored(_ texts: [String], at member: TestMember) async throws -> [String] {
+        let records = member.node.records
+        var all = ""
+        for binary in try records.index.rows(.init(type: "Binary", limit: 1_000), in: .whole) {
+            let file = try await records.file(id: binary.row.fhirID)
+            let bytes = try await records.head(of: file, bytes: file.sizeBytes)
+            let content = file.sidecar.form.isFile ? bytes : try BinaryResource.content(bytes).bytes
+            all += String(decoding: content, as: UTF8.self)
+        }
+        return texts.filter { all.contains($0) }
     }
 
     @Test func aCorrectionKeepsEncodingAndLineEnds() throws {

@@ -157,9 +157,17 @@ struct IntakeCommand: ParsableCommand {
                 for id in ids {
                     let request = post(route(id) + "/discard", body)
                     let answer = try await client.send(request).body
-                    output.json ? Output.json(answer) : Output.line("\(id): discarded")
+                    let item = try JSONDocument(parsing: answer).root
+                    output.json ? Output.json(answer) : Output.line("\(id): \(words(item))")
                 }
             }
+        }
+
+        private func words(_ item: JSONView) -> String {
+            if let patient = item["patient"]?.string {
+                return "discarded; it is erased with Patient/\(patient)"
+            }
+            return "discarded; `cairn erase \(item["record"]?.string ?? "")` destroys its content"
         }
     }
 }

@@ -22,6 +22,8 @@ struct Filing {
     var isDryRun = false
     /// The input as a stored file, once it is one.
     var file: Original?
+    /// The FHIR id of the registered patient whom the input is about, once that is certain.
+    private var owner: String?
 
     /// How often entries are made anew after another write came first.
     private static let attemptsMax = 8
@@ -63,7 +65,10 @@ struct Filing {
             }
             file = waiting?.original
         }
-        guard let item else { return try await queue(key, because: problem) }
+        guard let item else {
+            owner = chosen?.row.fhirID
+            return try await queue(key, because: problem)
+        }
         do {
             var outcome = try await store(item, key, chosen, isConfirmed: isReplay)
             outcome.warnings = item.warnings
@@ -88,6 +93,7 @@ struct Filing {
                 throw Misfiled(refusal: error)
             }
             guard !isDryRun, let patient = try patient(of: earlier) else { return outcome }
+            owner = patient.row.fhirID
             try await item.finish?(patient.row.fhirID, reader)
             if var waiting, waiting.state != .stored {
                 waiting.complete(patient: patient.row.fhirID, provenance: provenance)
@@ -106,10 +112,12 @@ struct Filing {
         if let known, !isConfirmed || chosen == nil {
             try await requireFit(described, item, known, isChosen: chosen != nil)
         }
+        owner = known?.row.fhirID
         var random = SystemRandomNumberGenerator()
         let id = known?.row.fhirID ?? "\(Identifier(using: &random))"
         var outcome = try await write(item, described, as: id, provenance: provenance)
         if try known.map(reader.knows) ?? !isDryRun { outcome.patient = id }
+        owner = id
         if !isDryRun { try await item.finish?(id, reader) }
         return outcome
     }
@@ -178,7 +186,7 @@ struct Filing {
                 receivedMs: Int64(clamping: records.clock()))
         next.title = [importer.format.title, item?.title].compactMap { $0 }.joined(separator: ": ")
         next.corrected = original == next.original ? nil : original
-        next.wait(because: reason)
+        next.wait(because: reason, patient: owner)
         next.options = input.options
         // A step after the commit may have failed, and that commit completed the item.
         next.version = try QueueItem.version(of: next.id, records)

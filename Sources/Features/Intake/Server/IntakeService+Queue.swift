@@ -23,6 +23,7 @@ extension IntakeService {
         let status = TokenMatch.anySystem(code: QueueItem.State.waiting.rawValue)
         let clauses: [IndexClause] = [
             .token(parameter: "code", anyOf: [code]), .token(parameter: "status", anyOf: [status]),
+            CopyMark.absent,
         ]
         return try reader.records.index.rows(
             IndexQuery(type: "Task", clauses: clauses, limit: limit), in: reader.scope)
@@ -76,8 +77,8 @@ extension IntakeService {
         guard item.state != .stored else { throw Self.isStored }
         guard item.state == .waiting || patient != nil else { return item }
         var owner = try patient.map(reader.chosenPatient)
-        if owner == nil { owner = try await match(item, reader) }
-        item.discard(because: reason, patient: owner?.row.fhirID)
+        if owner == nil, item.patient == nil { owner = try await match(item, reader) }
+        item.discard(because: reason, patient: owner?.row.fhirID ?? item.patient)
         _ = try await reader.commit([item.entry])
         // The answer names no Patient who is hidden from the caller.
         if let owner, try !reader.knows(owner) { item.discard(because: reason, patient: nil) }

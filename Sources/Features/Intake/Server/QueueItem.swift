@@ -4,8 +4,8 @@ import FHIRAPI
 import NodeSupport
 import RecordStore
 
-/// An input that waits for staff, stored as a Task. It is about nobody while it waits. Once
-/// it is replayed, or discarded with a known patient, it is the patient's and is erased with them.
+/// An input that waits for staff, stored as a Task. From when its patient is known, it is one of
+/// their records, and is erased with them.
 struct QueueItem: Equatable, Sendable {
     /// `Task.status`.
     enum State: String, Sendable {
@@ -26,7 +26,7 @@ struct QueueItem: Equatable, Sendable {
     var state = State.waiting
     /// Why it waits, or was discarded.
     var reason = ""
-    /// FHIR ids, once it is stored. A discarded item may have a patient too.
+    /// FHIR ids: of the patient once that is known, of the Provenance once it is stored.
     private(set) var patient: String?
     private(set) var provenance: String?
     /// The entity tag of the version that was read.
@@ -40,6 +40,7 @@ struct QueueItem: Equatable, Sendable {
 
     /// What a replay reads.
     var content: Original { corrected ?? original }
+    var reference: String { "Task/\(Self.prefix)\(id)" }
     var origin: String { [source, place].compactMap { $0 }.joined(separator: ", ") }
 
     init(id: String, _ input: ImportInput, format: String, original: Original, receivedMs: Int64) {
@@ -101,8 +102,10 @@ struct QueueItem: Equatable, Sendable {
         }
     }
 
-    mutating func wait(because reason: String) {
-        (state, self.reason, patient, provenance) = (.waiting, reason, nil, nil)
+    /// A correction that names nobody leaves the item with the patient whom its original names.
+    mutating func wait(because reason: String, patient: String?) {
+        (state, self.reason, provenance) = (.waiting, reason, nil)
+        self.patient = patient ?? self.patient
     }
 
     mutating func discard(because reason: String, patient: String?) {
@@ -126,9 +129,9 @@ struct QueueItem: Equatable, Sendable {
                 JSONObject(["type": JSONObject(["text": name]), "valueAttachment": file.attachment])
             )
         }
-        // Nothing tells how sensitive a patient's discarded item is.
+        // Nothing tells how sensitive an input is that was not mapped.
         let restricted = JSONObject(["system": Self.confidentiality, "code": "R"])
-        let isRestricted = state == .discarded && patient != nil
+        let isRestricted = state != .stored && patient != nil
         let task = JSONObject([
             "meta": isRestricted ? JSONObject(["security": [restricted]]) : nil,
             "status": state.rawValue, "statusReason": JSONObject(["text": reason]),

@@ -13,7 +13,7 @@ extension FeatureRoutes {
             "importFile",
             // About what the caller sent.
             "importFormat",
-            // They take a waiting import, which has no patient yet: IntakeTests asks as others.
+            // They take a waiting import, which may have no patient: IntakeTests asks as others.
             "intakeQueue", "intakeItem", "intakeContent", "replayIntakeItem", "discardIntakeItem",
             "intakeQueuePage", "intakeItemPage", "intakeItemPageSubmit", "intakeDiscardPage",
             "intakeDiscardPageSubmit",

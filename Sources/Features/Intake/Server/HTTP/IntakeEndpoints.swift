@@ -63,6 +63,7 @@ extension APIOperation {
         ("format", APISchema.string), ("title?", APISchema.string), ("source?", APISchema.string),
         ("received", APISchema.string), ("reason?", APISchema.string),
         ("corrected", APISchema.flag), ("patient?", APISchema.string),
+        ("record", APISchema.string),
     ])
 
     private static let file = [("*/*", APISchema.binary)]

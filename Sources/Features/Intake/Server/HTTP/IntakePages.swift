@@ -68,6 +68,12 @@ extension Handlers {
                 "p", [("class", "lead")],
                 "\(item.title), \(item.origin). It leaves the queue, and stays on record with "
                     + "your reason.")
+            let erasure =
+                item.patient == nil
+                ? "Unless it matches a patient, it stays until a privacy officer erases "
+                    + "\(item.reference)."
+                : "It is erased with its patient's records."
+            $0.element("p", erasure)
         }
         return try await answer(call, form: form) { values in
             _ = try await node.intake.discard(item.id, because: values["reason"] ?? "", as: reader)

@@ -97,7 +97,7 @@ extension QueueItem {
         JSONObject([
             "id": id, "status": "\(state)", "format": format, "title": title, "source": origin,
             "received": Instant.format(receivedMs), "reason": reason, "corrected": corrected != nil,
-            "patient": patient,
+            "patient": patient, "record": reference,
         ])
     }
 }
