@@ -1,11 +1,12 @@
 import CLIKit
 import CairnClient
 import FHIR
+import Identity
 import LedgerCore
 
 /// The files of a load for which the node has an importer, such as HL7 v2, DICOM and CSV.
 ///
-/// The node says which those are, so this client reads no format.
+/// The node says which those are, so this client reads no format. It only cuts HL7 files.
 struct FileImports: Sendable {
     let client: CairnHTTPClient
     let options: ImportOptions
@@ -16,6 +17,7 @@ struct FileImports: Sendable {
     private static let headBytes = 8 * 1024
     /// As a document, such a file would lack the genetic sensitivity class.
     private static let vcf = "vcf"
+    private static let hl7 = "hl7v2"
 
     /// What the imports of a load came to.
     struct Summary: Sendable {
@@ -36,8 +38,8 @@ struct FileImports: Sendable {
         let message: String
     }
 
-    /// A file with its format, and whether its size is within the node's limit.
-    typealias Recognised = (path: String, format: String, fits: Bool)
+    /// A file with its format, and the most bytes that the node takes in a request.
+    typealias Recognised = (path: String, format: String, bytesMax: Int)
 
     /// Those among a plan's files that the node imports.
     func recognise(_ plan: LoadPlan) async throws -> [Recognised] {
@@ -55,12 +57,7 @@ struct FileImports: Sendable {
             guard let format = answer["format"]?.string ?? options.format(of: file.path) else {
                 continue
             }
-            let fits = file.sizeBytes <= Self.number(answer, "bytes_max")
-            if fits || format == ImportOptions.csv || format == Self.vcf {
-                found.append((file.path, format, fits))
-            } else {
-                tell("note", file.path, "too large to import, so it counts as a document")
-            }
+            found.append((file.path, format, Self.number(answer, "bytes_max")))
         }
         return found
     }
@@ -97,42 +94,101 @@ struct FileImports: Sendable {
     /// Sends the files in order: a message may need the one before it.
     func send(_ files: [Recognised]) async throws -> Summary {
         var summary = Summary()
-        for (path, format, fits) in files where summary.stopped == nil {
-            if format == Self.vcf, !fits {
-                let message =
-                    "this VCF file is too large to import; compress it with bgzip, and store it "
-                    + "with `cairn genome add`"
-                fail(Remark(place: path, key: "too-large", message: message), in: &summary)
-                continue
-            }
+        for file in files where summary.stopped == nil {
             do {
-                let bytes = try OpenFile(path).readAll(max: Loader.jsonBytesMax)
-                let report = try await post(
-                    "/api/v1/imports?" + options.query(format: format, patient: patient), bytes,
-                    headers: [("Cairn-Source", ImportOptions.encoded(LoadPlan.name(path)))])
-                add(report, of: path, to: &summary)
+                let opened = try OpenFile(file.path)
+                var isImported = false
+                for (bytes, note) in try pieces(of: opened, file) where summary.stopped == nil {
+                    guard let report = try await send(bytes, note, of: opened, file, &summary)
+                    else { continue }
+                    add(report, of: file.path + note, to: &summary)
+                    isImported = true
+                }
+                if isImported { summary.files += 1 }
             } catch let error as ClientError {
-                fail(error, of: path, format: format, in: &summary)
+                fail(error, of: file.path, format: file.format, in: &summary)
             }
         }
         return summary
     }
 
+    /// The bytes of each request, and what is added to the file's name to tell them apart.
+    private func pieces(of opened: OpenFile, _ file: Recognised) throws -> [(Range<Int>, String)] {
+        let whole = [(0..<opened.sizeBytes, "")]
+        // Only of a whole file can the node tell that it is about one patient.
+        guard file.format == Self.hl7, patient == nil else { return whole }
+        let pieces = try MessagePieces.of(opened, bytesMax: file.bytesMax)
+        guard pieces.count > 1 else { return whole }
+        return pieces.map { piece in
+            let (first, last) = (piece.messages.lowerBound, piece.messages.upperBound - 1)
+            let words = first == last ? "message \(first)" : "messages \(first) to \(last)"
+            return (piece.bytes, " (\(words))")
+        }
+    }
+
+    /// The node's report; `nil` after a failure.
+    private func send(
+        _ bytes: Range<Int>, _ note: String, of opened: OpenFile, _ file: Recognised,
+        _ summary: inout Summary
+    ) async throws -> JSONView? {
+        guard bytes.count <= file.bytesMax else {
+            let message = "too large to import: the limit is \(file.bytesMax >> 20) MiB; "
+            let failure = Remark(
+                place: file.path + note, key: "too-large", message: message + remedy(file.format))
+            fail(failure, in: &summary)
+            return nil
+        }
+        let target = "/api/v1/imports?" + options.query(format: file.format, patient: patient)
+        let source = [("Cairn-Source", ImportOptions.encoded(LoadPlan.name(file.path) + note))]
+        do {
+            guard bytes.count > Loader.jsonBytesMax else {
+                let content = try opened.read(at: bytes.lowerBound, max: bytes.count)
+                return try await post(target, content, headers: source)
+            }
+            // Pieces are smaller, so this is the whole file. It is streamed.
+            var hasher = ContentDigest.Hasher()
+            for start in stride(from: 0, to: bytes.count, by: FileChunks.sizeBytes) {
+                hasher.update(try opened.read(at: start, max: FileChunks.sizeBytes))
+            }
+            let digest = hasher.finish()
+            let body = ClientRequest.Body.file(
+                path: file.path, sizeBytes: bytes.count, digest: digest)
+            return try await post(target, body, digest, headers: source)
+        } catch let error as ClientError {
+            fail(error, of: file.path + note, format: file.format, in: &summary)
+            return nil
+        }
+    }
+
+    /// What to do with a file that is too large.
+    private func remedy(_ format: String) -> String {
+        switch format {
+        case Self.vcf: "compress it with bgzip, and store it with `cairn genome add`"
+        case Self.hl7 where patient != nil:
+            "without --patient it is sent in pieces; --as-document stores it unread"
+        default: "--as-document stores it unread"
+        }
+    }
+
     private func post(_ target: String, _ bytes: [UInt8], headers: [(String, String)] = [])
         async throws -> JSONView
     {
-        // The key lets the client retry. The node tells repeats by their content.
         let digest = Digest.sha256(bytes)
+        return try await post(target, .bytes(bytes, digest: digest), digest, headers: headers)
+    }
+
+    private func post(
+        _ target: String, _ body: ClientRequest.Body, _ digest: Digest, headers: [(String, String)]
+    ) async throws -> JSONView {
+        // The key lets the client retry. The node tells repeats by their content.
         let common = [
             ("Content-Type", "application/octet-stream"), ("Idempotency-Key", "\(digest)"),
         ]
-        let request = ClientRequest(
-            .post, target, headers: common + headers, body: .bytes(bytes, digest: digest))
+        let request = ClientRequest(.post, target, headers: common + headers, body: body)
         return try JSONDocument(parsing: try await client.send(request).body).root
     }
 
     private func add(_ report: JSONView, of path: String, to summary: inout Summary) {
-        summary.files += 1
         summary.stored += Self.number(report, "stored")
         summary.duplicates += Self.number(report, "duplicates")
         summary.queued += Self.number(report, "queued")
@@ -171,7 +227,9 @@ struct FileImports: Sendable {
             if !answer.hint.isEmpty { message += "; \(answer.hint)" }
             if format == Self.vcf {
                 if status == 413 { message += "; see `cairn genome add`" }
-            } else if status == 413 || status == 422 {
+            } else if status == 413 {
+                message += "; " + remedy(format)
+            } else if status == 422 {
                 message += "; --as-document stores it unread"
             }
         case .file(_, let cause): message = cause

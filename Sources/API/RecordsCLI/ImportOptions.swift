@@ -4,7 +4,7 @@ import ArgumentParser
 struct ImportOptions: ParsableArguments {
     static let csv = "csv"
 
-    @Flag(help: "Check HL7, DICOM and CSV files and say what would happen; store nothing.")
+    @Flag(help: "Check the files to import and say what would happen; store nothing.")
     var dryRun = false
 
     @Option(

@@ -41,23 +41,30 @@ package struct ImportFormat: Sendable {
     package let keepsFile: Bool
     /// Whether an input may wait in the queue, which all staff can read. Otherwise it is refused.
     package let mayWait: Bool
+    /// The size of the largest file.
+    package let bytesMax: Int
+    /// Whether the importer takes a file above `IntakeService.fileBytesMax` as `ImportInput.large`.
+    package let readsRanges: Bool
 
     /// How much of a file `Importer.recognises` gets.
     package static let headBytes = 8 * 1024
 
     package init(
         name: String, title: String, mediaType: String, isText: Bool, isOrdered: Bool = true,
-        keepsFile: Bool = false, mayWait: Bool = true
+        keepsFile: Bool = false, mayWait: Bool = true, bytesMax: Int = IntakeService.fileBytesMax,
+        readsRanges: Bool = false
     ) {
         (self.name, self.title, self.mediaType) = (name, title, mediaType)
         (self.isText, self.isOrdered, self.keepsFile) = (isText, isOrdered, keepsFile)
-        self.mayWait = mayWait
+        (self.mayWait, self.bytesMax, self.readsRanges) = (mayWait, bytesMax, readsRanges)
     }
 }
 
 /// Bytes as they arrived, with what the sender said about them.
 package struct ImportInput: Sendable {
     package var bytes: [UInt8]
+    /// In place of `bytes`, for a format that `readsRanges`.
+    package var large: LargeFile?
     /// Where it came from, for people: a file name, or a sender.
     package var source: String
     /// Its place in a file, such as "message 3".
@@ -66,6 +73,8 @@ package struct ImportInput: Sendable {
     package var patient: String?
     /// Settings of the importer. They stay with a queued input.
     package var options: [String: String]
+
+    package var sizeBytes: Int { large?.sizeBytes ?? bytes.count }
 
     package init(
         _ bytes: [UInt8], source: String, place: String? = nil, patient: String? = nil,

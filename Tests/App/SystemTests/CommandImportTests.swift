@@ -32,6 +32,16 @@ import Testing
             "large.vcf", "##fileformat=VCFv4.2\n" + String(repeating: "#", count: 33 << 20))
         #expect(try await run("load", "--patient", id, genome, exit: 3).contains("genome add"))
 
+        // The second message is above the limit of a request, and those around it are not.
+        let archive = try bench.file(
+            "archive.hl7",
+            ["", "NTE|||" + String(repeating: "x", count: 33 << 20) + "\r", ""].enumerated().map {
+                "MSH|^~\\&|A|B|||2026||ADT^A28|a\($0)|P|2.3\rPID|||a\($0)||Roe^Al||195\($0)0203\r\($1)"
+            }.joined())
+        let pieces = try await run("load", archive, exit: 3)
+        #expect(pieces.contains("(message 2): too large to import: the limit is 32 MiB; --as-doc"))
+        #expect(pieces.contains("1 file imported: 2 records stored"))
+
         #expect(try await run("load", "--as-document", message).contains("1 file stored as"))
         #expect(try await bench.client.count("DocumentReference") == 1)
     }

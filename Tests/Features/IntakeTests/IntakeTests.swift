@@ -1,10 +1,12 @@
 import AccessPolicy
+import CairnClient
 import Contracts
 import FHIR
 import FHIRAPI
 import FeatureKit
 @testable import Intake
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 @testable import NodeTestSupport
 import RecordStore
@@ -98,6 +100,7 @@ private struct Confidential: Importer {
             try await waitingItemsGoWithTheirPatient(member, nurse)
             #expect(try await nurse.get("/api/v1/intake/\(stale)").status >= 404)
             try await anItemOfNobodyIsErasedAlone(member, nurse)
+            try await theQueueFollowsThePolicy(member, nurse)
         }
     }
 
@@ -294,6 +297,22 @@ private struct Confidential: Importer {
         }
         #expect(try await Self.stored([row], at: member).isEmpty)
         #expect(try await nurse.queue(row).id == id)
+    }
+
+    private func theQueueFollowsThePolicy(_ member: TestMember, _ nurse: TestPerson) async throws {
+        let officer = try await member.enrol(.privacyOfficer)
+        var policy = WireAccessPolicy()
+        policy.needsRelationship = true
+        _ = try await officer.stamp("basis", ConsentAct.policy(policy).bytes)
+        let hidden = try await nurse.queue("C-3,,,2024-03-18,x").id
+        #expect(try await !nurse.waiting().contains(hidden))
+        let resent = try await nurse.weigh("C-3,,,2024-03-18,x", query: "&option=decimal%3Dcomma")
+        #expect(resent[0].at("queue_id") == hidden)
+
+        (policy.needsRelationship, policy.restricted) = (false, Sensitivity.restricted.bit)
+        _ = try await officer.stamp("basis", ConsentAct.policy(policy).bytes)
+        let visible = try await nurse.queue("C-3,,,2024-03-19,x").id
+        #expect(try await nurse.waiting().contains(visible))
     }
 
     /// Those of the texts that some Binary holds, whoever may read it.

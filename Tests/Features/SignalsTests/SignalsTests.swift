@@ -1,7 +1,10 @@
 import FHIR
 import FHIRAPI
+import FeatureKit
 import LedgerCore
 @testable import NodeTestSupport
+import RecordStore
+import SearchIndex
 @testable import Signals
 import TestSupport
 import Testing
@@ -56,6 +59,7 @@ extension JSONView {
             try await servesWindows(nurse, document)
             try await refusesWhatIsWrong(nurse, document)
             try await aFewBeatsAreNoRate(nurse)
+            try await aLargeFileWaitsAndLands(nurse)
             try await servesOtherStoredFiles(nurse, bo)
             try await othersSeeNothing(nurse, bo, document)
             try await aRateIsAsSensitiveAsItsRecording(member)
@@ -127,6 +131,34 @@ extension JSONView {
         let document = try await nurse.store(SampleEDF(channels: [channel]).bytes, patient: "ada")
         #expect(try await nurse.signal("\(document)/heart-rate").at("beats_per_minute") != nil)
         #expect(try await nurse.find("Observation?derived-from=\(document)").isEmpty)
+    }
+
+    /// 34 MB, which is above what a request holds in memory.
+    private func aLargeFileWaitsAndLands(_ nurse: TestPerson) async throws {
+        let channel = SampleEDF.Channel(
+            label: "EEG", rateHz: 65_001, samples: Array(repeating: 7, count: 65_001))
+        let first = SampleEDF(channels: [channel], declaredRecords: "260").bytes
+        var bytes = first
+        for second in 1..<260 {
+            let stamp = Array("+\(second)\u{14}\u{14}".utf8)
+            bytes += [UInt8(second % 256), 0] + first[770..<first.count - 80]
+            bytes += stamp + repeatElement(0, count: 80 - stamp.count)
+        }
+        let records = nurse.member.node.records
+        let files = try records.index.rows(.init(type: "Binary"), in: .whole).count
+        let cut = try await nurse.load(Array(bytes.dropLast()))
+        #expect(cut.status == 422 && cut.shows("truncated: it has 259 of its 260"))
+        #expect(try records.index.rows(.init(type: "Binary"), in: .whole).count == files)
+
+        let id = try #require(try await nurse.load(bytes).json.at("items.queue_id"))
+        #expect(try await nurse.get("/api/v1/intake/\(id)/content").bytes == bytes)
+        try await nurse.save("/intake/\(id)", ["other": "A-1"])
+        let again = try await nurse.load(bytes).json
+        #expect(again.at("duplicates") == "1" && again.at("items.patient") == "ada")
+        let target = try await nurse.get("/fhir/\(again.at("items.provenance") ?? "")").json
+            .items("target").last?.at("reference")
+        let window = try await nurse.signal("\(target ?? "")/window?start=259&points=1")
+        #expect(window.items("channels")[0].numbers("min") == [3])
     }
 
     /// As `cairn put` stores them, and as a Binary in JSON.
@@ -220,12 +252,16 @@ extension JSONView {
         ]
         try await TestNetwork.with(["North"]) { network in
             let nurse = try await network[0].enrol(.nurse)
-            try await network[0].put("Patient", "ada")
+            try await network[0].put("Patient", "ada", #","identifier":[{"value":"A-1"}]"#)
             var firstNotes: [String?] = []
             for (name, seconds, notes, channels) in files {
                 let bytes = try sharedFile("edf/\(name)")
-                #expect(try await nurse.load(bytes).json.at("queued") == "1", "\(name)")
-                let document = try await nurse.store(bytes, patient: "ada")
+                // They name nobody, so staff choose the patient in the queue.
+                let id = try #require(try await nurse.load(bytes).json.at("items.queue_id"))
+                #expect(try await nurse.get("/intake").shows("/intake/\(id)", "no identifier"))
+                try await nurse.save("/intake/\(id)", ["other": "A-1"])
+                #expect(try await nurse.get("/intake").shows("Nothing waits"))
+                let document = try await nurse.store(bytes)
                 let whole = try await nurse.signal(
                     "\(document)/window?duration=99999&points=1&annotations=true")
                 #expect(

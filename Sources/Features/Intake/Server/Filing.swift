@@ -47,10 +47,12 @@ struct Filing {
         do {
             if item == nil { item = try await importer.read(input) }
         } catch let error as Unmappable { problem = error.reason }
-        let key = Self.name(
-            Array("\(importer.format.name) ".utf8)
-                + (item?.key.map { Array($0.utf8) } ?? input.bytes)
-        )
+        let key =
+            input.large?.key
+            ?? Self.name(
+                Array("\(importer.format.name) ".utf8)
+                    + (item?.key.map { Array($0.utf8) } ?? input.bytes)
+            )
         let turn = await turns.take(["input \(key)"] + (item?.locks ?? []))
         defer { turn.end() }
         let isReplay = waiting != nil
@@ -59,8 +61,10 @@ struct Filing {
             if waiting?.state == .stored, let earlier = try waiting?.provenance.flatMap(stored) {
                 return try duplicate(of: earlier, chosen)
             }
-            // A resend must not undo what staff have corrected so far.
-            if let waiting, waiting.state == .waiting, waiting.corrected != nil {
+            // A resend must not undo what staff have corrected, nor change an item that is hidden.
+            if let waiting, waiting.state == .waiting,
+                try waiting.corrected != nil || waiting.isHidden(from: reader)
+            {
                 return ImportOutcome(status: .queued, queued: (waiting.id, waiting.reason))
             }
             file = waiting?.original
@@ -125,7 +129,7 @@ struct Filing {
     private mutating func write(
         _ item: ImportItem, _ described: JSONView, as id: String, provenance: String
     ) async throws -> ImportOutcome {
-        let original = file ?? Original(input.bytes, importer.format, by: author)
+        let original = file ?? Original(input, importer.format, by: author)
         var attempt = 1
         while true {
             let context = ImportContext(
@@ -166,7 +170,7 @@ struct Filing {
     /// Stores the input as a file, unless an earlier attempt did.
     private mutating func keep(_ original: Original) async throws {
         guard file == nil else { return }
-        try await original.upload(input.bytes, records, reader.writeRequest)
+        try await original.upload(input, records, reader.writeRequest)
         file = original
     }
 
@@ -177,7 +181,7 @@ struct Filing {
         outcome.queued = (waiting?.id ?? key, reason)
         guard !isDryRun else { return outcome }
         let original =
-            file ?? Original(input.bytes, importer.format, by: author, asFile: true)
+            file ?? Original(input, importer.format, by: author, asFile: true)
         try await keep(original)
         var next =
             waiting
@@ -186,7 +190,7 @@ struct Filing {
                 receivedMs: Int64(clamping: records.clock()))
         next.title = [importer.format.title, item?.title].compactMap { $0 }.joined(separator: ": ")
         next.corrected = original == next.original ? nil : original
-        next.wait(because: reason, patient: owner)
+        next.wait(because: reason, patient: try QueueItem.mayHavePatient(reader) ? owner : nil)
         next.options = input.options
         // A step after the commit may have failed, and that commit completed the item.
         next.version = try QueueItem.version(of: next.id, records)

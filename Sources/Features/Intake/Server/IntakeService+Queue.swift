@@ -41,6 +41,23 @@ extension IntakeService {
         return items
     }
 
+    /// What a replay reads, audited.
+    func input(of item: QueueItem, _ reader: RecordReader) async throws -> ImportInput {
+        var input = ImportInput([], source: item.source, place: item.place, options: item.options)
+        guard item.content.sizeBytes > Self.fileBytesMax,
+            importer(named: item.format)?.format.readsRanges == true
+        else {
+            input.bytes = try await item.content.read(reader)
+            return input
+        }
+        let file = try await reader.file(id: item.content.id)
+        // No correction is this large, so it is the input whose key became the item's id.
+        input.large = LargeFile(sizeBytes: file.sizeBytes, key: item.id) {
+            try await reader.bytes(of: file, in: $0)
+        }
+        return input
+    }
+
     /// Imports an item again. If it still cannot be stored, it keeps the corrected content.
     func replay(_ id: String, _ correction: Correction, as reader: RecordReader) async throws
         -> ImportOutcome
@@ -55,13 +72,13 @@ extension IntakeService {
         guard let importer = importer(named: item.format) else {
             throw NodeError(.unprocessable, "this node has no importer for the item's format")
         }
-        let stored = try await item.content.read(reader)
-        let input = ImportInput(
-            correction.content ?? stored, source: item.source, place: item.place,
-            patient: correction.patient, options: item.options)
+        var input = try await input(of: item, reader)
+        let changed = correction.content.flatMap { $0 == input.bytes ? nil : $0 }
+        if let changed { (input.bytes, input.large) = (changed, nil) }
+        input.patient = correction.patient
         var filing = Filing(input, importer, reader, turns)
         (filing.waiting, filing.createsPatient) = (item, correction.createsPatient)
-        if input.bytes == stored { filing.file = item.content }
+        if changed == nil { filing.file = item.content }
         return try await filing.run()
     }
 
@@ -88,9 +105,7 @@ extension IntakeService {
     /// The Patient whom an item is plainly about.
     private func match(_ item: QueueItem, _ reader: RecordReader) async throws -> FoundRecord? {
         guard let importer = importer(named: item.format) else { return nil }
-        let input = ImportInput(
-            try await item.content.read(reader), source: item.source, place: item.place,
-            options: item.options)
+        let input = try await input(of: item, reader)
         guard let read = try? await importer.read(input) else { return nil }
         let described = try JSONDocument(parsing: read.patient).root
         guard case .known(let found) = try reader.identify(described) else { return nil }

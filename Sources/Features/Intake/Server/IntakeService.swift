@@ -12,7 +12,7 @@ package final class IntakeService: Sendable {
     /// Inputs that are the same, or would create the same patient, go one after the other.
     let turns = KeyedMutex()
 
-    /// A file is held in memory while it is imported.
+    /// A file up to this size is held in memory. Few formats take larger ones.
     package static let fileBytesMax = GatewayLimits.jsonBodyBytesMax
     /// Messages or rows of one file: they are stored within one request.
     package static let partsMax = 10_000

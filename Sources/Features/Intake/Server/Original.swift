@@ -17,16 +17,20 @@ struct Original: Equatable, Sendable {
     private static let prefix = "Binary/"
 
     var isFile: Bool { reference.hasPrefix(Self.prefix) }
-    private var id: String { String(reference.dropFirst(Self.prefix.count)) }
+    var id: String { String(reference.dropFirst(Self.prefix.count)) }
 
     /// A file's id follows from its bytes and its author, so a repeated attempt finds it.
-    init(_ bytes: [UInt8], _ format: ImportFormat, by author: Identifier, asFile: Bool = false) {
-        let isFile = asFile || format.keepsFile || bytes.count > Self.inlineBytesMax
+    init(_ input: ImportInput, _ format: ImportFormat, by author: Identifier, asFile: Bool = false)
+    {
+        let isFile = asFile || format.keepsFile || input.sizeBytes > Self.inlineBytesMax
+        func hash() -> [UInt8] {
+            input.large.map { Array($0.key.utf8) } ?? Digest.sha256(input.bytes).bytes
+        }
         reference =
             isFile
-            ? "\(Self.prefix)import-\(Filing.name(Digest.sha256(bytes).bytes + author.bytes))"
+            ? "\(Self.prefix)import-\(Filing.name(hash() + author.bytes))"
             : ImportTransaction.fullURL(0)
-        (mediaType, sizeBytes) = (format.mediaType, bytes.count)
+        (mediaType, sizeBytes) = (format.mediaType, input.sizeBytes)
     }
 
     init?(attachment: JSONView?) {
@@ -47,13 +51,17 @@ struct Original: Equatable, Sendable {
             fullURL: reference)
     }
 
-    func upload(_ bytes: [UInt8], _ records: Records, _ request: WriteRequest) async throws {
+    func upload(_ input: ImportInput, _ records: Records, _ request: WriteRequest) async throws {
         guard try records.index.current(type: "Binary", fhirID: id)?.deleted != false else {
             return
         }
         let upload = try await records.beginFile(id: id, mediaType: mediaType, request)
         do {
-            try await upload.append(bytes)
+            if let large = input.large {
+                try await large.forEachPiece(upload.append)
+            } else {
+                try await upload.append(input.bytes)
+            }
         } catch {
             await upload.abandon()
             throw error

@@ -1,6 +1,11 @@
 import AccessPolicy
+import AccessAudit
+import Contracts
 import FHIR
 import FHIRAPI
+import Identity
+import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 
@@ -100,6 +105,18 @@ struct QueueItem: Equatable, Sendable {
         try records.index.current(type: "Task", fhirID: prefix + id).flatMap {
             $0.deleted ? nil : $0.etag
         }
+    }
+
+    /// Whether a waiting item may have a patient. It is restricted then, so a member that restricts
+    /// that class would have nobody to resolve it.
+    static func mayHavePatient(_ reader: RecordReader) throws -> Bool {
+        let policy = try reader.records.state.accessPolicy(of: reader.request.caller.member)
+        return policy.restricted & Sensitivity.restricted.bit == 0
+    }
+
+    func isHidden(from reader: RecordReader) throws -> Bool {
+        try reader.records.index.found(type: "Task", fhirID: Self.prefix + id).map(reader.knows)
+            == false
     }
 
     /// A correction that names nobody leaves the item with the patient whom its original names.

@@ -6,8 +6,10 @@ import SignalsParser
 struct EDFImporter: Importer {
     let format = ImportFormat(
         name: "edf", title: "EDF recording", mediaType: Recording.mediaType, isText: false,
-        keepsFile: true)
+        keepsFile: true, bytesMax: EDFImporter.bytesMax, readsRanges: true)
 
+    /// An import reads the whole file, which must be within `Recording.readBytesMax`.
+    private static let bytesMax = 2_000 << 20
     private static let documentURL = "urn:uuid:edf00000-0000-4000-8000-000000000001"
 
     func recognises(_ head: [UInt8]) -> Bool { EDFHeader.recognises(head) }
@@ -17,7 +19,9 @@ struct EDFImporter: Importer {
     }
 
     private func item(_ input: ImportInput) async throws -> ImportItem {
-        let recording = try await Recording(input.bytes)
+        let recording = try await Recording(sizeBytes: input.sizeBytes) { range in
+            try await input.large?.read(range) ?? Array(input.bytes[range])
+        }
         let header = recording.header
         // This checks every time stamp and annotation.
         _ = try await recording.annotations()
@@ -35,7 +39,7 @@ struct EDFImporter: Importer {
                     "no heart rate is stored: channel \(lead.number) has too few clear beats")
             }
         }
-        let (sizeBytes, name) = (input.bytes.count, input.source)
+        let (sizeBytes, name) = (input.sizeBytes, input.source)
         var item = ImportItem(patient: Self.patient(header.patient).bytes, title: header.format) {
             [rate] context in
             let document = recording.document(

@@ -1,6 +1,7 @@
 import AccessPolicy
 import FHIR
 import FHIRAPI
+import Intake
 import NodeSupport
 import RecordStore
 import Vault
@@ -65,12 +66,6 @@ extension RecordReader {
             // A Binary that was sent as JSON has no ranges, and is small.
             return try await Recording(BinaryResource.content(await opened(file.row).content).bytes)
         }
-        return try await Recording(sizeBytes: file.sizeBytes) { range in
-            var bytes: [UInt8] = []
-            guard !range.isEmpty else { return bytes }
-            bytes.reserveCapacity(range.count)
-            for try await piece in try stream(file, range: range) { bytes += piece }
-            return bytes
-        }
+        return try await Recording(sizeBytes: file.sizeBytes) { try await bytes(of: file, in: $0) }
     }
 }

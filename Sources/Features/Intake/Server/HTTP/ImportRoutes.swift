@@ -1,9 +1,12 @@
 import FHIR
 import FHIRAPI
+import FeatureKit
 import HTTPKit
 import HTTPTypes
 import Hummingbird
+import LedgerRuntime
 import NodeSupport
+import RecordStore
 
 /// `/api/v1/imports`.
 extension Handlers {
@@ -24,35 +27,73 @@ extension Handlers {
         var input = ImportInput(
             [], source: Self.plain(source ?? "") ?? "upload", patient: parameters.value("patient"),
             options: try Self.options(in: parameters))
-        let (intake, reader) = (node.intake, try reader(call))
-        return try await call.body.collect(limitBytes: IntakeService.fileBytesMax, expansion: 4) {
-            input.bytes = $0
-            guard !$0.isEmpty else { throw NodeError(.unprocessable, "the file is empty") }
-            let named = parameters.value("format")
-            guard
-                let importer = named.map(intake.importer(named:))
-                    ?? intake.importer(recognising: $0)
-            else {
-                throw NodeError(
-                    .unsupportedMediaType, "no importer reads this file",
-                    hint: "the formats are "
-                        + intake.importers.map(\.format.name).joined(separator: ", ")
-                        + "; `cairn load` stores any other file as a document")
-            }
-            let report = try await intake.take(
+        let (named, reader) = (parameters.value("format"), try reader(call))
+        func take(_ importer: any Importer) async throws -> Response {
+            let report = try await node.intake.take(
                 file: input, importer, as: reader, isDryRun: isDryRun)
             return Response.json(report.json.bytes, isFHIR: false)
         }
+        guard let size = call.body.announcedBytes, size > IntakeService.fileBytesMax else {
+            return try await call.body.collect(limitBytes: IntakeService.fileBytesMax, expansion: 4)
+            {
+                input.bytes = $0
+                guard !$0.isEmpty else { throw NodeError(.unprocessable, "the file is empty") }
+                return try await take(try findImporter(named: named, head: $0))
+            }
+        }
+        let (file, importer) = try await largeFile(call, sizeBytes: size, format: named)
+        if importer.format.readsRanges {
+            input.large = file
+        } else {
+            try await call.sight.lease?.reserve(size)
+            input.bytes = try await file.read(0..<size)
+        }
+        return try await take(importer)
+    }
+
+    /// Receives a body on disk. One that is too large is refused as soon as that is known.
+    private func largeFile(_ call: Call, sizeBytes: Int, format named: String?) async throws
+        -> (LargeFile, any Importer)
+    {
+        func requireFit(_ importers: [any Importer]) throws {
+            let limit = importers.map(\.format.bytesMax).max() ?? 0
+            guard sizeBytes > limit else { return }
+            throw NodeError(
+                .tooLarge, "the file is larger than \(limit >> 20) MiB",
+                hint: "split the file, or upload it unread to /fhir/Binary")
+        }
+        try requireFit(try named.map { [try findImporter(named: $0)] } ?? node.intake.importers)
+        try node.records.committer.space.check(forBytes: UInt64(sizeBytes))
+        var spool = try Spool(in: node.configuration.directory.path)
+        try await receive(call) { try spool.append($0) }
+        let file = try spool.finish()
+        let head = try await file.read(0..<ImportFormat.headBytes)
+        let importer = try findImporter(named: named, head: head)
+        try requireFit([importer])
+        return (file, importer)
+    }
+
+    private func findImporter(named: String?, head: [UInt8] = []) throws -> any Importer {
+        let intake = node.intake
+        guard let found = named.map(intake.importer(named:)) ?? intake.importer(recognising: head)
+        else {
+            throw NodeError(
+                .unsupportedMediaType, "no importer reads this file",
+                hint: "the formats are "
+                    + intake.importers.map(\.format.name).joined(separator: ", ")
+                    + "; `cairn load` stores any other file as a document")
+        }
+        return found
     }
 
     func importFormat(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
         let format = try await call.body.collect(limitBytes: ImportFormat.headBytes) {
-            node.intake.importer(recognising: $0)?.format.name
+            node.intake.importer(recognising: $0)?.format
         }
+        let bytesMax = format?.bytesMax ?? IntakeService.fileBytesMax
         return Response.json(
-            JSONObject(["format": format, "bytes_max": IntakeService.fileBytesMax]).bytes,
-            isFHIR: false)
+            JSONObject(["format": format?.name, "bytes_max": bytesMax]).bytes, isFHIR: false)
     }
 
     private static func options(in parameters: FHIRParameters) throws -> [String: String] {

@@ -26,11 +26,9 @@ extension Handlers {
                 }
             }
         }
-        let bytes = try await item.content.read(reader)
+        let input = try await node.intake.input(of: item, reader)
         let importer = node.intake.importer(named: item.format)
-        let text = importer?.format.isText == true ? EditableText(bytes) : nil
-        let input = ImportInput(
-            bytes, source: item.source, place: item.place, options: item.options)
+        let text = importer?.format.isText == true ? EditableText(input.bytes) : nil
         let described = try? JSONDocument(parsing: await importer?.read(input).patient ?? []).root
         let form = Form(
             item.title, action: "/intake/\(item.id)",

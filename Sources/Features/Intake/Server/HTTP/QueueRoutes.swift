@@ -1,3 +1,4 @@
+import AccessPolicy
 import FHIR
 import FHIRAPI
 import HTTPKit
@@ -6,6 +7,8 @@ import Hummingbird
 import LedgerCore
 import NIOCore
 import NodeSupport
+import RecordStore
+import Vault
 
 /// `/api/v1/intake`.
 extension Handlers {
@@ -40,10 +43,16 @@ extension Handlers {
     func intakeContent(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
         let reader = try reader(call)
-        let bytes = try await QueueItem.read(call.argument(0), reader).content.read(reader)
-        return Response.file(
-            mediaType: Response.octets, status: .ok, headers: [:],
-            body: ResponseBody(byteBuffer: ByteBuffer(bytes: bytes)))
+        let content = try await QueueItem.read(call.argument(0), reader).content
+        let body: ResponseBody
+        if content.sizeBytes > IntakeService.fileBytesMax {
+            let file = try await reader.file(id: content.id)
+            body = Response.stream(
+                try reader.stream(file, range: 0..<file.sizeBytes), lengthBytes: file.sizeBytes)
+        } else {
+            body = ResponseBody(byteBuffer: ByteBuffer(bytes: try await content.read(reader)))
+        }
+        return Response.file(mediaType: Response.octets, status: .ok, headers: [:], body: body)
     }
 
     func replayIntakeItem(_ call: Call) async throws -> Response {
