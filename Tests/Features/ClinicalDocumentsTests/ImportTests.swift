@@ -138,6 +138,8 @@ extension TestPerson {
             let doctor = try await network[0].enrol(.practitioner)
             let patient = try await storesAndShows(doctor)
             try await overwritesNothing(doctor)
+            try await listsOmissions(doctor)
+            try await labelsRepeatedEncounters(doctor)
             try await refuses(doctor)
             let (path, other) = (
                 try await doctor.documentPath(patient), try await network[0].enrolPatient("other")
@@ -176,6 +178,52 @@ extension TestPerson {
         #expect(try await doctor.find("Condition?patient=\(patient)").count == 1)
         #expect(try await doctor.find("DocumentReference?patient=\(patient)").count == 2)
         return patient
+    }
+
+    /// Each entry that is left out is named, also if the whole file is one line.
+    private func listsOmissions(_ doctor: TestPerson) async throws {
+        func document(type: String) -> [UInt8] {
+            let value = #"<value xsi:type="\#(type)" value="13" unit="g/dL"/>"#
+            let nested = Sample.statement(14, #"<code code="1" displayName="Biopsy"/>"#)
+            let text = Sample.cda(
+                Sample.problem("44054006", "<entryRelationship>\(nested)</entryRelationship>"),
+                Sample.result(value), Sample.result(value, at: "20240302"), "<remark/>")
+            let other = text.replacing("A-1", with: "B-2").replacing("Zoë", with: "Ivo")
+                .replacing("Müller", with: "Novak").replacing("19800214", with: "19510903")
+            return Array(other.replacing("\n", with: "").utf8)
+        }
+        let reply = try await doctor.upload(document(type: "XX"))
+        let patient = try #require(try reply.json.at("items.patient"))
+        let page = try await doctor.page(doctor.documentPath(patient))
+        for (number, reason) in zip(1..., ["it is nested", "the xsi:type", "the xsi:type"]) {
+            let note = "entry \(number): the observation at line 1 is not mapped: \(reason)"
+            #expect(reply.text.contains(note) && page.contains(note), "\(reply.text)")
+        }
+        #expect(page.contains("not imported (4)") && page.contains("Biopsy · Findings, entry 1"))
+        #expect(!reply.text.contains("Biopsy") && !page.contains("The record lacks"))
+        // A corrected copy adds only what was missing.
+        _ = try await doctor.load(document(type: "PQ"))
+        #expect(try await doctor.find("Observation?patient=\(patient)").count == 2)
+        #expect(try await doctor.find("Condition?patient=\(patient)").count == 1)
+    }
+
+    /// An original has the label of an Encounter that an earlier summary brought.
+    private func labelsRepeatedEncounters(_ doctor: TestPerson) async throws {
+        let encounter = """
+            {"resource":{"resourceType":"Encounter","status":"finished","class":{"code":"AMB"},
+            "subject":{"reference":"Patient/p"},"reasonCode":[{"coding":[
+            {"system":"http://snomed.info/sct","code":"86406008"}]}]}}
+            """
+        for date in ["2024-04-01", "2024-05-01"] {
+            let summary = Sample.ips(encounter).replacing("2024-03-01", with: date)
+                .replacing("P-1", with: "P-2")
+            let reply = try await doctor.upload(Array(summary.utf8))
+            let provenance = try await doctor.get(
+                "/fhir/\(try #require(try reply.json.at("items.provenance")))")
+            let file = try #require(try provenance.json.at("entity.what.reference"))
+            #expect(provenance.text.contains("Encounter/doc-"))
+            #expect(try await doctor.get("/fhir/\(file)").header("Cairn-Sensitivity") == "hiv")
+        }
     }
 
     private func overwritesNothing(_ doctor: TestPerson) async throws {

@@ -15,14 +15,26 @@ package struct ClinicalDocument: Sendable {
         package let narrative: [NarrativeNode]
     }
 
+    /// An entry that stays only in the original.
+    package struct Omission: Sendable {
+        /// What the document calls it. This is patient data.
+        package let name: String?
+        /// Where it is and why it is left out, without patient data.
+        package let sentence: String
+    }
+
     package internal(set) var title = ""
     /// A FHIR dateTime.
     package internal(set) var date: String?
     package internal(set) var authors: [String] = []
     package internal(set) var custodian: String?
     package internal(set) var sections: [Section] = []
-    /// Sentences about what is not mapped, or only in part.
-    package private(set) var notes: [String] = []
+    /// The entries that are not mapped, up to `DocumentLimits.omissionsMax`.
+    package private(set) var omissions: [Omission] = []
+    /// With those beyond the limit.
+    package private(set) var omittedCount = 0
+    /// Sentences about what is mapped only in part.
+    package private(set) var remarks: [String] = []
     /// A Patient without an id or references.
     package internal(set) var patient = FHIRValue([:])
     /// The content without its encoding and layout: equal for a document that is saved again.
@@ -47,10 +59,24 @@ package struct ClinicalDocument: Sendable {
             : try IPSReader.read(bytes, isXML: format == .ipsXML)
     }
 
+    /// The omissions and the remarks, for whoever sent the document.
+    package var notes: [String] {
+        let rest = omittedCount - omissions.count
+        return omissions.map(\.sentence)
+            + (rest > 0 ? ["\(rest) more entries are not mapped."] : []) + remarks
+    }
+
     mutating func note(_ sentence: String) {
-        guard notes.count <= DocumentLimits.notesMax, !notes.contains(sentence) else { return }
-        let isFull = notes.count == DocumentLimits.notesMax
-        notes.append(isFull ? "There are more notes than these." : sentence)
+        guard remarks.count <= DocumentLimits.notesMax, !remarks.contains(sentence) else { return }
+        let isFull = remarks.count == DocumentLimits.notesMax
+        remarks.append(isFull ? "There are more notes than these." : sentence)
+    }
+
+    mutating func omit(_ name: String?, _ sentence: String) {
+        omittedCount += 1
+        guard omissions.count < DocumentLimits.omissionsMax else { return }
+        let short = name.map { String($0.unicodeScalars.prefix(DocumentLimits.nameMax)) }
+        omissions.append(Omission(name: short, sentence: sentence))
     }
 
     /// Keeps the strictest confidentiality of the document and its parts.

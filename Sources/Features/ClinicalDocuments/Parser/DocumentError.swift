@@ -21,6 +21,10 @@ enum DocumentLimits {
     /// Many entries may point to one text. After this many bytes, each takes `shortTextMax`.
     static let copiedBytesMax = 2 << 20
     static let shortTextMax = 500
+    /// As many entries can be listed as could be stored.
+    static let omissionsMax = resourcesMax
+    /// Characters of the name of an entry or a section in that list.
+    static let nameMax = 200
     /// More than anybody reads.
     static let notesMax = 200
 }

@@ -3,7 +3,6 @@ import ClinicalDocumentsParser
 import FHIR
 import FHIRAPI
 import Intake
-import LedgerCore
 import NodeSupport
 import RecordStore
 
@@ -31,28 +30,23 @@ struct DocumentImporter: Importer {
         var item = ImportItem(patient: document.patient.bytes, title: kind == .cda ? "CDA" : "IPS")
         {
             context in
-            try document.resources(
-                patient: context.patient, attachment: (context.original, kind.mediaType, sizeBytes),
-                digest: Self.id
+            let file = (context.original, kind.mediaType, sizeBytes)
+            return try document.resources(
+                patient: context.patient, attachment: file, digest: ClinicalDocument.id
             ).compactMap { try Self.entry($0, context.reader.records) }
         }
-        item.key = Self.id(document.fingerprint)
+        item.key = ClinicalDocument.id(document.fingerprint)
         item.warnings = document.notes
         return item
     }
 
-    /// 128 bits of a hash.
-    private static func id(_ bytes: [UInt8]) -> String {
-        "doc-" + "\(Digest.sha256(bytes))".prefix(32)
-    }
-
-    /// `nil` for what an earlier document brought: staff may have corrected or deleted it since.
+    /// What an earlier document brought is not written: staff may have corrected or deleted it.
     private static func entry(_ resource: ClinicalDocument.Resource, _ records: Records) throws
         -> JSONObject?
     {
-        guard case .relative(let type, let id, _) = ReferenceTarget(resource.reference),
-            try records.index.current(type: type, fhirID: id) == nil
-        else { return nil }
+        if let row = try resource.stored(in: records) {
+            return row.deleted ? nil : .unchanged(resource.reference)
+        }
         return JSONObject([
             "resource": try JSONDocument(parsing: resource.json.bytes).root,
             "request": JSONObject(["method": "PUT", "url": resource.reference]),

@@ -104,10 +104,18 @@ extension Handlers {
         let patient = try await reader.read(type: "Patient", id: call.resourceID(0))
         let row = try reader.row(
             ofPatient: patient.row.record, type: "DocumentReference", id: call.resourceID(1))
-        let reference = try JSONDocument(parsing: try await reader.opened(row).served()).root
+        let stored = try await reader.opened(row)
+        let reference = try JSONDocument(parsing: try stored.served()).root
         let document = try Self.document(try await Self.original(reference.attachment, reader))
         let person = try JSONDocument(parsing: try patient.served()).root
         let path = "/patients/\(patient.row.fhirID)"
+        // An import lists its entries. A document that came another way may have brought none.
+        var missingCount = 0
+        if reference["context"]?["related"] == nil, stored.sidecar.origin == nil,
+            let subject = reference["subject"]?["reference"]?.string
+        {
+            missingCount = try document.newEntries(of: subject, in: reader.records).count
+        }
         return await page(call, title: document.title, kind: "document") { html in
             html.styleSheet("documents.css")
             html.element("p", [("class", "quiet")]) { html in
@@ -127,6 +135,13 @@ extension Handlers {
             html.element("p", [("class", "buttons")]) {
                 $0.linkButton("Download original", "\(path)/records/\(row.reference)/files/0")
             }
+            if missingCount > 0 {
+                html.element(
+                    "p", [("class", "alert")],
+                    "The record lacks \(missingCount) of this document's entries. It was stored "
+                        + "only as a file, or its header does not match the patient.")
+            }
+            html.omissions(of: document)
             html.body(of: document)
         }
     }
@@ -166,15 +181,23 @@ extension HTML {
     /// A shorter document needs no list of contents.
     private static let sectionsUnlistedMax = 6
 
-    fileprivate mutating func body(of document: ClinicalDocument) {
-        if !document.notes.isEmpty {
+    fileprivate mutating func omissions(of document: ClinicalDocument) {
+        let entries = document.omissions.map { ($0.name.map { "\($0) · " } ?? "") + $0.sentence }
+        for (title, count, items) in [
+            ("Entries that are not imported", document.omittedCount, entries),
+            ("Notes on imported entries", document.remarks.count, document.remarks),
+        ] where count > 0 {
             element("details", [("class", "notes")]) { html in
-                html.element("summary", "What an import leaves out (\(document.notes.count))")
+                html.element("summary", "\(title) (\(count))")
                 html.element("ul") { html in
-                    for note in document.notes { html.element("li", note) }
+                    for item in items { html.element("li", item) }
+                    if count > items.count { html.element("li", "\(count - items.count) more") }
                 }
             }
         }
+    }
+
+    fileprivate mutating func body(of document: ClinicalDocument) {
         if document.sections.count > Self.sectionsUnlistedMax {
             let listed = document.sections.enumerated().filter { $0.element.depth == 0 }
             element("details", [("class", "notes")]) { html in

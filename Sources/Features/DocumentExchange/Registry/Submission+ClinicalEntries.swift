@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import ClinicalDocuments
 import ClinicalDocumentsParser
 import FHIR
 import FHIRAPI
@@ -46,18 +47,10 @@ extension Submission {
             try found.row.reference == patient
                 || registry.areOnePerson([found.row.reference, patient])
         else { throw DocumentRefusal(description: "its header does not match the patient") }
-        // The ids are those of an import, so an entry is stored once whichever way it comes. The
-        // last resource is a DocumentReference, which exists already.
-        let resources = document.resources(patient: patient, attachment: ("", "", 0)) {
-            "doc-" + "\(Digest.sha256($0))".prefix(32)
-        }.dropLast()
         let labels = stored.json.items("securityLabel").flatMap { $0.items("coding") }
             .filter { !Self.ordinary.contains($0["code"]?.string ?? "") }
         var (writes, targets) = ([JSONObject](), [JSONObject]())
-        for resource in resources {
-            guard case .relative(let type, let id, _) = ReferenceTarget(resource.reference),
-                try reader.records.index.current(type: type, fhirID: id) == nil
-            else { continue }
+        for resource in try document.newEntries(of: patient, in: reader.records) {
             let json = try JSONDocument(parsing: resource.json.bytes).root
             let request = JSONObject(["method": "PUT", "url": resource.reference])
             writes.append(

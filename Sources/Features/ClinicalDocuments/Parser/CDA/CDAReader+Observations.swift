@@ -21,7 +21,7 @@ extension CDAReader {
         let organizer = node.inherited
         for part in node.statements(in: "component") {
             reporting(part, context) {
-                results.append(try add(try observation(part, category: nil, in: organizer), part))
+                results.append(try add(try observation(part, category: nil, in: organizer), part, context))
             }
         }
         guard let code = concept(node["code"]) else {
@@ -32,7 +32,7 @@ extension CDAReader {
             "performer": performers(node), "result": results,
         ])
         try setTime("effective", node["effectiveTime"], in: &report)
-        try add(report, node)
+        try add(report, node, context)
     }
 
     /// One systolic and one diastolic pressure of the same time become one blood pressure.
@@ -53,7 +53,7 @@ extension CDAReader {
             signs.removeAll { Self.pressures.contains($0.node["code"]?.code ?? "") }
             signs.append((pair[0][0].node, bloodPressure(pair.map { $0[0].resource })))
         }
-        for (part, resource) in signs { reporting(part, context) { try add(resource, part) } }
+        for (part, resource) in signs { reporting(part, context) { try add(resource, part, context) } }
     }
 
     private func bloodPressure(_ parts: [FHIRValue]) -> FHIRValue {

@@ -2,7 +2,8 @@
 final class CDAReader {
     /// What a statement takes from the section and the acts around it.
     struct Context {
-        let section: String
+        /// The section, and the number of the entry in it.
+        var place = ""
         let sectionCode: String?
         /// Whether it is about somebody else, such as a relative.
         var isAboutOther: Bool
@@ -64,12 +65,16 @@ final class CDAReader {
                     title: title, depth: depth,
                     narrative: section["text"].map(NarrativeNode.content) ?? []))
             document.restrict(to: section["confidentialityCode"]?.code)
-            let context = Context(
-                section: title, sectionCode: code?.code,
+            var context = Context(
+                sectionCode: code?.code,
                 isAboutOther: isAboutOther || section["subject"] != nil
                     || code?.code == Self.familyHistory)
-            for statement in section.statements(in: "entry") {
-                map(statement, context)
+            let name = String(title.unicodeScalars.prefix(DocumentLimits.nameMax))
+            for (number, entry) in zip(1..., section.all("entry")) {
+                context.place = "\(name), entry \(number)"
+                let statements = entry.statements
+                if statements.isEmpty { omit(entry, context, "it has no clinical statement") }
+                for statement in statements { map(statement, context) }
                 guard document.resources.count <= DocumentLimits.resourcesMax else {
                     throw ClinicalDocument.tooManyEntries
                 }
@@ -82,7 +87,7 @@ final class CDAReader {
         guard !node.has(.entryReference) else { return }
         reporting(node, context) {
             if let resource = try resource(node, context) {
-                try add(resource, node)
+                try add(resource, node, context)
             } else if node.has(.resultOrganizer) {
                 try addReport(node, context)
             } else if node.has(.vitalSignsOrganizer) {
@@ -135,7 +140,7 @@ final class CDAReader {
             }
             try step()
         } catch {
-            document.note("\(context.section): the \(node.place) is not mapped: \(error).")
+            omit(node, context, "\(error)")
         }
     }
 
@@ -157,7 +162,7 @@ final class CDAReader {
 
     /// Completes and validates a resource. Returns a reference to it.
     @discardableResult
-    func add(_ resource: FHIRValue, _ node: XMLNode) throws -> FHIRValue {
+    func add(_ resource: FHIRValue, _ node: XMLNode, _ context: Context) throws -> FHIRValue {
         guard document.resources.count <= DocumentLimits.resourcesMax else {
             throw ClinicalDocument.tooManyEntries
         }
@@ -177,6 +182,7 @@ final class CDAReader {
             throw DocumentError(problem)
         }
         document.resources.append(resource)
+        omitNested(in: node, of: resource.type, context)
         return FHIRValue([
             "reference": ClinicalDocument.link(to: document.resources.count - 1),
             "display": resource["code"]?.label,

@@ -40,8 +40,11 @@ extension XMLNode {
 
     /// The clinical statements in its child elements of this name.
     func statements(in wrapper: String) -> [XMLNode] {
-        all(wrapper).flatMap(\.children).filter { Self.statementNames.contains($0.name) }
+        all(wrapper).flatMap(\.statements)
     }
+
+    /// The clinical statements among its child elements.
+    var statements: [XMLNode] { children.filter { Self.statementNames.contains($0.name) } }
 
     private static let statementNames: Set<String> = [
         "act", "encounter", "observation", "observationMedia", "organizer", "procedure",

@@ -123,7 +123,7 @@ struct IPSReader {
                 }
             }
             if let reason, place != patient {
-                document.note("\(title(place)) is not stored: \(reason).")
+                document.omit(entry.label, "\(title(place)) is not stored: \(reason).")
             } else {
                 usable[place] = resource
             }

@@ -1,0 +1,47 @@
+/// The statements that stay only in the original.
+extension CDAReader {
+    /// The nested statements that become a part of a resource, by its type.
+    private static let parts: [String: [Template]] = [
+        "AllergyIntolerance": [.allergyStatus, .criticality, .severity, .reaction],
+        "Condition": [.problemStatus], "Immunization": [.indication, .refusalReason],
+        "MedicationRequest": [.indication, .freeTextSig, .instruction],
+        "MedicationStatement": [.indication, .freeTextSig, .instruction],
+        "Procedure": [.indication],
+    ]
+    /// Where a statement says what it is about.
+    private static let namePaths = [
+        "code", "value", "consumable/manufacturedProduct/manufacturedMaterial/code",
+        "participant/participantRole/playingEntity/code",
+    ]
+
+    func omit(_ node: XMLNode, _ context: Context, _ reason: String) {
+        let isListed = document.omissions.count < DocumentLimits.omissionsMax
+        document.omit(
+            isListed ? name(ofStatement: node) : nil,
+            "\(context.place): the \(node.place) is not mapped: \(reason).")
+    }
+
+    /// Lists the statements in a mapped one for which its resource has no element.
+    func omitNested(in node: XMLNode, of type: String, _ context: Context) {
+        let parts = (Self.parts[type] ?? []) + [.comment, .entryReference]
+        for relationship in node.all("entryRelationship") {
+            for inner in relationship.statements {
+                if !parts.contains(where: inner.has) {
+                    omit(inner, context, "it is nested in another entry")
+                } else if relationship.isNegated || inner.isNegated {
+                    omit(inner, context, "it is a negated detail of another entry")
+                } else {
+                    omitNested(in: inner, of: type, context)
+                }
+            }
+        }
+    }
+
+    private func name(ofStatement node: XMLNode) -> String? {
+        // A name must not use up the text that resources may copy.
+        let before = copiedBytes
+        defer { copiedBytes = before }
+        let names = Self.namePaths.compactMap { concept(node.at($0))?.label }
+        return names.isEmpty ? text(node["text"]) : names.joined(separator: ": ")
+    }
+}
