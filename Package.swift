@@ -93,7 +93,7 @@ struct Feature {
     }
 
     let name: String
-    /// The features that it imports. Its contract may import the contracts among them.
+    /// The features that it imports. Its contract and its parser may import those of their kind.
     let uses: [String]
     let parts: Set<Part>
 
@@ -123,10 +123,11 @@ struct Feature {
                     path: path + "/Contract", swiftSettings: strict))
         }
         if let parser {
+            let below = ["FHIR", "FHIRXML", "LedgerCore"] + uses.filter { $0.hasSuffix("Parser") }
             targets.append(
                 .target(
-                    name: parser, dependencies: ["FHIR", "FHIRXML"], path: path + "/Parser",
-                    swiftSettings: strict))
+                    name: parser, dependencies: below.map { .target(name: $0) },
+                    path: path + "/Parser", swiftSettings: strict))
         }
         if parts.contains(.tests) {
             targets.append(tests("Features", name + "Tests", ["NodeTestSupport", "LocalEtcd"]))
@@ -186,7 +187,9 @@ let features = [
     Feature("HL7v2", uses: ["Intake", "Orders"], [.parser, .tests]),
     Feature("Imaging", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
     Feature("ClinicalDocuments", uses: ["Intake"], [.parser, .assets, .tests]),
-    Feature("DocumentExchange", uses: ["ClinicalDocuments", "Imaging"], [.tests]),
+    Feature(
+        "DocumentExchange", uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser"],
+        [.parser, .tests]),
     Feature("Signals", uses: ["Intake"], [.parser, .assets, .tests]),
     Feature("Devices", uses: ["Notifications"], [.parser, .assets, .tests]),
 ]
