@@ -40,7 +40,7 @@ func fuzzer(_ name: String) -> Target {
 
 let entries = [
     "transaction", "block", "proof", "checkpoint", "policy", "snapshot", "disclosure", "envelope",
-    "reads", "application", "csv", "hl7", "document", "dicom", "dicomweb", "edf", "devices",
+    "reads", "application", "csv", "hl7", "document", "dicom", "dicomweb", "edf", "devices", "xds",
 ]
 
 let package = Package(
@@ -85,6 +85,10 @@ let package = Package(
             "ClinicalDocumentsParser", ["CLibXML2", "FHIR", "FHIRXML"],
             path: "Features/ClinicalDocuments/Parser"),
         shared("DevicesParser", ["FHIR"], path: "Features/Devices/Parser"),
+        shared(
+            "DocumentExchangeParser",
+            ["ClinicalDocumentsParser", "FHIR", "ImagingParser", "LedgerCore"],
+            path: "Features/DocumentExchange/Parser"),
         shared("HL7v2Parser", ["FHIR"], path: "Features/HL7v2/Parser"),
         shared("ImagingParser", ["FHIR"], path: "Features/Imaging/Parser"),
         shared("SignalsParser", ["FHIR"], path: "Features/Signals/Parser"),
@@ -102,8 +106,8 @@ let package = Package(
             name: "FuzzEntries",
             dependencies: [
                 "LedgerCore", "Contracts", "StandardContracts", "Identity", "CairnClient", "FHIR",
-                "ClinicalDocumentsParser", "DevicesParser", "HL7v2Parser", "ImagingParser",
-                "SignalsParser", "SpreadsheetsParser", protobuf,
+                "ClinicalDocumentsParser", "DevicesParser", "DocumentExchangeParser", "HL7v2Parser",
+                "ImagingParser", "SignalsParser", "SpreadsheetsParser", protobuf,
             ],
             path: "Entries", swiftSettings: strict),
         .target(name: "CFuzzer", path: "CFuzzer"),

@@ -1,3 +1,4 @@
+import DocumentExchangeParser
 import FHIRAPI
 package import HTTPKit
 import HTTPTypes

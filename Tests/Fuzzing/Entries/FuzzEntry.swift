@@ -4,7 +4,7 @@
 /// again as the same bytes. Anything else is a `BrokenPromise`, or a trap of the process.
 package enum FuzzEntry: String, CaseIterable, Sendable {
     case transaction, block, proof, checkpoint, policy, snapshot, disclosure, envelope
-    case reads, application, csv, hl7, document, dicom, dicomweb, edf, devices
+    case reads, application, csv, hl7, document, dicom, dicomweb, edf, devices, xds
 
     /// Longest input that a fuzzer makes; the limits themselves have tests of their own.
     package static let inputBytesMax = 64 * 1024
@@ -32,6 +32,7 @@ package enum FuzzEntry: String, CaseIterable, Sendable {
         case .application: try ApplicationEntry.run(bytes)
         case .dicom: try DICOMEntry.run(bytes)
         case .dicomweb: try DICOMwebEntry.run(bytes)
+        case .xds: try XDSEntry.run(bytes)
         }
     }
 

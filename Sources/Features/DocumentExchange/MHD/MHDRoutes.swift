@@ -1,4 +1,5 @@
 import AccessPolicy
+import DocumentExchangeParser
 import FHIR
 import FHIRAPI
 import FeatureKit

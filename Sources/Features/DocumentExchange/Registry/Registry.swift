@@ -1,4 +1,5 @@
 import AccessPolicy
+import DocumentExchangeParser
 import FHIR
 import FHIRAPI
 import FHIRSearch
@@ -158,12 +159,5 @@ struct Registry {
             return true
         }
         return opened
-    }
-}
-
-extension Base64 {
-    /// Decodes base64 that may be broken into lines.
-    static func decode(mime text: String) -> [UInt8]? {
-        decode(String(decoding: text.utf8.filter { $0 > 0x20 }, as: UTF8.self))
     }
 }

@@ -2,6 +2,7 @@ import AccessAudit
 import AccessPolicy
 import ClinicalDocuments
 import ClinicalDocumentsParser
+import DocumentExchangeParser
 import FHIR
 import FHIRAPI
 import Identity

@@ -1,5 +1,6 @@
 import AccessPolicy
 import Crypto
+import DocumentExchangeParser
 import FHIR
 import FHIRAPI
 import LedgerCore

@@ -1,5 +1,6 @@
 import AccessAudit
 import AccessPolicy
+import DocumentExchangeParser
 import FHIR
 import FHIRAPI
 import FeatureKit

@@ -1,4 +1,5 @@
 import ClinicalDocumentsParser
+import DocumentExchangeParser
 import FHIR
 import FHIRAPI
 import LedgerCore

@@ -1,3 +1,4 @@
+import DocumentExchangeParser
 import FHIRAPI
 import HTTPKit
 import HTTPTypes

@@ -1,3 +1,4 @@
+import DocumentExchangeParser
 import FHIR
 import FHIRAPI
 import LedgerCore

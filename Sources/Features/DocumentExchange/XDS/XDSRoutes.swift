@@ -1,5 +1,6 @@
 import AccessPolicy
 import ClinicalDocumentsParser
+import DocumentExchangeParser
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -51,7 +52,14 @@ extension Handlers {
 
     /// Answers a SOAP request for one of these transactions.
     func xds(_ call: Call, _ offered: [XDSTransaction]) async throws -> Response {
-        try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax, expansion: 4) {
+        guard SOAPMessage.takes(call.header(.contentType)) else {
+            throw NodeError(
+                .unsupportedMediaType,
+                "the body must be \(SOAPMessage.mediaType) or multipart/related")
+        }
+        return try await call.body.collect(
+            limitBytes: GatewayLimits.jsonBodyBytesMax, expansion: 4
+        ) {
             var messageID: String?
             do {
                 let message = try SOAPMessage($0, contentType: call.header(.contentType))

@@ -1,9 +1,9 @@
 /// XML that is being written. Text and attribute values are always escaped.
-struct Markup {
-    let xml: String
+package struct Markup {
+    package let xml: String
 
     /// An element; attributes that are `nil` are left out.
-    init(_ name: String, _ attributes: KeyValuePairs<String, String?> = [:], _ children: [Markup]) {
+    package init(_ name: String, _ attributes: KeyValuePairs<String, String?> = [:], _ children: [Markup]) {
         let pairs = attributes.compactMap { key, value in
             value.map { " \(key)=\"\(Self.escaped($0))\"" }
         }
@@ -11,7 +11,7 @@ struct Markup {
         xml = children.isEmpty ? start + "/>" : "\(start)>\(children.map(\.xml).joined())</\(name)>"
     }
 
-    init(_ name: String, _ attributes: KeyValuePairs<String, String?> = [:], text: String) {
+    package init(_ name: String, _ attributes: KeyValuePairs<String, String?> = [:], text: String) {
         self.init(name, attributes, [Markup(escaping: text)])
     }
 
@@ -33,12 +33,12 @@ struct Markup {
 }
 
 /// The namespaces of XDS.b messages.
-enum Namespace {
-    static let soap = "http://www.w3.org/2003/05/soap-envelope"
-    static let addressing = "http://www.w3.org/2005/08/addressing"
-    static let xop = "http://www.w3.org/2004/08/xop/include"
-    static let xds = "urn:ihe:iti:xds-b:2007"
-    static let rim = "urn:oasis:names:tc:ebxml-regrep:xsd:rim:3.0"
-    static let services = "urn:oasis:names:tc:ebxml-regrep:xsd:rs:3.0"
-    static let query = "urn:oasis:names:tc:ebxml-regrep:xsd:query:3.0"
+package enum Namespace {
+    package static let soap = "http://www.w3.org/2003/05/soap-envelope"
+    package static let addressing = "http://www.w3.org/2005/08/addressing"
+    package static let xop = "http://www.w3.org/2004/08/xop/include"
+    package static let xds = "urn:ihe:iti:xds-b:2007"
+    package static let rim = "urn:oasis:names:tc:ebxml-regrep:xsd:rim:3.0"
+    package static let services = "urn:oasis:names:tc:ebxml-regrep:xsd:rs:3.0"
+    package static let query = "urn:oasis:names:tc:ebxml-regrep:xsd:query:3.0"
 }

@@ -1,17 +1,20 @@
-import ClinicalDocumentsParser
+package import ClinicalDocumentsParser
 import FHIR
 import ImagingParser
 import LedgerCore
-import NodeSupport
 
 /// A SOAP 1.2 fault (part 1, section 5.4).
-struct SOAPFault: Error {
-    var code = "Sender"
+package struct SOAPFault: Error {
+    package let code: String
     /// A fault of WS-Addressing.
-    var subcode: String?
-    let reason: String
+    package let subcode: String?
+    package let reason: String
 
-    var markup: Markup {
+    package init(code: String = "Sender", subcode: String? = nil, reason: String) {
+        (self.code, self.subcode, self.reason) = (code, subcode, reason)
+    }
+
+    package var markup: Markup {
         let detail = subcode.map {
             [Markup("s:Subcode", [:], [Markup("s:Value", text: "a:" + $0)])]
         }
@@ -25,26 +28,28 @@ struct SOAPFault: Error {
 }
 
 /// A SOAP 1.2 request, plain or packaged by MTOM/XOP.
-struct SOAPMessage {
-    static let mediaType = "application/soap+xml"
+package struct SOAPMessage {
+    package static let mediaType = "application/soap+xml"
 
-    let isMultipart: Bool
+    package let isMultipart: Bool
     private let envelope: XMLNode
     /// By Content-ID.
     private var parts: [String: MultipartReader.Part] = [:]
 
-    var messageID: String? { addressing("MessageID")?.text.trimmed }
-    var action: String? { addressing("Action")?.text.trimmed }
+    package var messageID: String? { addressing("MessageID")?.text.trimmed }
+    package var action: String? { addressing("Action")?.text.trimmed }
 
-    /// - Throws: `SOAPFault`, or `NodeError` for another media type.
-    init(_ bytes: [UInt8], contentType: String?) throws {
+    /// Whether a `Content-Type` is SOAP's. SOAP 1.1 comes as text/xml, and gets a fault that names
+    /// the version.
+    package static func takes(_ contentType: String?) -> Bool {
+        [mediaType, "text/xml", "multipart/related"]
+            .contains(contentType.flatMap(ParameterizedMediaType.init)?.type)
+    }
+
+    /// - Throws: `SOAPFault`.
+    package init(_ bytes: [UInt8], contentType: String?) throws {
         let type = contentType.flatMap(ParameterizedMediaType.init)
         isMultipart = type?.type == "multipart/related"
-        // SOAP 1.1 comes as text/xml, and gets a fault that names the version.
-        guard isMultipart || [Self.mediaType, "text/xml"].contains(type?.type) else {
-            throw NodeError(
-                .unsupportedMediaType, "the body must be \(Self.mediaType) or multipart/related")
-        }
         var root = bytes
         do {
             if isMultipart {
@@ -65,7 +70,7 @@ struct SOAPMessage {
     }
 
     /// The element in the body, once the envelope and its headers are found acceptable.
-    func request() throws -> XMLNode {
+    package func request() throws -> XMLNode {
         guard envelope.name == "Envelope", envelope.namespace == Namespace.soap else {
             throw SOAPFault(code: "VersionMismatch", reason: "XDS.b needs a SOAP 1.2 envelope.")
         }
@@ -96,7 +101,7 @@ struct SOAPMessage {
 
     /// The bytes of an element: its base64 text, or the part that it includes. `nil` if that part
     /// is missing.
-    func content(of element: XMLNode) throws -> [UInt8]? {
+    package func content(of element: XMLNode) throws -> [UInt8]? {
         guard let include = element["Include"] else {
             guard let bytes = Base64.decode(mime: element.text) else {
                 throw SOAPFault(reason: "A Document is not valid base64.")
@@ -122,14 +127,6 @@ struct SOAPMessage {
             let bytes = Base64.decode(mime: String(decoding: part.bytes, as: UTF8.self))
         else { throw SOAPFault(reason: "A MIME part must be binary or valid base64.") }
         return bytes
-    }
-}
-
-extension String {
-    /// Without white space at its ends.
-    var trimmed: String {
-        guard let last = lastIndex(where: { !$0.isWhitespace }) else { return "" }
-        return String(self[...last].drop(while: \.isWhitespace))
     }
 }
 

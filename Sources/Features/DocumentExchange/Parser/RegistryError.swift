@@ -1,6 +1,7 @@
 /// A refusal with a code of IHE ITI TF-3, table 4.2.4.1-2. MHD and XDS.b share these.
-struct RegistryError: Error {
-    enum Code: String {
+package struct RegistryError: Error {
+    /// `errorCode`.
+    package enum Code: String, Sendable {
         case missingDocument = "XDSMissingDocument"
         case missingMetadata = "XDSMissingDocumentMetadata"
         case registryMetadata = "XDSRegistryMetadataError"
@@ -27,14 +28,14 @@ struct RegistryError: Error {
         case folderIgnored = "PartialFolderContentNotProcessed"
     }
 
-    let code: Code
+    package let code: Code
     /// What is wrong, for people.
-    let context: String
+    package let context: String
     /// The id of the object at fault.
-    let location: String?
-    var isWarning = false
+    package let location: String?
+    package var isWarning = false
 
-    init(_ code: Code, _ context: String, at location: String? = nil, isWarning: Bool = false) {
+    package init(_ code: Code, _ context: String, at location: String? = nil, isWarning: Bool = false) {
         (self.code, self.context, self.location) = (code, context, location)
         self.isWarning = isWarning
     }

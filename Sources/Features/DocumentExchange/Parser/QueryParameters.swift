@@ -1,7 +1,7 @@
-import ClinicalDocumentsParser
+package import ClinicalDocumentsParser
 
 /// The parameters of a stored query (ITI TF-2, 3.18.4.1.2.3).
-struct QueryParameters {
+package struct QueryParameters {
     /// The values of one slot are alternatives, and all slots must match.
     private let slots: [Slot]
 
@@ -23,7 +23,7 @@ struct QueryParameters {
         "$XDSSubmissionSetSubmissionTime": "submissionTime",
     ]
 
-    init(_ query: XMLNode) throws {
+    package init(_ query: XMLNode) throws {
         slots = try Slot.all(in: query).map { slot in
             let values = try slot.values.flatMap { try Self.values($0, of: slot.name) }
             guard values.count <= ExchangeLimits.valuesMax else {
@@ -46,16 +46,18 @@ struct QueryParameters {
         }
     }
 
-    subscript(name: String) -> [String] { slots[name] }
+    package subscript(name: String) -> [String] { slots[name] }
 
-    func required(_ name: String) throws -> [String] {
+    /// The values of a parameter that must have some.
+    package func required(_ name: String) throws -> [String] {
         guard !self[name].isEmpty else {
             throw RegistryError(.missingParameter, "The parameter \(name) is required.")
         }
         return self[name]
     }
 
-    func single(_ name: String) throws -> String {
+    /// The value of a parameter that must have exactly one.
+    package func single(_ name: String) throws -> String {
         guard try required(name).count == 1 else {
             throw RegistryError(.parameterNumber, "The parameter \(name) takes one value.")
         }
@@ -63,7 +65,7 @@ struct QueryParameters {
     }
 
     /// Whether an object passes the parameters for its kind. ITI-18 has others ignored.
-    func admit(_ object: RegistryObject) -> Bool {
+    package func admit(_ object: RegistryObject) -> Bool {
         let kind = object.isDocument ? "$XDSDocumentEntry" : "$XDSSubmissionSet"
         return slots.filter { $0.name.hasPrefix(kind) }.allSatisfy { slot in
             slot.values.contains { Self.matches(object, slot.name, $0) }

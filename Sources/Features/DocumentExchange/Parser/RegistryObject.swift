@@ -1,14 +1,17 @@
-import ClinicalDocumentsParser
+package import ClinicalDocumentsParser
 
 /// A named list of values.
-struct Slot {
+package struct Slot {
     /// Characters of a value in the ebRIM schema (`LongName`).
-    static let lengthMax = 256
+    package static let lengthMax = 256
 
-    let name: String
-    let values: [String]
+    package let name: String
+    package let values: [String]
 
-    static func all(in element: XMLNode) -> [Slot] {
+    package init(name: String, values: [String]) { (self.name, self.values) = (name, values) }
+
+    /// The slots of an element, without empty values.
+    package static func all(in element: XMLNode) -> [Slot] {
         element.all("Slot").map { slot in
             let values = slot["ValueList"]?.all("Value").map(\.text.trimmed) ?? []
             return Slot(name: slot.attributes["name"] ?? "", values: values.filter { !$0.isEmpty })
@@ -16,12 +19,12 @@ struct Slot {
     }
 
     /// Without the values that are too long: a consumer would reject the whole response.
-    var valid: Slot? {
+    package var valid: Slot? {
         let short = values.filter { $0.unicodeScalars.count <= Self.lengthMax }
         return short.isEmpty ? nil : Slot(name: name, values: short)
     }
 
-    var markup: Markup {
+    package var markup: Markup {
         let list = Markup("rim:ValueList", [:], values.map { Markup("rim:Value", text: $0) })
         return Markup("rim:Slot", ["name": name], [list])
     }
@@ -29,16 +32,16 @@ struct Slot {
 
 extension [Slot] {
     /// The values of the slots with this name.
-    subscript(name: String) -> [String] { filter { $0.name == name }.flatMap(\.values) }
+    package subscript(name: String) -> [String] { filter { $0.name == name }.flatMap(\.values) }
 
     /// Adds a slot with one value, unless there is one of this name.
-    mutating func add(_ name: String, _ value: String?) {
+    package mutating func add(_ name: String, _ value: String?) {
         if let value, self[name].isEmpty { append(Slot(name: name, values: [value])) }
     }
 }
 
 /// The UUIDs that give classifications and external identifiers their meaning (ITI TF-3, 4.2.5).
-enum Scheme: String {
+package enum Scheme: String {
     case classCode = "41a5887f-8865-4c09-adf7-e362475b143a"
     case typeCode = "f0306f51-975f-434e-a61c-c59651d33983"
     case confidentialityCode = "f4f85eac-e6cb-4883-b524-f2705394840f"
@@ -57,12 +60,12 @@ enum Scheme: String {
     case setUniqueID = "96fdda7c-d067-4183-912e-bf5ee74998a8"
     case sourceID = "554ac39e-e3fe-47fe-b233-965d2a147832"
 
-    init?(urn: String?) { self.init(rawValue: urn?.lowercased().without(UUIDName.prefix) ?? "") }
+    package init?(urn: String?) { self.init(rawValue: urn?.lowercased().without(UUIDName.prefix) ?? "") }
 
-    var urn: String { UUIDName.prefix + rawValue }
+    package var urn: String { UUIDName.prefix + rawValue }
 
     /// The name of an external identifier.
-    var title: String {
+    package var title: String {
         switch self {
         case .documentPatientID: "XDSDocumentEntry.patientId"
         case .documentUniqueID: "XDSDocumentEntry.uniqueId"
@@ -74,36 +77,42 @@ enum Scheme: String {
 }
 
 /// A code or an author.
-struct Classification {
-    let scheme: Scheme
-    var code = ""
-    var display: String?
-    var slots: [Slot]
+package struct Classification {
+    package let scheme: Scheme
+    package let code: String
+    package let display: String?
+    package let slots: [Slot]
+
+    package init(scheme: Scheme, code: String = "", display: String? = nil, slots: [Slot]) {
+        (self.scheme, self.code, self.display, self.slots) = (scheme, code, display, slots)
+    }
 }
 
 /// A DocumentEntry or SubmissionSet in the terms of ebRIM 3.0.
-struct RegistryObject {
-    static let approved = "urn:oasis:names:tc:ebxml-regrep:StatusType:Approved"
-    static let deprecated = "urn:oasis:names:tc:ebxml-regrep:StatusType:Deprecated"
+package struct RegistryObject {
+    package static let approved = "urn:oasis:names:tc:ebxml-regrep:StatusType:Approved"
+    package static let deprecated = "urn:oasis:names:tc:ebxml-regrep:StatusType:Deprecated"
     /// Characters of a name or description in the ebRIM schema (`FreeFormText`).
     private static let textLengthMax = 1_024
 
-    var id: String
-    var isDocument: Bool
-    var status = approved
-    var mimeType: String?
-    var title: String?
-    var comments: String?
-    var slots: [Slot] = []
-    var classifications: [Classification] = []
-    var identifiers: [Scheme: String] = [:]
+    package var id: String
+    package var isDocument: Bool
+    package var status = approved
+    package var mimeType: String?
+    package var title: String?
+    package var comments: String?
+    package var slots: [Slot] = []
+    package var classifications: [Classification] = []
+    package var identifiers: [Scheme: String] = [:]
 
-    subscript(scheme: Scheme) -> [Classification] { classifications.filter { $0.scheme == scheme } }
+    package init(id: String, isDocument: Bool) { (self.id, self.isDocument) = (id, isDocument) }
+
+    package subscript(scheme: Scheme) -> [Classification] { classifications.filter { $0.scheme == scheme } }
 }
 
 extension RegistryObject {
     /// - Parameter others: classifications of it that stand beside it.
-    init(_ element: XMLNode, classifiedBy others: [XMLNode]) {
+    package init(_ element: XMLNode, classifiedBy others: [XMLNode]) {
         func text(_ element: XMLNode?) -> String? {
             element?["LocalizedString"]?.attributes["value"]?.trimmed
         }
@@ -124,7 +133,7 @@ extension RegistryObject {
         }
     }
 
-    var markup: Markup {
+    package var markup: Markup {
         func text(_ name: String, _ value: String?) -> [Markup] {
             guard let value else { return [] }
             let short = String(value.unicodeScalars.prefix(Self.textLengthMax))
@@ -160,28 +169,33 @@ extension RegistryObject {
             children)
     }
 
-    static func objectType(_ name: String) -> String {
+    /// The URN of a type of ebRIM.
+    package static func objectType(_ name: String) -> String {
         "urn:oasis:names:tc:ebxml-regrep:ObjectType:RegistryObject:" + name
     }
 }
 
 /// A link between two registry objects.
-struct Association: Hashable {
-    static let hasMember = "urn:oasis:names:tc:ebxml-regrep:AssociationType:HasMember"
-    static let prefix = "urn:ihe:iti:2007:AssociationType:"
+package struct Association: Hashable {
+    package static let hasMember = "urn:oasis:names:tc:ebxml-regrep:AssociationType:HasMember"
+    package static let prefix = "urn:ihe:iti:2007:AssociationType:"
     /// The codes of `relatesTo` for each type of relationship.
-    static let relationships: KeyValuePairs<String, [String]> = [
+    package static let relationships: KeyValuePairs<String, [String]> = [
         "RPLC": ["replaces"], "APND": ["appends"], "XFRM": ["transforms"], "signs": ["signs"],
         "XFRM_RPLC": ["replaces", "transforms"],
     ]
 
-    let type: String
-    let source: String
-    let target: String
+    package let type: String
+    package let source: String
+    package let target: String
 
-    var id: String { UUIDName.derived(from: type, source, target) }
+    package init(type: String, source: String, target: String) {
+        (self.type, self.source, self.target) = (type, source, target)
+    }
 
-    var markup: Markup {
+    package var id: String { UUIDName.derived(from: type, source, target) }
+
+    package var markup: Markup {
         Markup(
             "rim:Association",
             [
