@@ -220,9 +220,14 @@ extension TestPerson {
             let reply = try await doctor.upload(Array(summary.utf8))
             let provenance = try await doctor.get(
                 "/fhir/\(try #require(try reply.json.at("items.provenance")))")
-            let file = try #require(try provenance.json.at("entity.what.reference"))
             #expect(provenance.text.contains("Encounter/doc-"))
-            #expect(try await doctor.get("/fhir/\(file)").header("Cairn-Sensitivity") == "hiv")
+            // Whoever may read one of these two may read the original.
+            let patient = try #require(try reply.json.at("items.patient"))
+            let id = try await doctor.find("DocumentReference?patient=\(patient)&_sort=-_lastUpdated")
+                .first?.at("id")
+            for record in [provenance, try await doctor.get("/fhir/DocumentReference/\(id ?? "")")] {
+                #expect(record.header("Cairn-Sensitivity") == "hiv", "\(date)")
+            }
         }
     }
 

@@ -4,6 +4,8 @@ extension ClinicalDocument {
         /// `Type/id`.
         package let reference: String
         package let json: FHIRValue
+        /// Whether it is the DocumentReference to the original.
+        package let isOriginal: Bool
     }
 
     /// An id depends on what lies this many references away: a report, its result, the result's
@@ -54,7 +56,7 @@ extension ClinicalDocument {
         return stored.map { reference, json in
             var json = json
             json.set("id", reference.split(separator: "/").last.map(String.init))
-            return Resource(reference: reference, json: json)
+            return Resource(reference: reference, json: json, isOriginal: reference == stored.last?.0)
         }
     }
 

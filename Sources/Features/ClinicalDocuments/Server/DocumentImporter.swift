@@ -1,14 +1,19 @@
 import AccessPolicy
 import ClinicalDocumentsParser
+import Contracts
 import FHIR
 import FHIRAPI
 import Intake
+import LedgerCore
 import NodeSupport
 import RecordStore
 
 /// Stores a document's entries beside a DocumentReference to its original.
 struct DocumentImporter: Importer {
     let kind: ClinicalDocument.Format
+
+    /// The types in a summary whose labels a resource that refers to them does not inherit.
+    private static let surroundings: Set = ["Device", "Encounter", "RelatedPerson"]
 
     var format: ImportFormat {
         ImportFormat(
@@ -31,9 +36,11 @@ struct DocumentImporter: Importer {
         {
             context in
             let file = (context.original, kind.mediaType, sizeBytes)
-            return try document.resources(
-                patient: context.patient, attachment: file, digest: ClinicalDocument.id
-            ).compactMap { try Self.entry($0, context.reader.records) }
+            let records = context.reader.records
+            let resources = document.resources(
+                patient: context.patient, attachment: file, digest: ClinicalDocument.id)
+            let labels = try Self.labels(ofSurroundings: resources, records)
+            return try resources.compactMap { try Self.entry($0, labels, records) }
         }
         item.key = ClinicalDocument.id(document.fingerprint)
         item.warnings = document.notes
@@ -41,16 +48,41 @@ struct DocumentImporter: Importer {
     }
 
     /// What an earlier document brought is not written: staff may have corrected or deleted it.
-    private static func entry(_ resource: ClinicalDocument.Resource, _ records: Records) throws
-        -> JSONObject?
-    {
+    private static func entry(
+        _ resource: ClinicalDocument.Resource, _ labels: [JSONObject], _ records: Records
+    ) throws -> JSONObject? {
         if let row = try resource.stored(in: records) {
             return row.deleted ? nil : .unchanged(resource.reference)
         }
+        let json = try JSONDocument(parsing: resource.json.bytes).root
+        var written = JSONObject([:])
+        for (key, value) in json.members { written.add(key.string ?? "", value) }
+        if resource.isOriginal { written.add("meta", JSONObject(["security": labels])) }
         return JSONObject([
-            "resource": try JSONDocument(parsing: resource.json.bytes).root,
+            "resource": written,
             "request": JSONObject(["method": "PUT", "url": resource.reference]),
         ])
+    }
+
+    /// The labels that the DocumentReference must state, because the original is read through it.
+    private static func labels(
+        ofSurroundings resources: [ClinicalDocument.Resource], _ records: Records
+    ) throws -> [JSONObject] {
+        var classes: Set<String> = []
+        for resource in resources {
+            guard case .relative(let type, let id, _) = ReferenceTarget(resource.reference),
+                surroundings.contains(type)
+            else { continue }
+            let json = try JSONDocument(parsing: resource.json.bytes).root
+            classes.formUnion(SensitivityLabel(of: json, by: records.sensitivity).codes)
+            classes.formUnion(
+                try records.index.found(type: type, fhirID: id)?.data.sensitivity.codes ?? [])
+        }
+        return classes.sorted().map {
+            let system = $0 == "r" ? "v3-Confidentiality" : "v3-ActCode"
+            return .coding(
+                "http://terminology.hl7.org/CodeSystem/\(system)", SensitivityMark.code(of: $0))
+        }
     }
 }
 
