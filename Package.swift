@@ -188,7 +188,8 @@ let features = [
     Feature("Imaging", uses: ["ChildProcess", "Intake"], [.parser, .assets, .tests]),
     Feature("ClinicalDocuments", uses: ["Intake"], [.parser, .assets, .tests]),
     Feature(
-        "DocumentExchange", uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser"],
+        "DocumentExchange",
+        uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "Intake"],
         [.parser, .tests]),
     Feature("Signals", uses: ["Intake"], [.parser, .assets, .tests]),
     Feature("Devices", uses: ["Notifications"], [.parser, .assets, .tests]),
