@@ -1,7 +1,8 @@
 """Exchanges documents with a node by XDS.b and MHD.
 
-Usage: ihe.py URL CLINICIAN_TOKEN ADA_TOKEN BO_TOKEN CCDA_FOLDER
-The Patients ada and bo have these identifiers under 2.999.1. The folder may be "".
+Usage: ihe.py URL CLINICIAN_TOKEN ADA_TOKEN BO_TOKEN APPLICATION_TOKEN CCDA_FOLDER
+The Patients ada and bo have these identifiers under 2.999.1. The application may write only
+documents. The folder may be "".
 """
 import hashlib
 import pathlib
@@ -12,10 +13,11 @@ from typing import Any
 
 from lxml import etree
 
+import ihe_queue
 from ihe_client import (A, HAS_MEMBER, NS, QUERY, RELATION, RIM, STATUS, Client, Reply,
                         association, bundle, entry, new_id)
 
-clinician, ada, bo = (Client(sys.argv[1], token) for token in sys.argv[2:5])
+clinician, ada, bo, application = (Client(sys.argv[1], token) for token in sys.argv[2:6])
 ADA, BO, NOBODY = (f"{name}^^^&2.999.1&ISO" for name in ("ada", "bo", "nobody"))
 SUBJECT = {"reference": "Patient/ada"}
 FIRST, SECOND = new_id(), new_id()
@@ -77,8 +79,7 @@ def refuse_submissions() -> None:
 
 def refuse_messages() -> None:
     def fault(action: str, *headers: Any) -> list[str]:
-        reply = clinician.soap("registry", action, QUERY.AdhocQueryRequest(), headers=headers)
-        return reply.errors if reply.code == 400 else []
+        return clinician.soap("registry", action, QUERY.AdhocQueryRequest(), headers=headers).errors
 
     assert fault("RetrieveDocumentSet") == ["s:Sender", "a:ActionNotSupported"]
     header = RIM.Security({f"{{{NS['s']}}}mustUnderstand": "true"})
@@ -87,6 +88,7 @@ def refuse_messages() -> None:
     assert fault("RegistryStoredQuery", header) == ["s:Sender", "a:InvalidAddressingHeader"]
     for body, media_type, code in [
         (b"<a>", "application/soap+xml", "s:Sender"),
+        (b"<a/>", "application/soap+xml", "s:Sender"),
         (b"", "application/soap+xml", "s:Sender"),
         (b'<!DOCTYPE a [<!ENTITY b "c">]><a>&b;</a>', "application/soap+xml", "s:Sender"),
         (b"<a>" * 5000, "application/soap+xml", "s:Sender"),
@@ -360,6 +362,8 @@ def provide_ccda(folder: pathlib.Path) -> None:
             misfiled = [(entry("Doc", "2.999.2.99", BO, "text/xml"), content)]
             clinician.provide("2.999.3.99", BO, misfiled).expect("Success", "XDSRepositoryError")
             assert not clinician.find("AllergyIntolerance?patient=bo")
+            [alone] = clinician.find("DocumentReference?identifier=urn:oid:2.999.2.99")
+            assert b"The record lacks" in clinician.page(f"/patients/bo/documents/{alone['id']}")
 
 
 provide_by_xds()
@@ -373,6 +377,7 @@ keep_to_the_patient()
 refuse_other_patients()
 keep_to_limits()
 accept_variants()
-if sys.argv[5]:
-    provide_ccda(pathlib.Path(sys.argv[5]))
+ihe_queue.check(clinician, application)
+if sys.argv[6]:
+    provide_ccda(pathlib.Path(sys.argv[6]))
 print("checked")

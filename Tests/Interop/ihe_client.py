@@ -26,6 +26,7 @@ HAS_MEMBER = "urn:oasis:names:tc:ebxml-regrep:AssociationType:HasMember"
 RELATION = "urn:ihe:iti:2007:AssociationType:"
 UNIQUE_ID = "urn:uuid:2e82c1f6-a085-4c72-9da3-8640a32e42ab"
 MHD = "https://profiles.ihe.net/ITI/MHD"
+SOAP_STATUSES = (200, 400, 500)
 QUERIES = {
     "FindDocuments": "14d4debf-8f97-4251-9a74-a90016b0af0d",
     "FindDocumentsByReferenceId": "12941a89-e02e-4be5-967c-ce4bfc8fe492",
@@ -124,12 +125,14 @@ class Reply:
             self.parts = {part["Content-ID"]: part.get_payload(decode=True)
                           for part in message.iter_parts()}
             body = self.parts[f"<{message.get_param('start').strip('<>')}>"]
-        self.xml = etree.fromstring(body if code in (200, 400) else b"<none/>")
+        self.xml = etree.fromstring(body if code in SOAP_STATUSES else b"<none/>")
         self.status = "".join(self.all("//rs:RegistryResponse/@status|//s:Body/query:*/@status"))
         self.status = self.status.split(":")[-1]
         self.errors = self.all("//rs:RegistryError/@errorCode|//s:Fault//s:Value/text()")
         self.unique_ids = sorted(self.all(f"//*[@identificationScheme='{UNIQUE_ID}']/@value"))
         self.documents = [self.parts[f"<{link[4:]}>"] for link in self.all("//xop:Include/@href")]
+        if self.all("//s:Fault"):
+            assert code == (400 if self.errors[0] == "s:Sender" else 500), (code, self.errors)
 
     def all(self, path: str) -> list[Any]:
         return self.xml.xpath(path, namespaces=NS)
@@ -165,6 +168,11 @@ class Client:
         assert status == code, (url, status, text)
         return json.loads(text)
 
+    def page(self, url: str) -> bytes:
+        status, _, text = self.send(url, accept="text/html")
+        assert status == 200, (url, status, text)
+        return text
+
     def find(self, query: str) -> list[Any]:
         """The matches of all pages of an MHD search."""
         found, links = [], ["/fhir/mhd/" + query]
@@ -191,7 +199,7 @@ class Client:
             media_type = ('multipart/related; boundary=MIME; type="application/xop+xml"; '
                           'start="<root@test>"; start-info="application/soap+xml"')
         reply = Reply(*self.send("/xds/" + path, data, media_type))
-        if reply.code in (200, 400):
+        if reply.code in SOAP_STATUSES:
             assert reply.all("//a:RelatesTo/text()") == [message], reply.text
         if reply.code == 200:
             assert reply.all("//a:Action/text()") == [action + "Response"]

@@ -72,9 +72,10 @@ extension APIOperation {
         let forms = [
             (SOAPMessage.mediaType, APISchema.string), ("multipart/related", APISchema.binary),
         ]
+        let faults = [forms[0], (json, APISchema.named("Error"))]
         return APIOperation(
             summary: summary, body: forms,
-            answers: [(200, forms), (400, [forms[0], (json, APISchema.named("Error"))])],
+            answers: [(200, forms), (400, faults), (500, faults)],
             problems: [413, 415])
     }
 }

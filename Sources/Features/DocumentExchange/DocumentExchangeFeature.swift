@@ -1,15 +1,13 @@
 package import FeatureKit
+import Identity
 import NodeSupport
-import RecordStore
 
 /// IHE MHD and XDS.b over the node's DocumentReference, List and Binary resources.
 package enum DocumentExchangeFeature: NodeFeature {
     package static func open(_ context: NodeContext) {
-        context.services.add(SubmissionLocks())
+        for profile in SubmissionImporter.Profile.allCases {
+            context.services.add(
+                SubmissionImporter(profile: profile, repositoryID: context.identity.member.oid))
+        }
     }
-}
-
-/// Submissions that share a unique id are stored one after the other.
-final class SubmissionLocks: Sendable {
-    let turns = KeyedMutex()
 }

@@ -1,8 +1,10 @@
+import Crypto
 import FeatureKit
 import Foundation
 import Identity
 import LedgerCore
 @testable import NodeTestSupport
+import NodeSupport
 import RecordStore
 import TestSupport
 import Testing
@@ -28,7 +30,8 @@ import Threads
             ]
             let folder = SharedData.root?.appending(path: "ccda").path
             if folder == nil { print("The C-CDA files are left out: \(SharedData.absence)") }
-            let arguments = [member.url] + (try people.map { try $0.token }) + [folder ?? ""]
+            let tokens = try people.map { try $0.token } + [try await Self.application(of: people[0])]
+            let arguments = [member.url] + tokens + [folder ?? ""]
             let output = try await BlockingPool.run { try Self.client(arguments) }
             #expect(output.hasSuffix("checked\n"), "\(output)")
 
@@ -41,6 +44,30 @@ import Threads
             }
             #expect(try await people[0].find("List?patient=ada").isEmpty)
         }
+    }
+
+    /// The token of a backend service whose scopes cover documents and nothing else.
+    private static func application(of person: TestPerson) async throws -> String {
+        let (member, key) = (person.member, P384.Signing.PrivateKey())
+        let jwk = SignedJWT.jwk(key.publicKey.x963Representation, "P-384")
+        var registry = ClientRegistry()
+        registry.clients = [
+            OAuthClient(
+                id: "source", name: "Source", redirects: [], launch: nil, person: "\(person.id)",
+                keys: try JWKSet(json: Array(#"{"keys":[\#(jwk)]}"#.utf8)).keys)
+        ]
+        try Data(try registry.json()).write(to: URL(filePath: member.directory.clientsFile))
+        let assertion = try SignedJWT.assertion(
+            of: "source", for: member.url + "/oauth/token", id: "1",
+            expiresSeconds: Int64(member.clock.now() / 1_000) + 240, key: key)
+        let scopes = ["Binary", "DocumentReference", "List"].map { "system/\($0).crs" }
+        let form =
+            "grant_type=client_credentials&scope=\(scopes.joined(separator: "+"))"
+            + "&client_assertion_type=\(ClientAssertion.type)&client_assertion=\(assertion)"
+        let reply = try await person.send(
+            "POST", "/oauth/token", body: Array(form.utf8),
+            type: "application/x-www-form-urlencoded")
+        return try #require(try reply.json.at("access_token"), "\(reply.text)")
     }
 
     private static func client(_ arguments: [String]) throws -> String {

@@ -29,10 +29,12 @@ extension Handlers {
         try call.fhirParameters().requireOnly([])
         try ContentNegotiation.requireJSONBody(call)
         return try await call.body.collect(limitBytes: GatewayLimits.jsonBodyBytesMax) { body in
-            var submission = Submission(try entries(in: body, call), try reader(call))
+            let sent = try ProvideBundle.entries(
+                in: body, bases: [ServerBase(call.mhdBase), call.serverBase])
             do {
-                let outcomes = try await submission.store(on: node, base: call.serverBase)
-                let warnings = await submission.importClinicalEntries(outcomes)
+                let (outcomes, warnings) = try await submit(
+                    sent, by: .mhd, body: body,
+                    options: [SubmissionImporter.baseOption: call.fhirBase], call)
                 return Response.json(Self.response(outcomes, warnings), isFHIR: true)
             } catch let error as RegistryError {
                 return Response.json(
@@ -79,27 +81,6 @@ extension Handlers {
         return try capabilityResponse(call) { statement.bytes }
     }
 
-    /// The entries of a transaction, with links to this node made relative.
-    private func entries(in body: [UInt8], _ call: Call) throws -> [JSONView] {
-        let bundle: JSONView
-        do { bundle = try JSONDocument(parsing: body).root } catch {
-            throw NodeError(.badRequest, "\(error)")
-        }
-        guard bundle["resourceType"]?.string == "Bundle", bundle["type"]?.string == "transaction"
-        else { throw NodeError(.badRequest, "the body must be a Bundle of type transaction") }
-        guard bundle.items("entry").count <= ExchangeLimits.entriesMax else {
-            throw NodeError(
-                .tooLarge, "a bundle may have \(ExchangeLimits.entriesMax) entries at most")
-        }
-        let bases = [ServerBase(call.mhdBase), call.serverBase].compactMap { $0 }
-        return try bundle.items("entry").map { entry in
-            let relinked = entry.relinked { _, link in
-                bases.compactMap { $0.resource(link) }.first
-            }
-            return try JSONDocument(parsing: relinked).root
-        }
-    }
-
     private static func response(
         _ outcomes: [Submission.Outcome], _ warnings: [RegistryError]
     ) -> [UInt8] {
@@ -120,7 +101,7 @@ extension Handlers {
             JSONObject([
                 "severity": error.isWarning ? "warning" : "error", "code": "processing",
                 "details": JSONObject(["coding": [JSONObject(["code": error.code.rawValue])]]),
-                "diagnostics": error.context + (error.location.map { " (\($0))" } ?? ""),
+                "diagnostics": error.sentence,
             ])
         }
         return JSONObject(["resourceType": "OperationOutcome", "issue": issues])

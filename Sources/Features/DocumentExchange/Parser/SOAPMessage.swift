@@ -71,7 +71,10 @@ package struct SOAPMessage {
 
     /// The element in the body, once the envelope and its headers are found acceptable.
     package func request() throws -> XMLNode {
-        guard envelope.name == "Envelope", envelope.namespace == Namespace.soap else {
+        guard envelope.name == "Envelope" else {
+            throw SOAPFault(reason: "The root element must be a SOAP 1.2 Envelope.")
+        }
+        guard envelope.namespace == Namespace.soap else {
             throw SOAPFault(code: "VersionMismatch", reason: "XDS.b needs a SOAP 1.2 envelope.")
         }
         let roles = [nil, Namespace.soap + "/role/next", Namespace.soap + "/role/ultimateReceiver"]

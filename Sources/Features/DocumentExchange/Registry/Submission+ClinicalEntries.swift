@@ -44,35 +44,37 @@ extension Submission {
 
     private func importEntries(of document: ClinicalDocument, _ stored: Registered) async throws {
         let described = try JSONDocument(parsing: document.patient.bytes).root
-        guard case .known(let found) = try reader.identify(described), let patient = stored.subject,
-            try found.row.reference == patient
-                || registry.areOnePerson([found.row.reference, patient])
-        else { throw DocumentRefusal(description: "its header does not match the patient") }
+        guard let patient = stored.subject, try fits(described, patient) else {
+            throw DocumentRefusal(description: "its header does not match the patient")
+        }
         let labels = stored.json.items("securityLabel").flatMap { $0.items("coding") }
             .filter { !Self.ordinary.contains($0["code"]?.string ?? "") }
-        var (writes, targets) = ([JSONObject](), [JSONObject]())
+        var (writes, targets) = ([JSONObject](), [patient])
         for resource in try document.newEntries(of: patient, in: reader.records) {
             let json = try JSONDocument(parsing: resource.json.bytes).root
             let request = JSONObject(["method": "PUT", "url": resource.reference])
             writes.append(
                 JSONObject(["resource": Self.adding(labels, to: json), "request": request]))
-            targets.append(.reference(resource.reference))
+            targets.append(resource.reference)
         }
         guard !writes.isEmpty else { return }
-        let caller = reader.request.caller
-        let person = JSONObject(["system": Records.personSystem, "value": "\(caller.person)"])
-        let source = JSONObject([
-            "role": "source", "what": JSONObject.reference(stored.row.reference),
-        ])
-        let provenance = JSONObject([
-            "meta": JSONObject(["security": labels]), "target": [.reference(patient)] + targets,
-            "recorded": Instant.format(Int64(clamping: reader.records.clock())),
-            "agent": [JSONObject(["who": JSONObject(["identifier": person])])], "entity": [source],
-        ])
-        writes.append(.creating("Provenance", provenance))
+        writes.append(provenance(of: targets, from: [stored.row.reference], labels: labels))
         let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": writes])
         _ = try await reader.records.bundle(
-            bundle.bytes, WriteRequest(caller: caller, reader: reader))
+            bundle.bytes, WriteRequest(caller: reader.request.caller, reader: reader))
+    }
+
+    private func fits(_ header: JSONView, _ patient: String) throws -> Bool {
+        if case .known(let found) = try reader.identify(header) {
+            return try found.row.reference == patient
+                || registry.areOnePerson([found.row.reference, patient])
+        }
+        // Staff have decided whom the submission's identifiers mean.
+        guard assigned != nil else { return false }
+        let sent = try Self.patient(describedIn: entries.map(\.sent)).view
+        return sent.items("identifier").contains { one in
+            header.items("identifier").contains { OID.uniqueID($0) == OID.uniqueID(one) }
+        }
     }
 
     /// What the metadata restricts stays restricted, even if the document itself does not say so.

@@ -8,15 +8,42 @@ import RecordStore
 
 /// Whom a submission is about.
 extension Submission {
-    /// Makes the subject of these entries a literal reference to one Patient.
+    /// What a submission says about its patient, as a Patient resource: that of the bundle, else
+    /// the identifier of the SubmissionSet's subject with a document's `sourcePatientInfo`.
+    static func patient(describedIn entries: [JSONView]) -> JSONObject {
+        let resources = entries.compactMap { $0["resource"] }
+        let subject = resources.first(where: \.isSubmissionSet)?["subject"]
+        let place = subject?["reference"]?.string.flatMap { places(of: entries)[$0] }
+        let source = resources.lazy.compactMap { document in
+            let id = document["context"]?["sourcePatientInfo"]?["reference"]?.string?.without("#")
+            return document.items("contained").first { id != nil && $0["id"]?.string == id }
+        }.first
+        let person = place.flatMap { entries[$0]["resource"] } ?? source
+        var seen: Set<String?> = [nil]
+        let identifiers = ((subject?.items("identifier") ?? []) + (person?.items("identifier") ?? []))
+            .filter { seen.insert(OID.uniqueID($0)).inserted }
+        var patient = JSONObject(["resourceType": "Patient", "identifier": identifiers])
+        for name in ["name", "telecom", "gender", "birthDate", "address"] {
+            patient.add(name, person?[name])
+        }
+        return patient
+    }
+
+    /// Makes the subject of these entries, the SubmissionSet first, a literal reference to one
+    /// Patient.
     mutating func resolvePatient(of places: [Int]) async throws {
+        func name(_ place: Int) -> String? {
+            let subject = entries[place].sent["resource"]?["subject"]
+            return subject?["reference"]?.string ?? OID.uniqueID(subject?["identifier"])
+        }
         for place in places {
             guard let subject = entries[place].resource?["subject"] else {
                 throw RegistryError(
                     .registryMetadata, "The patient is missing.",
                     at: entries[place].resource?.uniqueID)
             }
-            let reference = try await patient(subject)
+            let isAssigned = assigned != nil && name(place) == name(places[0])
+            let reference = try await patient(subject, assigned: isAssigned ? assigned : nil)
             guard patient.isEmpty || patient == reference else {
                 throw RegistryError(
                     .patientMismatch, "An entry is about another patient than the SubmissionSet.",
@@ -26,7 +53,9 @@ extension Submission {
             if subject["reference"] != nil, let identifier = subject["identifier"] {
                 try requirePatient(try identify(identifier), "subject.identifier", at: place)
             }
-            try set(["subject": subject.setting(["reference": reference])], at: place)
+            // What named nobody must not stay beside the patient whom staff chose.
+            let literal = isAssigned ? .reference(reference) : subject.setting(["reference": reference])
+            try set(["subject": literal], at: place)
         }
     }
 
@@ -75,16 +104,24 @@ extension Submission {
             at: entries[place].resource?.uniqueID)
     }
 
-    private mutating func patient(_ subject: JSONView) async throws -> String {
+    private mutating func patient(_ subject: JSONView, assigned: String?) async throws -> String {
         let link = subject["reference"]?.string
         var found: FoundRecord?
-        if let link, let place = place(of: link), entries[place].type == "Patient",
+        if let assigned {
+            found = try reader.records.index.found(
+                type: "Patient", fhirID: assigned.without("Patient/") ?? "")
+            if let place = place(of: link), entries[place].type == "Patient" {
+                (entries[place].isDropped, entries[place].existing) = (true, found?.row)
+            }
+            // The intake registers a new patient in the same transaction.
+            if found == nil { return assigned }
+        } else if let link, let place = place(of: link), entries[place].type == "Patient",
             let described = entries[place].resource
         {
             // A Patient in the bundle is created only if nobody here is likely to be that person.
             switch try reader.identify(described) {
             case .unknown: return link
-            case .unclear(let reason): throw RegistryError(.unknownPatient, reason)
+            case .unclear(let reason): throw unknownPatient(reason)
             case .known(let known): (found, entries[place].existing) = (known, known.row)
             }
         } else if case .relative("Patient", let id, _) = ReferenceTarget(link ?? "") {
@@ -97,11 +134,16 @@ extension Submission {
         }
         guard let found, !found.row.deleted, try reader.knows(found) else {
             reader.noteAbsence()
-            throw RegistryError(.unknownPatient, "No registered patient has this id.")
+            throw unknownPatient("No registered patient has this id.")
         }
         let ids = try reader.combined(found.row.record).ids + [found.row.fhirID]
         aliases.formUnion(ids.map { "Patient/\($0)" })
         return found.row.reference
+    }
+
+    private mutating func unknownPatient(_ reason: String) -> RegistryError {
+        isUnmatched = patient.isEmpty
+        return RegistryError(.unknownPatient, reason)
     }
 
     /// Systems write some assigning authorities as an OID, and some as a URL.

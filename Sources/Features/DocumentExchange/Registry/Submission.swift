@@ -3,7 +3,9 @@ import AccessPolicy
 import DocumentExchangeParser
 import FHIR
 import FHIRAPI
-import FeatureKit
+import Identity
+import Intake
+import LedgerCore
 import NodeSupport
 import RecordStore
 
@@ -17,7 +19,8 @@ struct Submission {
         var resource: JSONView?
         /// The record that stands for it. Then it is not written.
         var existing: VersionRow?
-        /// Whether it is the content of a document that was stored before.
+        /// Whether it is the content of a document that was stored before, or a Patient for whom
+        /// the assigned one stands.
         var isDropped = false
 
         var type: String? { resource?["resourceType"]?.string }
@@ -34,6 +37,12 @@ struct Submission {
 
     let registry: Registry
     var entries: [Entry]
+    /// The reference to the patient whom the intake found, or staff chose, for the SubmissionSet.
+    let assigned: String?
+    /// The places of the SubmissionSet and of the new documents.
+    private(set) var described: [Int] = []
+    /// Whether the SubmissionSet names no registered patient.
+    var isUnmatched = false
     /// The reference to the patient.
     var patient = ""
     /// The same, and the references to the Patients that are merged or linked with it.
@@ -42,25 +51,40 @@ struct Submission {
     var updates: [String: (etag: String, resource: JSONView)] = [:]
     /// The bytes of documents, by the place of their DocumentReference.
     var contents: [Int: [UInt8]] = [:]
-    /// The place of each entry, by its `fullUrl` and by its relative reference.
-    private var places: [String: Int] = [:]
+    private let places: [String: Int]
 
     var reader: RecordReader { registry.reader }
 
-    init(_ sent: [JSONView], _ reader: RecordReader) {
+    init(_ sent: [JSONView], _ reader: RecordReader, assigned: String? = nil) {
+        self.assigned = assigned
         registry = Registry(reader: reader)
         entries = sent.map { Entry(sent: $0, resource: $0["resource"]) }
+        places = Self.places(of: sent)
+    }
+
+    /// The place of each entry, by its `fullUrl` and by its relative reference.
+    static func places(of entries: [JSONView]) -> [String: Int] {
+        var places: [String: Int] = [:]
         for (place, entry) in entries.enumerated() {
-            let id = entry.resource?["id"]?.string.map { "\(entry.type ?? "")/\($0)" }
-            guard let url = entry.sent["fullUrl"]?.string ?? id else { continue }
+            let type = entry["resource"]?["resourceType"]?.string ?? ""
+            let id = entry["resource"]?["id"]?.string.map { "\(type)/\($0)" }
+            guard let url = entry["fullUrl"]?.string ?? id else { continue }
             places[url] = place
             places[url.split(separator: "/").suffix(2).joined(separator: "/")] = place
         }
+        return places
     }
 
-    /// - Returns: one outcome for each entry.
-    /// - Throws: `RegistryError`, or the `NodeError` of the write.
-    mutating func store(on node: CairnNode, base: ServerBase?) async throws -> [Outcome] {
+    /// What submissions share that must be stored one after the other.
+    static func locks(of entries: [JSONView]) -> [String] {
+        entries.compactMap { $0["resource"]?.uniqueID }.map { "uniqueId \($0)" }
+    }
+
+    /// Checks the entries, and brings them into the form in which they are written.
+    ///
+    /// - Returns: `false` if the submission is stored already.
+    /// - Throws: `RegistryError`.
+    mutating func prepare() async throws -> Bool {
         let sets = entries.indices.filter { entries[$0].resource?.isSubmissionSet == true }
         guard sets.count == 1 else {
             throw RegistryError(
@@ -78,20 +102,69 @@ struct Submission {
             $0 != sets[0] && entries[$0].type == Registry.list
                 && entries[$0].resource?["subject"] != nil
         }
-        let names = try uniqueIDs(of: sets + documents)
-        let turn = await node.services[SubmissionLocks.self].turns.take(names)
-        defer { turn.end() }
-        try await resolvePatient(of: sets + documents + folders)
+        described = sets + documents
+        try checkUniqueIDs()
         for place in documents { try checkContent(of: place) }
+        try await resolvePatient(of: described + folders)
         for place in documents { try await checkPatient(ofContent: place) }
         for place in documents { try await reuseDocument(at: place) }
-        if try await isResend(sets[0], documents) {
-            return entries.map { Outcome(row: $0.existing) }
-        }
+        if try await isResend(sets[0], documents) { return false }
         for place in documents where entries[place].isWritten { try await relate(place) }
         try await resolveMembers(of: sets[0])
         for place in sets + documents where entries[place].isWritten { try await name(place) }
-        return try await commit(base: base)
+        return true
+    }
+
+    /// Writes what `prepare` leaves to write, with a Provenance.
+    ///
+    /// - Returns: one outcome for each entry.
+    mutating func store(as format: ImportFormat, base: ServerBase?) async throws -> [Outcome] {
+        guard try await prepare() else { return storedOutcomes }
+        let (changes, links) = try changes()
+        var targets = [place(of: patient).flatMap { links[$0] } ?? patient]
+        targets += described.compactMap { links[$0] } + updates.keys.sorted()
+        let files = described.compactMap { place(of: entries[$0].resource?.attachment?["url"]?.string) }
+        let provenance = provenance(
+            of: targets, from: files.compactMap { links[$0] }, as: format)
+        let bundle = JSONObject([
+            "resourceType": "Bundle", "type": "transaction",
+            "entry": changes + (mayWrite(.create, "Provenance") ? [provenance] : []),
+        ])
+        let request = WriteRequest(caller: reader.request.caller, base: base, reader: reader)
+        let results = try await reader.records.bundle(bundle.bytes, request).entries
+        var outcomes = storedOutcomes
+        let written = entries.indices.filter { entries[$0].isWritten }
+        for case (let place, .written(let result)) in zip(written, results) {
+            outcomes[place] = Outcome(row: result.row, isCreated: result.effect == .created)
+        }
+        return outcomes
+    }
+
+    /// Whether the caller's token has a scope for it. An application's may cover only documents.
+    func mayWrite(_ interaction: TokenScope.Interactions, _ type: String) -> Bool {
+        (try? reader.requireScope(to: interaction, type, about: reader.request.only)) != nil
+    }
+
+    /// The outcomes as far as the entries were stored before.
+    var storedOutcomes: [Outcome] { entries.map { Outcome(row: $0.existing) } }
+
+    /// The transaction entry of a Provenance with the caller as its agent.
+    func provenance(
+        of targets: [String], from sources: [String], as format: ImportFormat? = nil,
+        labels: [JSONView] = []
+    ) -> JSONObject {
+        let person = JSONObject([
+            "system": Records.personSystem, "value": "\(reader.request.caller.person)",
+        ])
+        let members = JSONObject([
+            "meta": JSONObject(["security": labels]),
+            "target": targets.map { JSONObject.reference($0) },
+            "recorded": Instant.format(Int64(clamping: reader.records.clock())),
+            "activity": format.map { JSONObject.concept("urn:cairn:import", $0.name, $0.title) },
+            "agent": [JSONObject(["who": JSONObject(["identifier": person])])],
+            "entity": sources.map { JSONObject(["role": "source", "what": JSONObject.reference($0)]) },
+        ])
+        return .creating("Provenance", members)
     }
 
     /// The place of the entry that a link names.
@@ -118,9 +191,9 @@ struct Submission {
         return places
     }
 
-    private func uniqueIDs(of places: [Int]) throws -> Set<String> {
+    private func checkUniqueIDs() throws {
         var seen: Set<String> = []
-        for place in places {
+        for place in described {
             guard let id = entries[place].resource?.uniqueID, !id.isEmpty else {
                 throw RegistryError(
                     .registryMetadata, "The \(entries[place].type ?? "entry") has no uniqueId.",
@@ -130,7 +203,6 @@ struct Submission {
                 throw RegistryError(.duplicateInMessage, "Two objects have this uniqueId.", at: id)
             }
         }
-        return seen
     }
 
     /// Gives a new object an entryUUID, or checks that its own is free.
@@ -145,36 +217,34 @@ struct Submission {
         }
     }
 
-    private func commit(base: ServerBase?) async throws -> [Outcome] {
-        let written = entries.indices.filter { entries[$0].isWritten }
+    /// The entries of the transaction, and how it refers to the resource at each place.
+    func changes() throws -> (entries: [JSONObject], links: [Int: String]) {
         // A sender may name a new entry as `Binary/1`, or by a URL. Such a link must not end at a
         // stored record of that name, so the entry gets a URN.
-        var urns: [Int: String] = [:]
-        for place in written where entries[place].method == "POST" {
-            let url = entries[place].sent["fullUrl"]?.string
-            if url?.hasPrefix("urn:") != true { urns[place] = RandomUUID.urn() }
-        }
-        var changes = try written.map { place in
-            let resource = entries[place].resource?.relinked { _, link in
-                self.place(of: link).flatMap { entries[$0].existing?.reference ?? urns[$0] }
+        var links: [Int: String] = [:]
+        for (place, entry) in entries.enumerated() {
+            let url = entry.sent["fullUrl"]?.string
+            if !entry.isWritten {
+                links[place] = entry.existing?.reference ?? (entry.type == "Patient" ? assigned : nil)
+            } else if case .relative = ReferenceTarget(entry.url), entry.method != "POST" {
+                links[place] = entry.url
+            } else if entry.resource != nil {
+                links[place] = url?.hasPrefix("urn:") == true ? url : RandomUUID.urn()
             }
+        }
+        let written = try entries.indices.filter { entries[$0].isWritten }.map { place in
+            let resource = entries[place].resource?.relinked { _, link in
+                self.place(of: link).flatMap { links[$0] }
+            }
+            let urn = links[place].flatMap { $0.hasPrefix("urn:") ? $0 : nil }
             return entries[place].sent.setting([
-                "fullUrl": urns[place] ?? entries[place].sent["fullUrl"]?.string,
+                "fullUrl": urn ?? entries[place].sent["fullUrl"]?.string,
                 "resource": try resource.map { try JSONDocument(parsing: $0).root },
             ])
         }
-        changes += updates.sorted { $0.key < $1.key }.map {
+        let updated = updates.sorted { $0.key < $1.key }.map {
             JSONObject.updating($0.key, with: $0.value.resource, etag: $0.value.etag)
         }
-        let bundle = JSONObject([
-            "resourceType": "Bundle", "type": "transaction", "entry": changes,
-        ])
-        let request = WriteRequest(caller: reader.request.caller, base: base, reader: reader)
-        let results = try await reader.records.bundle(bundle.bytes, request).entries
-        var outcomes = entries.map { Outcome(row: $0.existing) }
-        for case (let place, .written(let result)) in zip(written, results) {
-            outcomes[place] = Outcome(row: result.row, isCreated: result.effect == .created)
-        }
-        return outcomes
+        return (written + updated, links)
     }
 }

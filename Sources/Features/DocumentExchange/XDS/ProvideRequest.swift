@@ -9,6 +9,7 @@ struct ProvideRequest {
     private(set) var entries: [JSONObject] = []
     private(set) var warnings: [RegistryError] = []
 
+    private let repositoryID: String
     private let set: RegistryObject
     private let documents: [RegistryObject]
     private let folders: Set<String>
@@ -16,7 +17,8 @@ struct ProvideRequest {
     /// The `fullUrl` of each document's entry, by its id.
     private var urls: [String: String] = [:]
 
-    init(_ request: XMLNode, _ message: SOAPMessage, _ xds: XDSRegistry) throws {
+    init(_ request: XMLNode, _ message: SOAPMessage, _ repositoryID: String) throws {
+        self.repositoryID = repositoryID
         let all = request["SubmitObjectsRequest"]?["RegistryObjectList"]?.children ?? []
         guard all.count <= ExchangeLimits.entriesMax else {
             throw RegistryError(
@@ -48,11 +50,11 @@ struct ProvideRequest {
                 target: $0["targetObject"] ?? "")
         }.filter { !linkIDs.contains($0.target) }
         for document in documents { urls[document.id] = RandomUUID.urn() }
-        try addSubmissionSet(xds)
-        try addDocuments(request.all("Document"), message, xds)
+        try addSubmissionSet()
+        try addDocuments(request.all("Document"), message)
     }
 
-    private mutating func addSubmissionSet(_ xds: XDSRegistry) throws {
+    private mutating func addSubmissionSet() throws {
         let memberships = associations.filter { $0.type == Association.hasMember }
         let members = memberships.filter { $0.source == set.id && !folders.contains($0.target) }
         if let stray = documents.first(where: { one in !members.contains { $0.target == one.id } })
@@ -70,12 +72,12 @@ struct ProvideRequest {
                 .registryMetadata, "A relationship must start at a document of this submission.",
                 at: other.source)
         }
-        let list = try set.list(of: members.map { reference(to: $0.target) }, patient(set, xds))
+        let list = try set.list(of: members.map { reference(to: $0.target) }, patient(set))
         entries.append(.creating(Registry.list, list))
     }
 
     private mutating func addDocuments(
-        _ contents: [XMLNode], _ message: SOAPMessage, _ xds: XDSRegistry
+        _ contents: [XMLNode], _ message: SOAPMessage
     ) throws {
         if let stray = contents.first(where: { urls[$0.attributes["id"] ?? ""] == nil }) {
             throw RegistryError(
@@ -94,7 +96,7 @@ struct ProvideRequest {
             }
             let url = RandomUUID.urn()
             let members = try document.documentReference(
-                content: url, relations: try relations(of: document), patient(document, xds))
+                content: url, relations: try relations(of: document), patient(document))
             let file = JSONObject(["contentType": document.mimeType, "data": Base64.encode(bytes)])
             entries.append(.creating(Registry.document, members, fullURL: urls[document.id]))
             entries.append(.creating("Binary", file, fullURL: url))
@@ -118,9 +120,9 @@ struct ProvideRequest {
         urls[id].map { .reference($0) } ?? JSONObject(["identifier": JSONObject.entryUUID(id)])
     }
 
-    private func patient(_ object: RegistryObject, _ xds: XDSRegistry) throws -> JSONObject {
+    private func patient(_ object: RegistryObject) throws -> JSONObject {
         let id = object.identifiers[object.isDocument ? .documentPatientID : .setPatientID]
-        guard let reference = id.flatMap(xds.patient) else {
+        guard let reference = id.flatMap({ XDSRegistry.patient($0, repositoryID: repositoryID) }) else {
             throw object.invalid("patientId must have the form ID^^^&OID&ISO.")
         }
         guard id == set.identifiers[.setPatientID] else {

@@ -12,7 +12,7 @@ struct XDSRegistry {
     let fhirBase: String
 
     /// A Reference to the Patient with this patientId; `nil` if that is malformed.
-    func patient(_ cx: String) -> JSONObject? {
+    static func patient(_ cx: String, repositoryID: String) -> JSONObject? {
         guard let (system, value) = HL7Values.identifier(cx) else { return nil }
         guard system != OID.prefix + repositoryID else { return .reference("Patient/\(value)") }
         return JSONObject(["identifier": JSONObject(["system": system, "value": value])])

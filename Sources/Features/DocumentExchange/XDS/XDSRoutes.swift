@@ -39,7 +39,7 @@ enum XDSTransaction: String {
 
 /// `/xds`.
 extension Handlers {
-    private var repositoryID: String { node.identity.member.oid }
+    var repositoryID: String { node.identity.member.oid }
 
     func xdsConfiguration(_ call: Call) throws -> Response {
         try FHIRParameters(try call.parameters()).requireOnly([])
@@ -59,21 +59,24 @@ extension Handlers {
         }
         return try await call.body.collect(
             limitBytes: GatewayLimits.jsonBodyBytesMax, expansion: 4
-        ) {
+        ) { body in
             var messageID: String?
             do {
-                let message = try SOAPMessage($0, contentType: call.header(.contentType))
+                let message = try SOAPMessage(body, contentType: call.header(.contentType))
                 messageID = message.messageID
                 let request = try message.request()
                 let transaction = try Self.transaction(message, request, among: offered)
-                return try await reply(transaction, request, message, call).response(
+                return try await reply(transaction, request, message, body, call).response(
                     action: transaction.rawValue + "Response", to: messageID,
                     isMultipart: message.isMultipart || transaction == .retrieve)
             } catch let fault as SOAPFault {
+                // SOAP 1.2 part 2, table 20.
+                let status: HTTPResponse.Status =
+                    fault.code == "Sender" ? .badRequest : .internalServerError
                 return SOAPReply(body: fault.markup).response(
                     action: Namespace.addressing
                         + (fault.subcode == nil ? "/soap/fault" : "/fault"),
-                    to: messageID, isMultipart: false, status: .badRequest)
+                    to: messageID, isMultipart: false, status: status)
             }
         }
     }
@@ -96,14 +99,14 @@ extension Handlers {
     }
 
     private func reply(
-        _ transaction: XDSTransaction, _ request: XMLNode, _ message: SOAPMessage, _ call: Call
+        _ transaction: XDSTransaction, _ request: XMLNode, _ message: SOAPMessage, _ body: [UInt8], _ call: Call
     ) async throws -> SOAPReply {
         let xds = XDSRegistry(
             registry: Registry(reader: try reader(call), omitsData: transaction == .query),
             repositoryID: repositoryID, fhirBase: call.fhirBase)
         do {
             switch transaction {
-            case .provide: return try await provide(request, message, xds, call)
+            case .provide: return try await provide(request, message, body, call)
             case .retrieve: return try await xds.retrieve(request)
             case .query:
                 var query = try StoredQuery(request, xds)
@@ -121,7 +124,7 @@ extension Handlers {
     }
 
     private func provide(
-        _ request: XMLNode, _ message: SOAPMessage, _ xds: XDSRegistry, _ call: Call
+        _ request: XMLNode, _ message: SOAPMessage, _ body: [UInt8], _ call: Call
     ) async throws -> SOAPReply {
         // Readers retrieve from the same URL, so the route's permission does not cover this.
         guard
@@ -129,10 +132,10 @@ extension Handlers {
                 .roles(Permissions.authors), try call.requireCaller(), subject: nil,
                 home: node.identity.member) == .permitted
         else { throw NodeError(.forbidden, "you have no role that may write records") }
-        let provided = try ProvideRequest(request, message, xds)
-        var submission = Submission(try provided.entries.map { try $0.view }, xds.registry.reader)
-        let outcomes = try await submission.store(on: node, base: call.serverBase)
-        let warnings = await submission.importClinicalEntries(outcomes)
+        let provided = try ProvideRequest(request, message, repositoryID)
+        let (_, warnings) = try await submit(
+            try provided.entries.map { try $0.view }, by: .xds, body: body,
+            options: [SubmissionImporter.typeOption: call.header(.contentType) ?? ""], call)
         return SOAPReply(body: RegistryResponse(errors: provided.warnings + warnings).markup)
     }
 }
