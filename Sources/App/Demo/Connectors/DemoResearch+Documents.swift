@@ -1,9 +1,11 @@
 import CairnClient
 import FHIR
+import LedgerCore
 import SampleData
 
 extension DemoResearch {
-    /// Imports the discharge summary of Gregor Achterberg's stay at another hospital.
+    /// Imports the discharge summary of Gregor Achterberg's stay at another hospital, and provides
+    /// that hospital's later letter by MHD.
     func setUpDocuments() async throws {
         try await layout.step("documents") {
             let patient = SampleStory.patientID(.fibrillation, at: .hospital)
@@ -12,7 +14,57 @@ extension DemoResearch {
             try await client.send(
                 .post, "/api/v1/imports?patient=\(patient)",
                 dischargeSummary(born: birth ?? "").utf8, as: "application/cda+xml")
+            try await client.send(
+                .post, "/fhir/mhd", letterSubmission(patient, born: birth ?? "").utf8,
+                as: "application/fhir+json")
         }
+    }
+
+    private func letterSubmission(_ patient: String, born: String) -> String {
+        let letter = """
+            <ClinicalDocument xmlns="urn:hl7-org:v3"><id root="2.999.7.1.20533"/>
+            <title>Follow-up letter</title><effectiveTime value="\(day(-30).filter(\.isNumber))"/>
+            \(header(born: born))
+            <component><structuredBody><component><section><title>Microbiology</title>
+              <text>The blood cultures from the day of admission showed no growth.</text>
+            </section></component></structuredBody></component></ClinicalDocument>
+            """
+        let (mhd, uuid) = (
+            "https://profiles.ihe.net/ITI/MHD", "urn:uuid:6f1c0a52-7d3e-4b89-9c41-00000000000"
+        )
+        let subject = #""subject":{"reference":"Patient/\#(patient)"},"status":"current""#
+        return """
+            {"resourceType":"Bundle","type":"transaction","entry":[
+            {"request":{"method":"POST","url":"List"},"resource":{"resourceType":"List",
+              \(subject),"mode":"working","entry":[{"item":{"reference":"\(uuid)1"}}],
+              "identifier":[{"use":"usual","value":"urn:oid:2.999.7.3.1"}],
+              "code":{"coding":[{"system":"\(mhd)/CodeSystem/MHDlistTypes",
+                "code":"submissionset"}]},
+              "extension":[{"url":"\(mhd)/StructureDefinition/ihe-sourceId",
+                "valueIdentifier":{"value":"urn:oid:2.999.7"}}]}},
+            {"fullUrl":"\(uuid)1","request":{"method":"POST","url":"DocumentReference"},
+              "resource":{"resourceType":"DocumentReference",\(subject),
+              "masterIdentifier":{"system":"urn:ietf:rfc:3986","value":"urn:oid:2.999.7.1.20533"},
+              "description":"Follow-up letter","custodian":{"display":"Lakeside Hospital"},
+              "content":[{"attachment":{"contentType":"application/cda+xml","url":"\(uuid)2",
+                "title":"Follow-up letter","creation":"\(day(-30))"}}]}},
+            {"fullUrl":"\(uuid)2","request":{"method":"POST","url":"Binary"},
+              "resource":{"resourceType":"Binary","contentType":"application/cda+xml",
+              "data":"\(Base64.encode(Array(letter.utf8)))"}}]}
+            """
+    }
+
+    private func header(born: String) -> String {
+        """
+        <recordTarget><patientRole><id root="2.999.7.2" extension="88213"/><patient>
+          <name><given>Gregor</given><family>Achterberg</family></name>
+          <birthTime value="\(born.filter(\.isNumber))"/></patient></patientRole></recordTarget>
+        <author><assignedAuthor><assignedPerson><name>Dr. Ilse Brandt</name></assignedPerson>
+          </assignedAuthor></author>
+        <custodian><assignedCustodian><representedCustodianOrganization>
+          <name>Lakeside Hospital</name>
+          </representedCustodianOrganization></assignedCustodian></custodian>
+        """
     }
 
     private func dischargeSummary(born: String) -> String {
@@ -27,14 +79,7 @@ extension DemoResearch {
             <\(template).1.8"/><id root="2.999.7.1" extension="DS-20417"/>
             <code code="18842-5" \(loinc) displayName="Discharge summary"/>
             <title>Discharge summary</title><effectiveTime value="\(discharged)1130+0100"/>
-            <recordTarget><patientRole><id root="2.999.7.2" extension="88213"/><patient>
-              <name><given>Gregor</given><family>Achterberg</family></name>
-              <birthTime value="\(born.filter(\.isNumber))"/></patient></patientRole></recordTarget>
-            <author><assignedAuthor><assignedPerson><name>Dr. Ilse Brandt</name></assignedPerson>
-              </assignedAuthor></author>
-            <custodian><assignedCustodian><representedCustodianOrganization>
-              <name>Lakeside Hospital</name>
-              </representedCustodianOrganization></assignedCustodian></custodian>
+            \(header(born: born))
             <component><structuredBody>
             <component><section><title>Hospital course</title><text>
               <paragraph>Admitted on holiday with fever and a productive cough. He improved on
