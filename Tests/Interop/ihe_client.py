@@ -131,6 +131,7 @@ class Reply:
         self.errors = self.all("//rs:RegistryError/@errorCode|//s:Fault//s:Value/text()")
         self.unique_ids = sorted(self.all(f"//*[@identificationScheme='{UNIQUE_ID}']/@value"))
         self.documents = [self.parts[f"<{link[4:]}>"] for link in self.all("//xop:Include/@href")]
+        assert not self.all("//rs:RegistryError[not(@location)]"), self.text
         if self.all("//s:Fault"):
             assert code == (400 if self.errors[0] == "s:Sender" else 500), (code, self.errors)
 

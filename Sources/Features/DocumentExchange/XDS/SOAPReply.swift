@@ -62,12 +62,13 @@ struct RegistryResponse {
         func severity(_ isWarning: Bool) -> String {
             "urn:oasis:names:tc:ebxml-regrep:ErrorSeverityType:" + (isWarning ? "Warning" : "Error")
         }
+        // `location` is optional, but some senders fail without it.
         let items = errors.map {
             Markup(
                 "rs:RegistryError",
                 [
                     "errorCode": $0.code.rawValue, "codeContext": $0.context,
-                    "location": $0.location, "severity": severity($0.isWarning),
+                    "location": $0.location ?? "", "severity": severity($0.isWarning),
                 ], [])
         }
         let highest = severity(errors.allSatisfy(\.isWarning))
