@@ -223,9 +223,12 @@ extension TestPerson {
             #expect(provenance.text.contains("Encounter/doc-"))
             // Whoever may read one of these two may read the original.
             let patient = try #require(try reply.json.at("items.patient"))
-            let id = try await doctor.find("DocumentReference?patient=\(patient)&_sort=-_lastUpdated")
-                .first?.at("id")
-            for record in [provenance, try await doctor.get("/fhir/DocumentReference/\(id ?? "")")] {
+            let id = try await doctor.find(
+                "DocumentReference?patient=\(patient)&_sort=-_lastUpdated"
+            )
+            .first?.at("id")
+            for record in [provenance, try await doctor.get("/fhir/DocumentReference/\(id ?? "")")]
+            {
                 #expect(record.header("Cairn-Sensitivity") == "hiv", "\(date)")
             }
         }

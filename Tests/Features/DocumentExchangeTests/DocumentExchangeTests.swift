@@ -30,7 +30,8 @@ import Threads
             ]
             let folder = SharedData.root?.appending(path: "ccda").path
             if folder == nil { print("The C-CDA files are left out: \(SharedData.absence)") }
-            let tokens = try people.map { try $0.token } + [try await Self.application(of: people[0])]
+            let tokens =
+                try people.map { try $0.token } + [try await Self.application(of: people[0])]
             let arguments = [member.url] + tokens + [folder ?? ""]
             let output = try await BlockingPool.run { try Self.client(arguments) }
             #expect(output.hasSuffix("checked\n"), "\(output)")

@@ -56,7 +56,8 @@ extension ClinicalDocument {
         return stored.map { reference, json in
             var json = json
             json.set("id", reference.split(separator: "/").last.map(String.init))
-            return Resource(reference: reference, json: json, isOriginal: reference == stored.last?.0)
+            return Resource(
+                reference: reference, json: json, isOriginal: reference == stored.last?.0)
         }
     }
 

@@ -3,7 +3,9 @@ package struct Markup {
     package let xml: String
 
     /// An element; attributes that are `nil` are left out.
-    package init(_ name: String, _ attributes: KeyValuePairs<String, String?> = [:], _ children: [Markup]) {
+    package init(
+        _ name: String, _ attributes: KeyValuePairs<String, String?> = [:], _ children: [Markup]
+    ) {
         let pairs = attributes.compactMap { key, value in
             value.map { " \(key)=\"\(Self.escaped($0))\"" }
         }

@@ -35,7 +35,9 @@ package struct RegistryError: Error {
     package let location: String?
     package var isWarning = false
 
-    package init(_ code: Code, _ context: String, at location: String? = nil, isWarning: Bool = false) {
+    package init(
+        _ code: Code, _ context: String, at location: String? = nil, isWarning: Bool = false
+    ) {
         (self.code, self.context, self.location) = (code, context, location)
         self.isWarning = isWarning
     }

@@ -60,7 +60,9 @@ package enum Scheme: String {
     case setUniqueID = "96fdda7c-d067-4183-912e-bf5ee74998a8"
     case sourceID = "554ac39e-e3fe-47fe-b233-965d2a147832"
 
-    package init?(urn: String?) { self.init(rawValue: urn?.lowercased().without(UUIDName.prefix) ?? "") }
+    package init?(urn: String?) {
+        self.init(rawValue: urn?.lowercased().without(UUIDName.prefix) ?? "")
+    }
 
     package var urn: String { UUIDName.prefix + rawValue }
 
@@ -107,7 +109,9 @@ package struct RegistryObject {
 
     package init(id: String, isDocument: Bool) { (self.id, self.isDocument) = (id, isDocument) }
 
-    package subscript(scheme: Scheme) -> [Classification] { classifications.filter { $0.scheme == scheme } }
+    package subscript(scheme: Scheme) -> [Classification] {
+        classifications.filter { $0.scheme == scheme }
+    }
 }
 
 extension RegistryObject {

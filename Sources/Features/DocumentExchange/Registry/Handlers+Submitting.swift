@@ -55,9 +55,12 @@ extension Handlers {
             let stored = try await store(&submission)
             return (stored, await submission.importClinicalEntries(stored))
         }
-        if mayQueue, let key = item.key, try await intake.isWaiting(key: key, importer.format, as: reader) {
+        if mayQueue, let key = item.key,
+            try await intake.isWaiting(key: key, importer.format, as: reader)
+        {
             // The patient was registered since it was first sent. This completes the queue item.
-            let set = try await submission.registry.open(outcomes[submission.described[0]].row?.reference)
+            let set = try await submission.registry.open(
+                outcomes[submission.described[0]].row?.reference)
             input.patient = set?.subject?.without("Patient/")
             _ = try await intake.take(input, importer, item: item, as: reader)
         }

@@ -20,7 +20,8 @@ extension Submission {
         }.first
         let person = place.flatMap { entries[$0]["resource"] } ?? source
         var seen: Set<String?> = [nil]
-        let identifiers = ((subject?.items("identifier") ?? []) + (person?.items("identifier") ?? []))
+        let identifiers =
+            ((subject?.items("identifier") ?? []) + (person?.items("identifier") ?? []))
             .filter { seen.insert(OID.uniqueID($0)).inserted }
         var patient = JSONObject(["resourceType": "Patient", "identifier": identifiers])
         for name in ["name", "telecom", "gender", "birthDate", "address"] {
@@ -54,7 +55,8 @@ extension Submission {
                 try requirePatient(try identify(identifier), "subject.identifier", at: place)
             }
             // What named nobody must not stay beside the patient whom staff chose.
-            let literal = isAssigned ? .reference(reference) : subject.setting(["reference": reference])
+            let literal =
+                isAssigned ? .reference(reference) : subject.setting(["reference": reference])
             try set(["subject": literal], at: place)
         }
     }

@@ -123,7 +123,9 @@ struct Submission {
         let (changes, links) = try changes()
         var targets = [place(of: patient).flatMap { links[$0] } ?? patient]
         targets += described.compactMap { links[$0] } + updates.keys.sorted()
-        let files = described.compactMap { place(of: entries[$0].resource?.attachment?["url"]?.string) }
+        let files = described.compactMap {
+            place(of: entries[$0].resource?.attachment?["url"]?.string)
+        }
         let provenance = provenance(
             of: targets, from: files.compactMap { links[$0] }, as: format)
         let bundle = JSONObject([
@@ -162,7 +164,9 @@ struct Submission {
             "recorded": Instant.format(Int64(clamping: reader.records.clock())),
             "activity": format.map { JSONObject.concept("urn:cairn:import", $0.name, $0.title) },
             "agent": [JSONObject(["who": JSONObject(["identifier": person])])],
-            "entity": sources.map { JSONObject(["role": "source", "what": JSONObject.reference($0)]) },
+            "entity": sources.map {
+                JSONObject(["role": "source", "what": JSONObject.reference($0)])
+            },
         ])
         return .creating("Provenance", members)
     }
@@ -225,7 +229,8 @@ struct Submission {
         for (place, entry) in entries.enumerated() {
             let url = entry.sent["fullUrl"]?.string
             if !entry.isWritten {
-                links[place] = entry.existing?.reference ?? (entry.type == "Patient" ? assigned : nil)
+                links[place] =
+                    entry.existing?.reference ?? (entry.type == "Patient" ? assigned : nil)
             } else if case .relative = ReferenceTarget(entry.url), entry.method != "POST" {
                 links[place] = entry.url
             } else if entry.resource != nil {

@@ -51,7 +51,8 @@ struct SubmissionImporter: Importer {
     func item(_ sent: [JSONView]) -> ImportItem {
         let patient = Submission.patient(describedIn: sent).bytes
         let count = sent.count { $0["resource"]?["resourceType"]?.string == Registry.document }
-        var item = ImportItem(patient: patient, title: "\(count) document\(count == 1 ? "" : "s")") {
+        var item = ImportItem(patient: patient, title: "\(count) document\(count == 1 ? "" : "s")")
+        {
             var submission = Submission(sent, $0.reader, assigned: $0.patient)
             let isNew: Bool
             do { isNew = try await submission.prepare() } catch let error as RegistryError {

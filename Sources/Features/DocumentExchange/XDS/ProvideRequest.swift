@@ -122,7 +122,8 @@ struct ProvideRequest {
 
     private func patient(_ object: RegistryObject) throws -> JSONObject {
         let id = object.identifiers[object.isDocument ? .documentPatientID : .setPatientID]
-        guard let reference = id.flatMap({ XDSRegistry.patient($0, repositoryID: repositoryID) }) else {
+        guard let reference = id.flatMap({ XDSRegistry.patient($0, repositoryID: repositoryID) })
+        else {
             throw object.invalid("patientId must have the form ID^^^&OID&ISO.")
         }
         guard id == set.identifiers[.setPatientID] else {

@@ -99,7 +99,8 @@ extension Handlers {
     }
 
     private func reply(
-        _ transaction: XDSTransaction, _ request: XMLNode, _ message: SOAPMessage, _ body: [UInt8], _ call: Call
+        _ transaction: XDSTransaction, _ request: XMLNode, _ message: SOAPMessage, _ body: [UInt8],
+        _ call: Call
     ) async throws -> SOAPReply {
         let xds = XDSRegistry(
             registry: Registry(reader: try reader(call), omitsData: transaction == .query),

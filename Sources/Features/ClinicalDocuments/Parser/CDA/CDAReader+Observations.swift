@@ -21,7 +21,8 @@ extension CDAReader {
         let organizer = node.inherited
         for part in node.statements(in: "component") {
             reporting(part, context) {
-                results.append(try add(try observation(part, category: nil, in: organizer), part, context))
+                results.append(
+                    try add(try observation(part, category: nil, in: organizer), part, context))
             }
         }
         guard let code = concept(node["code"]) else {
@@ -53,7 +54,9 @@ extension CDAReader {
             signs.removeAll { Self.pressures.contains($0.node["code"]?.code ?? "") }
             signs.append((pair[0][0].node, bloodPressure(pair.map { $0[0].resource })))
         }
-        for (part, resource) in signs { reporting(part, context) { try add(resource, part, context) } }
+        for (part, resource) in signs {
+            reporting(part, context) { try add(resource, part, context) }
+        }
     }
 
     private func bloodPressure(_ parts: [FHIRValue]) -> FHIRValue {
