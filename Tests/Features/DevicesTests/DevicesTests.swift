@@ -34,6 +34,7 @@ import Testing
             try await alerts(watch, ada)
             try await hidesFromOthers(watch, try await member.enrolPatient("bo"))
             try await refuses(watch)
+            try await revocationIsFinal(watch)
             try await noticesSilence(network, nurse)
             try await member.erase(patient: "ada")
             try await network.eventually("the device is erased") {
@@ -124,9 +125,31 @@ import Testing
         #expect(try await nurse.put(watch.path + "/policy", json: #"{"rule":1}"#).status == 422)
         #expect(try await nurse.put(watch.path + "/policy", json: "{}").status == 200)
         #expect(try await watch.send(pack) == [1, 0, 0, 0, 0])
-        try await _ = nurse.save("/devices/\(watch.id)/revoke")
-        #expect(try await watch.post(try watch.signed(pulses([31: 61]))).status == 401)
-        #expect(try await nurse.put(watch.path + "/policy", json: "{}").status == 409)
+    }
+
+    private func revocationIsFinal(_ watch: TestDevice) async throws {
+        let nurse = watch.clinician
+        let deleted = try await TestDevice("bo", by: nurse, "{}")
+        for device in [watch, deleted] {
+            let path = "/fhir/Device/\(device.id)"
+            let active = try await nurse.get(path).text
+            #expect(try await nurse.put(path, json: active.replacing("Remote", with: "A")).status == 200)
+            #expect(try await device.post(try device.signed(pulses([31: 61]))).status == 200)
+            if device.id == watch.id {
+                try await _ = nurse.save("/devices/\(watch.id)/revoke")
+            } else {
+                #expect(try await nurse.send("DELETE", path).status < 300)
+            }
+            #expect(try await device.post(try device.signed(pulses([32: 61]))).status == 401)
+            for name in ["B", "C"] {
+                let edited = active.replacing("Remote", with: name)
+                #expect(try await nurse.put(path, json: edited).status < 300)
+                #expect(try await device.post(try device.signed(pulses([32: 61]))).status == 401)
+            }
+            #expect(try await nurse.put(device.path + "/policy", json: "{}").status == 409)
+        }
+        let listed = try await nurse.get("/api/v1/devices?patient=ada").json
+        #expect(listed.items("devices").map { $0.at("status") } == ["revoked"])
     }
 
     private func noticesSilence(_ network: TestNetwork, _ nurse: TestPerson) async throws {

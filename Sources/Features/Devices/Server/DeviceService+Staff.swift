@@ -48,8 +48,8 @@ extension DeviceService {
         let turn = await turns.take([id])
         defer { turn.end() }
         let device = try await read(id, as: reader)
-        guard device.isActive else {
-            if policy == nil { return device }
+        if policy == nil, !device.resource.hasActiveStatus { return device }
+        guard device.isActive || policy == nil else {
             throw NodeError(.conflict, "this device is revoked", hint: "enrol it with a new key")
         }
         let entry = device.entry(
@@ -63,7 +63,7 @@ extension DeviceService {
         guard let device = try EnrolledDevice(try await reader.read(type: "Device", id: id)) else {
             throw NodeError(.notFound, "this Device is not enrolled for monitoring here")
         }
-        return device
+        return try await revocations.applied(to: device)
     }
 
     /// Those that the caller may read, the last changed first.
@@ -74,7 +74,12 @@ extension DeviceService {
                 .reference(
                     parameter: "patient", anyOf: [ReferenceMatch(type: "Patient", id: patient)]))
         }
-        return try await reader.opening(try reader.newest("Device", clauses), EnrolledDevice.init)
+        let found = try reader.newest("Device", clauses)
+        var devices: [EnrolledDevice] = []
+        for device in try await reader.opening(found, EnrolledDevice.init) {
+            devices.append(try await revocations.applied(to: device))
+        }
+        return devices
     }
 
     /// The Observations of a device that were written after a moment, the last written first.

@@ -17,6 +17,7 @@ import Synchronization
 final class DeviceService: Sendable {
     let access: AccessControl
     let alerts: AlertNotices
+    let revocations: Revocations
     /// Set when a device is enrolled or changed, for the watch on silence.
     let hasChanged = Atomic(true)
     /// A device's packs, its changes and its alerts go one after the other.
@@ -34,17 +35,24 @@ final class DeviceService: Sendable {
         parameter: "type", anyOf: [.exact(system: EnrolledDevice.system, code: EnrolledDevice.code)]
     )
 
-    init(_ access: AccessControl) { (self.access, alerts) = (access, AlertNotices(access)) }
+    init(_ access: AccessControl) {
+        self.access = access
+        (alerts, revocations) = (AlertNotices(access), Revocations(access.records))
+    }
 
     var records: Records { access.records }
     var nowMs: Int64 { Int64(clamping: access.clock()) }
 
     /// For the node's own use: nothing of it is shown.
-    func active(_ id: String) async throws -> EnrolledDevice? {
+    func enrolled(_ id: String) async throws -> EnrolledDevice? {
         guard let row = try records.index.current(type: "Device", fhirID: id), !row.deleted,
-            let device = try EnrolledDevice(try await records.open(row)), device.isActive
+            let device = try EnrolledDevice(try await records.open(row))
         else { return nil }
-        return device
+        return try await revocations.applied(to: device)
+    }
+
+    func active(_ id: String) async throws -> EnrolledDevice? {
+        try await enrolled(id).flatMap { $0.isActive ? $0 : nil }
     }
 
     /// Stores a signed pack, and returns when it is durable.

@@ -17,6 +17,8 @@ struct EnrolledDevice: Sendable {
     let key: WalletPublicKey
     let policy: FilterPolicy
     let policyText: String
+    /// Whether an earlier version was revoked, as `Revocations` finds.
+    var wasRevoked = false
 
     static let system = "urn:cairn:device"
     static let code = "remote-monitor"
@@ -25,7 +27,7 @@ struct EnrolledDevice: Sendable {
 
     var id: String { row.fhirID }
     var name: String { resource.items("deviceName").first?["name"]?.string ?? "Device" }
-    var isActive: Bool { resource["status"]?.isString("active") ?? false }
+    var isActive: Bool { resource.hasActiveStatus && !wasRevoked }
     var patientID: String { String(patient.dropFirst("Patient/".count)) }
 
     /// `nil` for any other Device, and for a copy of another member's.
@@ -80,6 +82,7 @@ extension JSONView {
         items("extension").first { $0["url"]?.string == url }?["valueString"]?.string
     }
 
+    var hasActiveStatus: Bool { self["status"]?.isString("active") ?? false }
     var double: Double? { numberText.flatMap(Double.init) }
 
     func object(without names: [String] = []) -> JSONObject {
