@@ -19,6 +19,8 @@ struct SilenceWatch: PrimaryWorker {
     private static let refreshMs: Int64 = 30_000
     /// After a start, devices and the broker get this long to send what they held back.
     private static let graceMs: Int64 = 60_000
+    /// Checked side by side, so that the alerts of a whole ward share blocks and syncs.
+    private static let checksMax = 128
 
     init(_ service: DeviceService) { self.service = service }
 
@@ -33,10 +35,23 @@ struct SilenceWatch: PrimaryWorker {
             {
                 (schedule, refreshedMs) = ((try? refreshed(schedule)) ?? schedule, nowMs)
             }
-            for (id, entry) in schedule where entry.dueMs <= nowMs {
-                let next = try? await check(id, startMs: startMs)
+            let due = schedule.filter { $0.value.dueMs <= nowMs }.map(\.key)
+            for (id, next) in await check(due, startMs: startMs) {
                 schedule[id]?.dueMs = next ?? nowMs + Self.refreshMs
             }
+        }
+    }
+
+    /// When to look at each again; `nil` after a failure.
+    private func check(_ ids: [String], startMs: Int64) async -> [(id: String, dueMs: Int64?)] {
+        await withTaskGroup(of: (id: String, dueMs: Int64?).self) { group in
+            var results: [(id: String, dueMs: Int64?)] = []
+            for (index, id) in ids.enumerated() {
+                if index >= Self.checksMax, let done = await group.next() { results.append(done) }
+                group.addTask { (id, try? await check(id, startMs: startMs)) }
+            }
+            for await done in group { results.append(done) }
+            return results
         }
     }
 
