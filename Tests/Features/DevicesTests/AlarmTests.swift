@@ -1,8 +1,8 @@
-import AccessPolicy
 import CairnClient
 import Contracts
 import Devices
 import FHIR
+import FHIRAPI
 import FeatureKit
 import LedgerCore
 @testable import NodeTestSupport
@@ -23,24 +23,37 @@ import Testing
                 try await member.enrol(.nurse), try await member.enrolPatient("ada")
             )
             let watch = try await TestDevice("ada", by: nurse, Self.policy)
+            try await goesAheadOfALargePack(try await TestDevice("ada", by: nurse, Self.policy))
             try await survivesARefusedWrite(watch, ada)
             try await survivesAFastClock(watch, ada, network)
             try await survivesItsClinician(watch, ada)
         }
     }
 
+    private func goesAheadOfALargePack(_ watch: TestDevice) async throws {
+        let records = (0..<150).map {
+            #"{"n":"pulse","t":\#(1_700_000_000 + $0),"v":\#(200 + $0)}"#
+        }
+        #expect(try await watch.send("[\(records.joined(separator: ","))]") == [150, 0, 0, 0, 150])
+        let nurse = watch.clinician
+        #expect(try await nurse.alerts() == ["pulse 200 is above 130"])
+        let task = try #require(try await nurse.find("Task?requester=Device/\(watch.id)").first)
+        let focus = try #require(task.at("focus.reference"))
+        let sources = try await nurse.find("Provenance?target=\(focus)&_sort=_lastUpdated")
+        #expect(sources.map { $0.items("target").count }.sorted() == [2, 154])
+        let index = nurse.member.node.records.index
+        func height(_ resource: JSONView) throws -> UInt64 {
+            let row = try index.current(
+                type: resource.at("resourceType") ?? "", fhirID: resource.at("id") ?? "")
+            let record = try #require(row).record
+            return try #require(try index.places(of: record).first).place.height
+        }
+        #expect(try sources.map(height).sorted().map { try $0 > height(task) } == [false, true])
+    }
+
     private func survivesARefusedWrite(_ watch: TestDevice, _ ada: TestPerson) async throws {
         _ = try await watch.send(#"[{"n":"pulse","u":"%","t":1700000040,"v":41}]"#)
-        let id = try #require(try await watch.observations().first?.at("id"))
-        let node = ada.member.node
-        let found = try #require(try node.records.index.found(type: "Observation", fhirID: id))
-        // The patient hides the summary from the nurse, in whose name it would be updated.
-        var provision = AccessRule.Provision(.people([watch.clinician.id]))
-        provision.records = [found.row.record]
-        let source = Digest.sha256([1])
-        try node.access.rules.put(
-            [AccessRule(.objection, source: source, provision)], from: source,
-            about: try #require(found.data.subject))
+        try await watch.hideFirstObservation()
         let reply = try await watch.post(
             try watch.signed(#"[{"n":"pulse","u":"%","t":1700000041,"v":20}]"#))
         #expect(reply.status != 200)

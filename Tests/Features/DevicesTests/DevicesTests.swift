@@ -133,7 +133,9 @@ import Testing
         for device in [watch, deleted] {
             let path = "/fhir/Device/\(device.id)"
             let active = try await nurse.get(path).text
-            #expect(try await nurse.put(path, json: active.replacing("Remote", with: "A")).status == 200)
+            #expect(
+                try await nurse.put(path, json: active.replacing("Remote", with: "A")).status == 200
+            )
             #expect(try await device.post(try device.signed(pulses([31: 61]))).status == 200)
             if device.id == watch.id {
                 try await _ = nurse.save("/devices/\(watch.id)/revoke")
@@ -154,10 +156,14 @@ import Testing
 
     private func noticesSilence(_ network: TestNetwork, _ nurse: TestPerson) async throws {
         let scale = try await TestDevice("bo", by: nurse, #"{"silence_seconds":3600}"#)
+        for _ in 0..<5 { _ = try await TestDevice("bo", by: nurse, #"{"silence_seconds":1800}"#) }
         let silence = "No readings for 60 minutes"
         try await network.pass(ms: 3_000_000)
         _ = try await scale.send(#"[{"n":"body-weight","v":80}]"#)
         try await network.pass(ms: 3_000_000)
+        try await network.eventually("five alerts") {
+            try await nurse.alerts().count { $0.contains("for 30 minutes") } == 5
+        }
         try await Task.sleep(for: .seconds(1))
         #expect(try await !nurse.alerts().contains(silence))
         try await network.pass(ms: 700_000)

@@ -1,9 +1,13 @@
+import AccessPolicy
+import Contracts
 import FHIR
+import FeatureKit
 import Foundation
 import LedgerCore
 import LocalEtcd
 import NodeSupport
 @testable import NodeTestSupport
+import RecordStore
 import Testing
 
 /// A node behind Mosquitto, with `mosquitto_pub` as the device.
@@ -17,12 +21,17 @@ import Testing
         try LocalProcess(command, environment: [:], log: member.directory.path + ".mqtt.log")
     }
 
-    private static func publish(_ message: [UInt8], as device: TestDevice, port: Int) async throws {
+    private static func publish(
+        _ message: [UInt8], as device: TestDevice, id: String? = nil, port: Int
+    ) async throws {
+        let member = device.clinician.member
+        let file = member.directory.path + ".message"
+        try Data(message).write(to: URL(filePath: file))
         let arguments = [
-            "-h", "127.0.0.1", "-p", "\(port)", "-q", "1", "-t", "cairn/devices/\(device.id)",
-            "-m", String(decoding: message, as: UTF8.self),
+            "-h", "127.0.0.1", "-p", "\(port)", "-q", "1", "-t", "cairn/devices/\(id ?? device.id)",
+            "-f", file,
         ]
-        let process = try start(["/usr/bin/mosquitto_pub"] + arguments, in: device.clinician.member)
+        let process = try start(["/usr/bin/mosquitto_pub"] + arguments, in: member)
         while process.isRunning { try await Task.sleep(for: .milliseconds(20)) }
     }
 
@@ -31,7 +40,13 @@ import Testing
         let port = try LoopbackPorts.reserve()
         try await TestNetwork.with(["North"]) { network in
             let member = network[0]
-            let broker = try Self.start([Self.broker, "-p", "\(port)"], in: member)
+            // One message that is not acknowledged holds up all others.
+            let settings = member.directory.path + ".mosquitto.conf"
+            try Data(
+                "listener \(port) 127.0.0.1\nallow_anonymous true\nmax_inflight_messages 1\n".utf8
+            )
+            .write(to: URL(filePath: settings))
+            let broker = try Self.start([Self.broker, "-c", settings], in: member)
             defer { broker.stop() }
             try await member.put("Patient", "ada")
             let nurse = try await member.enrol(.nurse)
@@ -54,11 +69,68 @@ import Testing
                 try await Self.publish(message, as: watch, port: port)
             }
             try await network.start(member)
-            try await network.eventually("both alerts") { try await nurse.alerts().count == 2 }
+            try await network.eventually("the alerts") { try await nurse.alerts().count == 3 }
             #expect(
                 try await nurse.alerts().contains { $0.contains("could not be read: record 1") })
             #expect(
                 try await watch.observations().map { $0.at("valueQuantity.value") } == ["97", "85"])
+            try await refusalsHoldUpNothing(watch, network, port: port)
+            try await whatCannotBeWrittenComesAgain(watch, network, port: port)
         }
+    }
+
+    private func refusalsHoldUpNothing(_ watch: TestDevice, _ network: TestNetwork, port: Int)
+        async throws
+    {
+        let nurse = watch.clinician
+        let revoked = try await TestDevice("ada", by: nurse, "{}")
+        #expect(try await nurse.send("POST", revoked.path + "/revoke").status == 200)
+        let summing = try await TestDevice("ada", by: nurse, #"{"default":"summarise"}"#)
+        _ = try await summing.send(#"[{"n":"a","t":1700000040,"v":1}]"#)
+        try await summing.hideFirstObservation()
+        let pack = #"[{"n":"a","t":1700000041,"v":2}]"#
+        for (message, device) in [
+            (try revoked.signed(pack), revoked), (try revoked.signed("[]"), revoked),
+            (try revoked.signed(pack), watch), ([UInt8](repeating: 65, count: 500_000), watch),
+            (try summing.signed(pack), summing),
+        ] {
+            try await Self.publish(message, as: device, port: port)
+        }
+        try await Self.publish([65], as: watch, id: "no such device ü", port: port)
+        try await Self.publish(try watch.signed(pack), as: watch, port: port)
+        try await network.eventually("a reading") { try await watch.observations().count == 3 }
+        let alerts = try await nurse.alerts()
+        for words in ["revoked device", "did not sign", "over 352 KiB", "could not be stored"] {
+            #expect(alerts.count { $0.contains(words) } == 1, "\(words): \(alerts)")
+        }
+        let kept = try await nurse.find("Provenance?agent=Device/\(summing.id)")
+        #expect(kept.count == 2)
+        let metrics = try await nurse.member.administrator.get("/metrics").text
+        for (reason, count) in [
+            ("revoked", 2), ("signature", 2), ("too-large", 1), ("malformed", 1), ("unstored", 1),
+            ("unknown-device", 1),
+        ] {
+            #expect(metrics.contains("cairn_mqtt_refused_total{reason=\"\(reason)\"} \(count)\n"))
+        }
+    }
+
+    private func whatCannotBeWrittenComesAgain(
+        _ watch: TestDevice, _ network: TestNetwork, port: Int
+    ) async throws {
+        let (nurse, member) = (watch.clinician, watch.clinician.member)
+        let device = try #require(
+            try member.node.records.index.found(type: "Device", fhirID: watch.id))
+        let source = Digest.sha256([2])
+        let everybody = AccessRule.Provision(.people([nurse.id, member.administrator.id]))
+        try member.node.access.rules.put(
+            [AccessRule(.objection, source: source, everybody)], from: source,
+            about: try #require(device.data.subject))
+        try await Self.publish(try watch.signed(#"[{"n":"b","v":3}]"#), as: watch, port: port)
+        try await network.eventually("a warning") {
+            try await nurse.get("/readyz").shows("cannot be stored")
+        }
+        try member.node.access.rules.remove(source)
+        try await network.restart(member)
+        try await network.eventually("the reading") { try await watch.observations().count == 4 }
     }
 }

@@ -1,8 +1,13 @@
+import AccessPolicy
+import Contracts
 import Devices
 import FHIR
 import FHIRAPI
+import FeatureKit
 import Identity
+import LedgerCore
 @testable import NodeTestSupport
+import RecordStore
 import Testing
 
 /// An enrolled device with its key.
@@ -46,6 +51,19 @@ struct TestDevice {
     }
 
     func send(_ pack: String) async throws -> [Int] { try await counts(try signed(pack)) }
+
+    /// The patient hides it from the clinician, in whose name a summary would be updated.
+    func hideFirstObservation() async throws {
+        let id = try #require(try await observations().first?.at("id"))
+        let node = clinician.member.node
+        let found = try #require(try node.records.index.found(type: "Observation", fhirID: id))
+        var provision = AccessRule.Provision(.people([clinician.id]))
+        provision.records = [found.row.record]
+        let source = Digest.sha256([1])
+        try node.access.rules.put(
+            [AccessRule(.objection, source: source, provision)], from: source,
+            about: try #require(found.data.subject))
+    }
 
     func observations(_ query: String = "") async throws -> [JSONView] {
         try await clinician.find("Observation?device=Device/\(id)&_sort=date\(query)")

@@ -56,14 +56,19 @@ final class AlertNotices: UrgentNoticeSource {
 
     /// Whether an alert for a cause would repeat one.
     func repeats(_ cause: AlertCause, _ device: EnrolledDevice, nowMs: Int64) throws -> Bool {
+        try latest(cause, device, isOpen: true).map { $0.lastUpdatedMs > nowMs - Self.repeatMs }
+            ?? false
+    }
+
+    /// The newest alert for a cause, among the open ones or among all.
+    func latest(_ cause: AlertCause, _ device: EnrolledDevice, isOpen: Bool) throws -> VersionRow? {
         let key = TokenMatch.exact(
             system: AlertCause.keySystem, code: device.recordID("cause", cause.key))
         let query = IndexQuery(
-            type: "Task", clauses: [.token(parameter: "identifier", anyOf: [key])] + Self.isOpen,
+            type: "Task",
+            clauses: [.token(parameter: "identifier", anyOf: [key])] + (isOpen ? Self.isOpen : []),
             sort: .lastUpdatedDescending, limit: 1)
-        return try index.rows(query, in: .whole).contains {
-            $0.row.lastUpdatedMs > nowMs - Self.repeatMs
-        }
+        return try index.rows(query, in: .whole).first?.row
     }
 
     /// The open alerts of the caller's own record, of their devices and of those whom they are

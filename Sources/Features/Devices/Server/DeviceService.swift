@@ -1,7 +1,6 @@
 import AccessAudit
 import AccessPolicy
 import Contracts
-import DevicesParser
 import FHIR
 import FHIRAPI
 import HTTPKit
@@ -23,12 +22,6 @@ final class DeviceService: Sendable {
     /// A device's packs, its changes and its alerts go one after the other.
     let turns = KeyedMutex()
 
-    /// The same for an unknown device, a revoked one and a wrong signature.
-    private static let stranger = NodeError(
-        .unauthorized, "the message is not a JWS signed by an active device with this id",
-        hint: "sign the SenML pack with the enrolled key, as `cairn device sign` does")
-    /// The sender tries again after these, and an alert could not be written either.
-    private static let transient: [NodeError.Code] = [.busy, .unavailable, .halted, .storageFull]
     /// Who may stand in for the responsible clinician.
     private static let carers: Set<Role> = [.practitioner, .nurse]
     static let isMonitor = IndexClause.token(
@@ -53,65 +46,6 @@ final class DeviceService: Sendable {
 
     func active(_ id: String) async throws -> EnrolledDevice? {
         try await enrolled(id).flatMap { $0.isActive ? $0 : nil }
-    }
-
-    /// Stores a signed pack, and returns when it is durable.
-    ///
-    /// A pack that cannot be read or stored may hold an alarm, so it raises an alert.
-    ///
-    /// - Parameter reportsUnreadable: whether a malformed pack throws, once it is kept.
-    func take(_ message: [UInt8], from id: String, via source: String, reportsUnreadable: Bool)
-        async throws -> PackOutcome
-    {
-        guard let sender = try await active(id), let signed = SignedPack(message, key: sender.key)
-        else { throw Self.stranger }
-        let turn = await turns.take([id])
-        defer { turn.end() }
-        let isCurrent = try records.index.current(record: sender.row.record) == sender.row
-        guard let device = isCurrent ? sender : try await active(id) else { throw Self.stranger }
-        let readings: [SensorReading]
-        do { readings = try signed.readings(nowMs: nowMs) } catch let error as NodeError {
-            let words = "A message could not be read: \(error.message)"
-            let cause = AlertCause(key: "unreadable", words: words, atMs: nowMs)
-            _ = try await store(signed, [], unreadable: cause, of: device, via: source)
-            if reportsUnreadable { throw error }
-            return PackOutcome()
-        }
-        return try await store(signed, readings, unreadable: nil, of: device, via: source)
-    }
-
-    private func store(
-        _ signed: SignedPack, _ readings: [SensorReading], unreadable: AlertCause?,
-        of device: EnrolledDevice, via source: String
-    ) async throws -> PackOutcome {
-        // A pack that came too early becomes readable later, and is then no repeat.
-        let provenance = device.recordID(unreadable == nil ? "pack" : "unread", "\(signed.digest)")
-        guard try records.index.current(type: "Provenance", fhirID: provenance) == nil else {
-            return PackOutcome(repeated: readings.count)
-        }
-        var transaction = PackTransaction(device, records)
-        try await transaction.add(readings)
-        let nowMs = nowMs
-        func tasks(_ causes: [AlertCause]) throws -> [JSONObject] {
-            try causes.filter { try !alerts.repeats($0, device, nowMs: nowMs) }
-                .map { $0.entry(device, nowMs: nowMs) }
-        }
-        let causes = unreadable.map { [$0] } ?? transaction.alarms
-        do {
-            try await write(
-                transaction.entries(provenance: provenance, signed, nowMs: nowMs) + tasks(causes),
-                for: device, via: source, evidence: signed.digest)
-        } catch let error as NodeError where !Self.transient.contains(error.code) {
-            let words = "A message could not be stored (\(error.code.rawValue))"
-            let alone = try tasks(
-                causes.map { AlertCause(key: $0.key, words: $0.words, atMs: $0.atMs) }
-                    + [AlertCause(key: "unstored", words: words, atMs: nowMs)])
-            if !alone.isEmpty {
-                try? await write(alone, for: device, via: source, evidence: signed.digest)
-            }
-            throw error
-        }
-        return transaction.outcome
     }
 
     /// When the last pack was stored, or the device last changed.

@@ -115,18 +115,35 @@ struct PackTransaction {
         return Series.summary(in: observation) ?? ReadingSummary()
     }
 
+    var observationCount: Int { observations.count }
+
+    /// Takes out the Observations that alerts point to, for a transaction ahead of the others.
+    mutating func takeAlarmEntries(_ signed: SignedPack, nowMs: Int64) -> [JSONObject] {
+        var first = PackTransaction(device, records)
+        for id in alarms.compactMap(\.observation) {
+            first.observations[id] = observations.removeValue(forKey: id)
+        }
+        first.outcome.stored = first.observations.count
+        return first.entries(
+            provenance: device.recordID("alarms", "\(signed.digest)"), signed, nowMs: nowMs,
+            isPart: true)
+    }
+
     /// The Observations, and a Provenance with the signed pack and the version of the policy.
     ///
-    /// The pack itself is left out if the policy dropped any of it.
-    func entries(provenance id: String, _ signed: SignedPack, nowMs: Int64) -> [JSONObject] {
+    /// The pack itself is left out if the policy dropped any of it, or these are only a part of it.
+    func entries(provenance id: String, _ signed: SignedPack, nowMs: Int64, isPart: Bool = false)
+        -> [JSONObject]
+    {
         let written = observations.sorted { $0.key < $1.key }
-        let targets = [device.patient] + written.map { "Observation/\($0.key)" }
+        let ids = Set(observations.keys).union(alarms.compactMap(\.observation))
+        let targets = [device.patient] + ids.sorted().map { "Observation/\($0)" }
         let who = JSONObject.reference(device.row.reference)
         let signature = JSONObject([
             "type": [JSONObject.coding("urn:iso-astm:E1762-95:2013", "1.2.840.10065.1.12.1.14")],
             "when": Instant.format(signed.issuedMs ?? nowMs), "who": who,
             "targetFormat": "application/senml+json", "sigFormat": "application/jose",
-            "data": Base64.encode(signed.serialized(detached: outcome.dropped > 0)),
+            "data": Base64.encode(signed.serialized(detached: isPart || outcome.dropped > 0)),
         ])
         let words =
             "\(outcome.stored) stored, \(outcome.summarised) summarised, "

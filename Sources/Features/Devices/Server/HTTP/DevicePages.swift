@@ -108,7 +108,7 @@ extension Handlers {
         ) {
             $0.element(
                 "p", [("class", "lead")],
-                "Its readings are refused from now on, and it raises no more alerts. Stored "
+                "Its readings and alarms are refused from now on. This cannot be undone. Stored "
                     + "readings stay in the record.")
         }
         return try await answer(call, form: form) { _ in

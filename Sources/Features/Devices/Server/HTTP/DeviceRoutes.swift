@@ -62,8 +62,10 @@ extension Handlers {
         try requireNoQuery(call)
         if let sealed = node.sealedRecords { throw sealed }
         let outcome = try await call.body.collect(limitBytes: DeviceLimits.messageBytesMax) {
-            try await node.devices.take(
-                $0, from: call.argument(0), via: call.sight.address, reportsUnreadable: true)
+            do {
+                return try await node.devices.take(
+                    $0, from: call.argument(0), via: call.sight.address)
+            } catch let refusal as PackRefusal { throw refusal.error }
         }
         return Response.json(outcome.json.bytes, isFHIR: false)
     }

@@ -10,7 +10,7 @@ extension DevicesFeature: EndpointProvider {
     private static let readers = Permissions.Rule.roles(Permissions.readers)
 
     package static func prepare(_ handlers: Handlers) {
-        handlers.node.services[MQTTSubscriber.self].logger.withLock { $0 = handlers.logger }
+        handlers.node.services[MQTTSubscriber.self].report(to: handlers.logger, handlers.metrics)
     }
 
     package static let endpoints: [Endpoint] =

@@ -1,5 +1,6 @@
 import DevicesParser
 import FeatureKit
+import HTTPKit
 import Logging
 import NIOCore
 import NIOPosix
@@ -28,7 +29,7 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
     private let settings: MQTTSettings?
     private let service: DeviceService
     private let state = Mutex(State())
-    let logger = Mutex<Logger?>(nil)
+    private let outputs = Mutex<(logger: Logger, metrics: PrometheusRegistry)?>(nil)
 
     private static let pingSeconds: UInt16 = 30
     private static let retrySecondsMax = 15
@@ -37,6 +38,10 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
 
     init(_ settings: MQTTSettings?, _ service: DeviceService) {
         (self.settings, self.service) = (settings, service)
+    }
+
+    func report(to logger: Logger, _ metrics: PrometheusRegistry) {
+        outputs.withLock { $0 = (logger, metrics) }
     }
 
     var healthWarnings: [String] {
@@ -136,12 +141,10 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
         return []
     }
 
-    /// Whether a message is stored, or is no device's and never will be.
+    /// Whether a message is stored, or refused for good.
     private func isSettled(_ message: [UInt8], from device: String) async -> Bool {
         do {
-            _ = try await service.take(message, from: device, via: "mqtt", reportsUnreadable: false)
-        } catch let error as NodeError where error.code == .unauthorized {
-            warn("An MQTT message was refused", "no active device signed it, or it is too large")
+            try await take(message, from: device)
         } catch {
             state.withLock { $0.owesMessages = true }
             warn(
@@ -152,7 +155,19 @@ final class MQTTSubscriber: PrimaryWorker, HealthSource {
         return true
     }
 
+    private func take(_ message: [UInt8], from device: String) async throws {
+        do {
+            _ = try await service.take(message, from: device, via: "mqtt")
+        } catch let refusal as PackRefusal {
+            try await service.report(refusal.reason, of: device, via: "mqtt")
+            warn("An MQTT message was refused", refusal.reason.rawValue)
+            outputs.withLock { $0 }?.metrics
+                .counter("cairn_mqtt_refused_total", [("reason", refusal.reason.rawValue)])
+                .increment(by: 1.0)
+        }
+    }
+
     private func warn(_ message: Logger.Message, _ reason: String) {
-        logger.withLock { $0 }?.warning(message, metadata: ["reason": "\(reason)"])
+        outputs.withLock { $0 }?.logger.warning(message, metadata: ["reason": "\(reason)"])
     }
 }
