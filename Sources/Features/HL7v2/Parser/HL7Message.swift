@@ -102,10 +102,13 @@ package struct HL7Message: Sendable {
         while let start = rest.firstIndex(where: { $0 > 0x20 }) {
             let end = text[start...].firstIndex(where: isLineEnd) ?? text.endIndex
             let line = text[start..<end]
-            if isName(line.prefix(3)), line.dropFirst(3).first ?? separator == separator {
+            if line.starts(with: [0x41, 0x44, 0x44, separator]), lines.count > 1 {
+                // ADD holds the rest of the segment before it.
+                lines[lines.count - 1] += line.dropFirst(4)
+            } else if isName(line.prefix(3)), line.dropFirst(3).first ?? separator == separator {
                 lines.append(line)
-            } else if hasReturns, let last = lines.last, !rest[..<start].contains(0x0D) {
-                lines[lines.count - 1] = text[last.startIndex..<end]
+            } else if hasReturns, !lines.isEmpty, !rest[..<start].contains(0x0D) {
+                lines[lines.count - 1] += rest[..<end]
             } else {
                 throw HL7Error(
                     "segment \(lines.count + 1) does not start with a segment name, such as OBX; "

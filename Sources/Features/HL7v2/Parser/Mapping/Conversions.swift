@@ -22,6 +22,7 @@ struct Conversions {
         -> FHIRValue?
     {
         let (value, second) = (values[0], values.count > 1 ? values[1] : .empty)
+        if rule.table == MappingTables.minutes { return minutes(value, second) }
         if rule.table != nil { return authority(values.map(\.first)).map(FHIRValue.string) }
         var text = value.first
         if let map = rule.codes {
@@ -35,6 +36,7 @@ struct Conversions {
             text = values.map(\.text).filter { !$0.isEmpty }.joined(separator: " ")
         }
         switch type.name {
+        case "CodeableConcept" where values.count == 3: return concept(value, second, values[2])
         case "CodeableConcept": return concept(value, system: rule.system)
         case "Coding": return concept(value, system: rule.system)?["coding"]?.items.first
         case _ where text.isEmpty: return nil
@@ -92,6 +94,14 @@ struct Conversions {
             "text": [9, 2, 5].lazy.map { value[$0].text }.first { !$0.isEmpty }
         ])
         if !codings.isEmpty { concept["coding"] = .list(codings) }
+        return concept.members.isEmpty ? nil : concept
+    }
+
+    /// A code whose system and text may stand in fields of their own, as in DG1 and PR1.
+    private func concept(_ value: HL7Value, _ method: HL7Value, _ text: HL7Value) -> FHIRValue? {
+        let isKnown = tables.target(method.first, in: "system") != nil
+        var concept = concept(value, system: isKnown ? method.first : "") ?? .object([:])
+        if concept["text"] == nil, !text.text.isEmpty { concept["text"] = .string(text.text) }
         return concept.members.isEmpty ? nil : concept
     }
 
@@ -159,6 +169,15 @@ struct Conversions {
         let whole = String(decoding: parts[0].drop { $0 == 0x30 }, as: UTF8.self)
         let fraction = String(decoding: parts.dropFirst().joined(), as: UTF8.self)
         return sign + (whole.isEmpty ? "0" : whole) + (fraction.isEmpty ? "" : "." + fraction)
+    }
+
+    /// `nil` without a known unit: HL7's default is seconds, but senders mostly mean minutes.
+    private func minutes(_ amount: HL7Value, _ unit: HL7Value) -> FHIRValue? {
+        guard let number = Self.decimal(amount.first[...]).flatMap(Double.init),
+            let seconds = tables.target(unit.first, in: "seconds").flatMap({ Double($0.code) }),
+            let minutes = Int32(exactly: (number * seconds / 60).rounded(.up)), minutes > 0
+        else { return nil }
+        return .literal(String(minutes))
     }
 
     /// A number, possibly after `<`, `<=`, `>=` or `>`, with a coded unit.

@@ -41,7 +41,10 @@ package struct MappedMessage: Sendable {
                 merged.append(try mapper.priorIdentifiers(segment))
             }
             guard !merged.isEmpty, !merged.contains([]) else {
-                throw HL7Error("a merge needs the prior patient identifier in MRG-1")
+                let act = message.event == "A47" ? "changes an identifier" : "merges patients"
+                throw HL7Error(
+                    "event \(message.event) \(act), and needs the prior identifier in MRG-1, but "
+                        + (merged.isEmpty ? "there is no MRG segment" : "that field is empty"))
             }
         }
         if Self.types.contains(message.type) {

@@ -26,6 +26,8 @@ package struct MappingTables: Sendable {
     static let key = "key"
     /// The conversion of an assigning authority to a URI, used like a table.
     static let authority = "authority"
+    /// The conversion of an amount and its unit to minutes, used like a table.
+    static let minutes = "minutes"
     /// Used like a table: all repetitions become the lines of one text.
     static let lines = "lines"
     /// Tables that apply tables: deeper than this is a cycle.
@@ -34,7 +36,10 @@ package struct MappingTables: Sendable {
     /// The standard tables, with a site's text over them. Its rules for an element replace all
     /// standard rules for that element, and its codes replace the same codes.
     package init(overriding site: String = "") throws(HL7Error) {
-        for text in [StandardTables.resources, StandardTables.datatypes, StandardTables.codes] {
+        for text in [
+            StandardTables.resources, StandardTables.datatypes, StandardTables.dosages,
+            StandardTables.codes,
+        ] {
             try read(text, firstLine: 0)
         }
         let known = Set(rules.keys)
@@ -118,7 +123,7 @@ package struct MappingTables: Sendable {
             if let map = rule.codes, codes[map] == nil {
                 throw HL7Error("\(place): there is no [codes \(map)]")
             }
-            if let table = rule.table, table != Self.authority, table != Self.lines {
+            if let table = rule.table, ![Self.authority, Self.minutes, Self.lines].contains(table) {
                 guard rules[table] != nil, depth < Self.depthMax else {
                     throw HL7Error("\(place): [\(table)] is missing, or uses itself")
                 }

@@ -1,3 +1,5 @@
+import FHIR
+
 /// Decides which resources the segments of a message become. The tables say what is in them.
 struct MessageMapper {
     let message: HL7Message
@@ -8,6 +10,8 @@ struct MessageMapper {
     private let groups: SegmentGroups
     private var keyCounts: [[String]: Int] = [:]
 
+    /// Characters of a parent result that each of its results repeats.
+    private static let parentNameMax = 200
     /// Segments that are a resource each.
     private static let resources = [
         "AL1": "AllergyIntolerance", "IAM": "AllergyIntolerance", "DG1": "Condition",
@@ -56,8 +60,7 @@ struct MessageMapper {
             try document(observations.filter { $0.isText || $0.type == "ED" })
             observations.removeAll { $0.isText || $0.type == "ED" }
         } else if message.type == "SIU" {
-            try require("SCH")
-            try add("Appointment", scope.with(groups.general.segments.filter { $0.name == "NTE" }))
+            try appointment()
         } else if message.type != "ADT", groups.orders.isEmpty, observations.isEmpty {
             throw HL7Error("the message has no ORC, OBR, OBX or RXA segment")
         }
@@ -69,6 +72,11 @@ struct MessageMapper {
                 let index = try add("Specimen", scope.with([specimen]), isRepeatable: true)
                 scope.links["Specimen"]?.append(.draft(index))
             }
+            if group.specimens.count == 1 {
+                scope = scope.with(group.specimens)
+            } else if group.specimens.isEmpty, group["OBR"]?[15][1].text.isEmpty == false {
+                scope.links["Specimen"] = [.draft(try add("Specimen", scope, isRepeatable: true))]
+            }
             if message.type == "ORU" || message.type == "OUL", group["OBR"] != nil {
                 try report(group, scope)
             } else {
@@ -79,6 +87,23 @@ struct MessageMapper {
 
     private func require(_ name: String) throws(HL7Error) {
         if message[name] == nil { throw HL7Error("the message has no \(name) segment") }
+    }
+
+    private mutating func appointment() throws(HL7Error) {
+        try require("SCH")
+        var draft = try evaluator.draft(
+            "Appointment", scope.with(groups.general.segments.filter { $0.name == "NTE" }))
+        if draft.elements["end"] == nil,
+            let startMs = draft.elements["start"]?.text.flatMap(Instant.parse)
+        {
+            if let minutes = draft.elements["minutesDuration"]?.text.flatMap({ Int64($0) }) {
+                draft.elements["end"] = .string(Instant.format(startMs + minutes * 60_000))
+            } else if message.event == "S13" {
+                // The stored end belongs to the former start.
+                draft.elements["end"] = .null
+            }
+        }
+        try add(draft)
     }
 
     // MARK: Orders and results
@@ -136,6 +161,38 @@ struct MessageMapper {
         for result in results { drafts[result].parent = drafts[index].key == nil ? nil : index }
         drafts[index].elements["result"] = .list(
             results.map { .object(["reference": .link(.draft($0))]) })
+        if let request = group["OBR"], !request[26].isEmpty {
+            derive(results, fromParentOf: request, before: index)
+        }
+    }
+
+    /// Names the result that OBR-26 points to: the organism that susceptibilities are about.
+    private mutating func derive(_ results: [Int], fromParentOf request: Segment, before end: Int) {
+        let (named, order) = (request[26], request[29][2].first)
+        let (start, suffix) = (order.isEmpty ? "" : order + "/", "/\(named.first)/\(named[2].text)")
+        let fitting = drafts[..<end].indices.filter {
+            guard let series = drafts[$0].reading?.series else { return false }
+            return series.hasPrefix(start) && series.hasSuffix(suffix)
+        }
+        let parent = fitting.count == 1 ? fitting[0] : nil
+        let value = parent.flatMap {
+            drafts[$0].elements["valueCodeableConcept"]?["text"]
+                ?? drafts[$0].elements["valueString"]
+        }
+        let name = named[3].text.isEmpty ? value?.text : named[3].text
+        for result in results {
+            if let parent {
+                drafts[result].elements["derivedFrom"] = .list([
+                    .object(["reference": .link(.draft(parent))])
+                ])
+            }
+            guard let name else { continue }
+            let note = FHIRValue(texts: [
+                "text": "Parent result: \(name.prefix(Self.parentNameMax))"
+            ])
+            drafts[result].elements["note"] = .list(
+                [note] + (drafts[result].elements["note"]?.items ?? []))
+        }
     }
 
     /// An Observation for each, or a DocumentReference if it holds a document.

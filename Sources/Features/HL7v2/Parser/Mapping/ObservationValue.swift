@@ -1,9 +1,15 @@
-import FoundationEssentials
-
-/// One OBX, or the OBX segments that are the lines of one text, with the segments that follow.
+/// One OBX, or the OBX segments that are the lines of one text or the pieces of one document,
+/// with the segments that follow.
 struct ObservationGroup {
     var lines: [Segment]
     var details: [Segment] = []
+    /// The first value of an ED, which each further piece is compared with.
+    private let start: EncapsulatedData?
+
+    init(lines: [Segment]) {
+        self.lines = lines
+        start = lines[0][2].first == "ED" ? EncapsulatedData(lines[0][5]) : nil
+    }
 
     var segment: Segment { lines[0] }
     /// OBX-2.
@@ -12,14 +18,31 @@ struct ObservationGroup {
 
     /// All repetitions of all lines.
     var text: String {
-        lines.flatMap { $0.repetitions(5).isEmpty ? [""] : $0.repetitions(5).map(\.text) }
+        lines.flatMap { $0.repetitions(5).isEmpty ? [""] : $0.repetitions(5).map(line) }
             .joined(separator: "\n")
     }
 
-    /// Whether an OBX is the next line of this text.
+    /// In TX and FT, leading spaces lay out tables and lists.
+    private func line(_ value: HL7Value) -> String {
+        let text = value.text
+        guard type == "TX" || type == "FT", !text.isEmpty else { return text }
+        return String(repeating: " ", count: value.bytes.prefix { $0 == 0x20 }.count) + text
+    }
+
+    /// Whether an OBX is the next line of this text, or the next piece of this document.
     func continues(with next: Segment) -> Bool {
-        (type == "TX" || type == "FT") && [2, 3, 11].allSatisfy { next.raw($0) == segment.raw($0) }
-            && (next.raw(4) == segment.raw(4) || next.raw(4) == next.raw(1))
+        guard type == "TX" || type == "FT" || type == "ED", next[2].first == type else {
+            return false
+        }
+        let isSamePart = next.raw(4) == segment.raw(4) || next.raw(4) == next.raw(1)
+        guard let start else {
+            return isSamePart && [3, 11].allSatisfy { next.raw($0) == segment.raw($0) }
+        }
+        guard next[3].isEmpty || next[3].first == segment[3].first,
+            let last = lines.last?.repetitions(5).last
+        else { return false }
+        return (isSamePart || start.signature != nil)
+            && start.isContinued(by: EncapsulatedData(next[5]), after: EncapsulatedData(last))
     }
 }
 
@@ -85,58 +108,5 @@ extension Conversions {
             element == "valueRatio" || first["comparator"] == nil && second["comparator"] == nil
         else { return nil }
         return [element: .object([one.0: first, other.0: second])]
-    }
-
-    /// The components of an ED that describe its data are shorter than this together.
-    private static let descriptionBytesMax = 128
-
-    /// The documents in an OBX of type ED, or the text of any other, as Attachments.
-    func attachments(_ group: ObservationGroup) throws(HL7Error) -> [FHIRValue] {
-        func attachment(_ data: Data, _ type: String) -> FHIRValue {
-            FHIRValue(texts: [
-                "contentType": type, "data": data.base64EncodedString(),
-                "title": group.segment[3][2].text,
-            ])
-        }
-        let plain = "text/plain; charset=utf-8"
-        guard group.type == "ED" else {
-            let text = group.text
-            return text.allSatisfy(\.isWhitespace) ? [] : [attachment(Data(text.utf8), plain)]
-        }
-        var attachments = [FHIRValue]()
-        for value in group.segment.repetitions(5) {
-            guard !value[5].isEmpty else {
-                if value.bytes.count <= Self.descriptionBytesMax { continue }
-                throw HL7Error("OBX-5 has its data outside of OBX-5.5")
-            }
-            let (text, encoding) = (value[5].text, value[4].text.uppercased())
-            let packed = text.utf8.filter { $0 > 0x20 }
-            let data: Data? =
-                switch encoding {
-                case "BASE64": Data(base64Encoded: Data(packed))
-                case "HEX": Self.hex(packed)
-                case "A": Data(text.utf8)
-                default: nil
-                }
-            guard let data else {
-                throw HL7Error("OBX-5.5 is not valid Base64, Hex or A, as OBX-5.4 must name it")
-            }
-            let type = [3, 2].lazy.compactMap {
-                tables.target(
-                    String(value[$0].text.split(separator: "/").last ?? ""), in: "media-type")
-            }.first?.code
-            attachments.append(
-                attachment(data, type ?? (encoding == "A" ? plain : "application/octet-stream")))
-        }
-        return attachments
-    }
-
-    private static func hex(_ text: [UInt8]) -> Data? {
-        let digits = text.compactMap {
-            Character(Unicode.Scalar($0)).hexDigitValue.map { UInt8($0) }
-        }
-        guard digits.count == text.count, digits.count % 2 == 0 else { return nil }
-        return Data(
-            stride(from: 0, to: digits.count, by: 2).map { digits[$0] << 4 | digits[$0 + 1] })
     }
 }

@@ -106,7 +106,8 @@ struct RuleEvaluator {
         _ outer: Found
     ) throws(HL7Error) -> FHIRValue? {
         if item.value.isNull { return .null }
-        if let table = rule.table, table != MappingTables.authority {
+        if let table = rule.table, table != MappingTables.authority, table != MappingTables.minutes
+        {
             let rules = conversions.tables.rules[table] ?? []
             let members = try apply(rules, type, scope, item)
             if ["Identifier", "ContactPoint"].contains(type.name), members["value"] == nil {

@@ -12,13 +12,16 @@ extension StandardTables {
         I10 = http://hl7.org/fhir/sid/icd-10
         ICD10, ICD-10 = http://hl7.org/fhir/sid/icd-10
         I10C = http://hl7.org/fhir/sid/icd-10-cm
+        ICD10CM, ICD-10-CM = http://hl7.org/fhir/sid/icd-10-cm
         I9C = http://hl7.org/fhir/sid/icd-9-cm
-        I9, I9CDX = http://hl7.org/fhir/sid/icd-9-cm
+        I9, I9CDX, ICD9, ICD-9 = http://hl7.org/fhir/sid/icd-9-cm
         C4 = http://www.ama-assn.org/go/cpt
+        CPT, CPT4 = http://www.ama-assn.org/go/cpt
         CVX = http://hl7.org/fhir/sid/cvx
         MVX = http://hl7.org/fhir/sid/mvx
         NDC = http://hl7.org/fhir/sid/ndc
         RXNORM = http://www.nlm.nih.gov/research/umls/rxnorm
+        RXN = http://www.nlm.nih.gov/research/umls/rxnorm
         WC = http://www.whocc.no/atc
         DCM = http://dicom.nema.org/resources/ontology/DCM
         MDC = urn:iso:std:iso:11073:10101
@@ -121,6 +124,11 @@ extension StandardTables {
         SV = high
         MI = low
 
+        [codes allergy-severity]
+        SV = severe
+        MO = moderate
+        MI = mild
+
         [codes allergy-action]
         A, U = \(terms)allergyintolerance-clinical|active
         D = \(terms)allergyintolerance-clinical|inactive
@@ -130,6 +138,20 @@ extension StandardTables {
 
         [codes diagnosis-action]
         D = \(terms)condition-ver-status|entered-in-error
+
+        [codes diagnosis-type]
+        A, W = \(terms)condition-ver-status|provisional
+        F = \(terms)condition-ver-status|confirmed
+
+        [codes coverage-class]
+        plan = \(terms)coverage-class|plan
+        group = \(terms)coverage-class|group
+
+        # Units of time.
+        [codes seconds]
+        s, sec, seconds = 1
+        m, min, mins, minute, minutes = 60
+        h, hr, hour, hours = 3600
 
         [codes order-control]
         NW, OK, AF, RL, RO, RQ, PY = active
@@ -196,6 +218,7 @@ extension StandardTables {
         RAD, CT, CUS, NMR, NMS, OUS, RUS, RX, VUS, XRC = \(terms)observation-category|imaging
         8867-4, 9279-1, 8310-5, 8302-2, 29463-7 = \(terms)observation-category|vital-signs
         8480-6, 8462-4, 39156-5, 59408-5, 9843-4 = \(terms)observation-category|vital-signs
+        2708-6, 85354-9, 3141-9 = \(terms)observation-category|vital-signs
 
         [codes completion-status]
         CP, PA = completed

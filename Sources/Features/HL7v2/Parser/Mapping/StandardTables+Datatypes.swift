@@ -31,6 +31,12 @@ extension StandardTables {
         value = .1
         system = .2 .3 .4 as authority
 
+        # Some senders write the number where the universal id belongs.
+        [document-number]
+        value = .1
+        value = .3
+        system = .2 .3 .4 as authority if .1
+
         [placer]
         value = .1
         system = .2 .3 .4 as authority
@@ -78,6 +84,10 @@ extension StandardTables {
         identifier.system = .9.1 .9.2 .9.3 as authority if .1
         display = .6 .3 .2.1
 
+        [CNN]
+        identifier.value = .1
+        display = .6 .3 .2
+
         [XON]
         display = .1
 
@@ -115,33 +125,16 @@ extension StandardTables {
         \(participant("consultant", "CON"))
         \(participant("admitter", "ADM"))
 
-        [encoded-dosage]
-        text = RXE-7.2
-        text = RXE-7 as lines
-        doseAndRate.doseRange.low = RXE-3 RXE-5 if RXE-4
-        doseAndRate.doseRange.high = RXE-4 RXE-5
-        doseAndRate.doseQuantity = RXE-3 RXE-5 unless RXE-4
-        doseAndRate.rateQuantity = RXE-23 RXE-24
-        timing.code = TQ1-3.1 in HL70335
-        timing.code = RXE-1.2.1 in HL70335
-        timing.repeat.boundsPeriod.start = TQ1-7
-        timing.repeat.boundsPeriod.end = TQ1-8
-        patientInstruction = TQ1-11
-        route = RXR-1 in HL70162
-        site = RXR-2 in HL70550
+        [insurance-plan]
+        type = 'plan' by coverage-class
+        value = .1
+        value = .2
+        name = .2
 
-        [requested-dosage]
-        text = RXO-7.2
-        text = RXO-7 as lines
-        doseAndRate.doseRange.low = RXO-2 RXO-4 if RXO-3
-        doseAndRate.doseRange.high = RXO-3 RXO-4
-        doseAndRate.doseQuantity = RXO-2 RXO-4 unless RXO-3
-        timing.code = TQ1-3.1 in HL70335
-        timing.code = ORC-7.2.1 in HL70335
-        timing.repeat.boundsPeriod.start = TQ1-7
-        timing.repeat.boundsPeriod.end = TQ1-8
-        route = RXR-1 in HL70162
-        site = RXR-2 in HL70550
+        [insurance-group]
+        type = 'group' by coverage-class
+        value = .
+        name = IN1-9.1
 
         [booked-patient]
         actor = @Patient
@@ -158,10 +151,10 @@ extension StandardTables {
 
         [replaces]
         code = 'replaces'
-        target.identifier = . as EI
+        target.identifier = . as document-number
 
         [appends]
         code = 'appends'
-        target.identifier = . as EI
+        target.identifier = . as document-number
         """
 }

@@ -52,6 +52,7 @@ enum StandardTables {
         period.start = PV1-44
         period.end = '""' if MSH-9.2 = A13
         period.end = PV1-45
+        period.end = EVN-6 if MSH-9.2 = A03
 
         [AllergyIntolerance]
         key = AL1-3.1 AL1-3.3 if AL1-3.1
@@ -66,6 +67,8 @@ enum StandardTables {
         criticality = IAM-4 by allergy-criticality
         reaction.manifestation = AL1-5 as text
         reaction.manifestation = IAM-5 as text
+        reaction.severity = AL1-4 by allergy-severity if AL1-5
+        reaction.severity = IAM-4 by allergy-severity if IAM-5
         onsetDateTime = AL1-6
         onsetDateTime = IAM-11
         clinicalStatus = IAM-6 by allergy-action
@@ -79,9 +82,9 @@ enum StandardTables {
         subject = @Patient
         encounter = @Encounter
         category = 'DG1' by condition-category
-        code = DG1-3
-        code = DG1-4 as text
+        code = DG1-3 DG1-2 DG1-4
         verificationStatus = DG1-21 by diagnosis-action
+        verificationStatus = DG1-6 by diagnosis-type
         onsetDateTime = DG1-5
         asserter = DG1-16 as XCN
         recordedDate = DG1-19
@@ -94,8 +97,7 @@ enum StandardTables {
         encounter = @Encounter
         status = 'entered-in-error' if PR1-20 = D
         status ?= 'unknown'
-        code = PR1-3
-        code = PR1-4 as text
+        code = PR1-3 PR1-2 PR1-4
         performedDateTime = PR1-5
         category = PR1-6 in HL70230
         reasonCode = PR1-15
@@ -106,7 +108,10 @@ enum StandardTables {
         beneficiary = @Patient
         status ?= 'active'
         type = IN1-15
+        subscriber.display = IN1-16.2 IN1-16.1.1
         subscriberId = IN1-36
+        class = IN1-2 as insurance-plan
+        class = IN1-8 as insurance-group
         relationship = IN1-17 in HL70063
         period.start = IN1-12
         period.end = IN1-13
@@ -134,17 +139,22 @@ enum StandardTables {
         priority = OBR-27.6 by priority
         priority = OBR-5 by priority
         occurrenceDateTime = TQ1-7
+        occurrenceDateTime = ORC-7.4.1
+        occurrenceDateTime = OBR-27.4.1
         occurrenceDateTime = OBR-6
+        requisition = ORC-4 as EI
         authoredOn ?= ORC-9
         requester = ORC-12 as XCN
         requester = OBR-16 as XCN
         reasonCode = OBR-31
-        reasonCode = DG1-3
+        reasonCode = DG1-3 DG1-2 DG1-4
+        note = OBR-13 as note
         note = NTE-3 as note
 
         [Specimen]
         key = SPM-2.2.1 SPM-4.1 if SPM-2.2
         key = SPM-2.1.1 SPM-4.1 SPM-17.1.1 if SPM-2
+        key = OBR-3.1 OBR-2.1 OBR-15.1 OBR-15.4 OBR-7.1 unless SPM
         key = OBR-3.1 OBR-2.1 SPM-1 SPM-4.1 SPM-17.1.1
         identifier = SPM-2.1 as placer
         identifier = SPM-2.2 as filler
@@ -154,6 +164,11 @@ enum StandardTables {
         collection.bodySite = SPM-8
         collection.collectedDateTime = SPM-17.1
         receivedTime = SPM-18
+        # Before version 2.5, OBR describes the specimen.
+        type = OBR-15.1 in HL70070 unless SPM
+        collection.bodySite = OBR-15.4 unless SPM
+        collection.collectedDateTime = OBR-7 unless SPM
+        receivedTime = OBR-14 unless SPM
 
         [DiagnosticReport]
         key = OBR-3.1 OBR-3.2 OBR-4.1 OBR-26.2 if OBR-3
@@ -176,7 +191,9 @@ enum StandardTables {
         effectivePeriod.start = OBR-7 if OBR-8
         effectivePeriod.end = OBR-8
         effectiveDateTime = OBR-7
+        effectiveDateTime = SPM-17.1 unless OBR-8
         issued = OBR-22
+        resultsInterpreter = OBR-32.1 as CNN
         conclusion = NTE-3 as lines
 
         [Observation]
@@ -202,6 +219,7 @@ enum StandardTables {
         interpretation = OBX-8 in HL70078
         effectiveDateTime = OBX-14
         effectiveDateTime = OBR-7
+        effectiveDateTime = SPM-17.1
         performer = OBX-16 as XCN
         performer = OBX-23 as XON
         method = OBX-17
@@ -221,27 +239,34 @@ enum StandardTables {
         intent ?= 'order'
         medicationCodeableConcept = RXE-2
         medicationCodeableConcept = RXO-1
+        medicationCodeableConcept.text = RXC-2.2 as lines unless RXE-2 unless RXO-1
         priority = TQ1-9 by priority
+        priority = RXE-1.6 by priority
+        priority = ORC-7.6 by priority
         authoredOn ?= ORC-9
         requester = ORC-12 as XCN
         reasonCode = RXE-27
         reasonCode = RXO-20 unless RXE-27
-        dosageInstruction = RXE as encoded-dosage
-        dosageInstruction = RXO as requested-dosage unless RXE
+        dosageInstruction = TQ1 as encoded-dosage if RXE
+        dosageInstruction = RXE as encoded-dosage unless TQ1
+        dosageInstruction = TQ1 as requested-dosage if RXO unless RXE
+        dosageInstruction = RXO as requested-dosage unless RXE unless TQ1
         dispenseRequest.quantity = RXE-10 RXE-11
         dispenseRequest.quantity = RXO-11 RXO-12
         dispenseRequest.numberOfRepeatsAllowed = RXE-12
         dispenseRequest.numberOfRepeatsAllowed = RXO-13
+        note = RXC as component
         note = NTE-3 as note
 
         [Immunization]
         key = ORC-3.1 ORC-3.2 RXA-5.1 if ORC-3 unless ORC-3 = 9999
         key = RXA-3.1 RXA-5.1
         identifier = ORC-2 as placer
-        identifier = ORC-3 as filler
+        identifier = ORC-3 as filler unless ORC-3 = 9999
         patient = @Patient
         encounter = @Encounter
         status = 'entered-in-error' if RXA-21 = D
+        status = 'not-done' if RXA-5 = 998
         status = RXA-20 by completion-status
         status ?= 'completed'
         statusReason = RXA-18
@@ -271,17 +296,21 @@ enum StandardTables {
         start = TQ1-7
         start = SCH-11.4
         start = AIS-4
+        start = AIG-8
+        start = AIL-6
+        start = AIP-6
         end = TQ1-8
         end = SCH-11.5
-        minutesDuration = SCH-9 if SCH-10 = m,M,min,MIN,minutes
-        minutesDuration = AIS-7 if AIS-8 = m,M,min,MIN,minutes
+        minutesDuration = SCH-9 SCH-10 as minutes
+        minutesDuration = AIS-7 AIS-8 as minutes
+        minutesDuration = TQ1-13.1 TQ1-13.2 as minutes
         comment = NTE-3 as lines
         participant = PID as booked-patient
         participant = AIP-3 as booked-person
         participant = AIL-3 as booked-place
 
         [DocumentReference]
-        identifier = TXA-12 as EI
+        identifier = TXA-12 as document-number
         subject = @Patient
         context.encounter = @Encounter
         status = 'entered-in-error' if MSH-9.2 = T11
@@ -293,7 +322,10 @@ enum StandardTables {
         context.period.start = TXA-4
         date = TXA-6
         author = TXA-9 as XCN
+        author = TXA-5 as XCN unless TXA-9
         authenticator = TXA-10 as XCN
+        authenticator = TXA-22 as XCN
+        securityLabel = TXA-18 in HL70272
         description = TXA-25
         relatesTo = TXA-13 as replaces if MSH-9.2 = T09,T10
         relatesTo = TXA-13 as appends if MSH-9.2 = T05,T06
