@@ -1,5 +1,12 @@
 /// A file of one or more messages, with or without batch segments and MLLP framing.
 package enum HL7File {
+    /// What a file consists of.
+    enum Part: Sendable {
+        case message([UInt8])
+        /// FHS, BHS, BTS or FTS.
+        case batchSegment(name: String, line: ArraySlice<UInt8>)
+    }
+
     private static let batchSegments = ["FHS", "BHS", "BTS", "FTS"]
 
     /// Whether a file starts like a message or a batch.
@@ -13,8 +20,19 @@ package enum HL7File {
 
     /// The messages. A file of one message is returned byte for byte.
     package static func messages(in file: [UInt8]) -> [[UInt8]] {
+        let parts = parts(of: file)
+        let messages = parts.compactMap { if case .message(let bytes) = $0 { bytes } else { nil } }
+        return parts.count > 1 || messages.count < parts.count ? messages : [file]
+    }
+
+    static func parts(of file: [UInt8]) -> [Part] {
         let text = Charset.withoutMark(file)
-        var (ranges, isOpen, isBatch) = ([Range<Int>](), false, false)
+        var (parts, open) = ([Part](), Range<Int>?.none)
+        func close() {
+            guard let range = exchange(&open, with: nil) else { return }
+            let end = min(range.upperBound + 1, text.endIndex)
+            parts.append(.message(Array(text[range.lowerBound..<end])))
+        }
         for whole in text.split(whereSeparator: HL7Message.isLineEnd) {
             // Files that were concatenated keep their byte order marks.
             let line = whole.dropFirst(whole.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
@@ -24,15 +42,14 @@ package enum HL7File {
             let isSegment = after.isPunctuation || after.isSymbol
             if line.isEmpty { continue }
             if isSegment, batchSegments.contains(name) {
-                (isOpen, isBatch) = (false, true)
-            } else if isOpen, !isSegment || name != "MSH", let last = ranges.last {
-                ranges[ranges.count - 1] = last.lowerBound..<line.endIndex
+                close()
+                parts.append(.batchSegment(name: name, line: line))
             } else {
-                ranges.append(line.indices)
-                isOpen = true
+                if isSegment, name == "MSH" { close() }
+                open = (open?.lowerBound ?? line.startIndex)..<line.endIndex
             }
         }
-        guard ranges.count > 1 || isBatch else { return [file] }
-        return ranges.map { Array(text[$0.lowerBound..<min($0.upperBound + 1, text.endIndex)]) }
+        close()
+        return parts
     }
 }

@@ -4,6 +4,8 @@ package enum HL7Limits {
     package static let messageBytesMax = 8 << 20
     /// A text report has one segment for each line.
     package static let segmentsMax = 10_000
+    /// Messages, headers and trailers of a batch in one frame, whose sender waits for the answer.
+    package static let batchPartsMax = 10_000
     /// The widest standard segment has 72.
     package static let fieldsMax = 256
     /// Of any field but OBX-5, which carries documents.

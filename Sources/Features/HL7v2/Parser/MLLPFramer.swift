@@ -5,9 +5,12 @@ package struct MLLPFramer: Sendable {
     /// The content of one frame.
     package struct Frame: Sendable, Equatable {
         /// Only the start of it if it is too large.
-        package var bytes: [UInt8] = []
+        package var bytes: [UInt8]
         /// Whether it exceeded the limit.
         package var isTooLarge = false
+
+        /// A frame within the limit.
+        package init(bytes: [UInt8] = []) { self.bytes = bytes }
     }
 
     private static let start: UInt8 = 0x0B
