@@ -35,13 +35,32 @@ struct MLLPUser: Sendable {
     }
 }
 
-/// Stores the message of a frame, and makes the answer.
+/// Stores the message or the batch of a frame, and makes the answer.
 struct MessageReceiver: Sendable {
     let node: CairnNode
     let logger: Logger
 
     /// The framed acknowledgements, once the message is durable or refused. There may be none.
     func answer(_ frame: MLLPFramer.Frame, from user: MLLPUser) async -> [UInt8] {
+        guard !frame.isTooLarge, HL7Batch.recognises(frame.bytes) else {
+            return await acknowledgements(frame, user).flatMap(MLLPFramer.framed)
+        }
+        let batch: HL7Batch
+        do { batch = try HL7Batch(parsing: frame.bytes) } catch {
+            return refusal(error, user).messages(answering: nil, controlID: controlID, nowMs: nowMs)
+                .flatMap(MLLPFramer.framed)
+        }
+        var answers = [[[UInt8]]]()
+        for message in batch.messages {
+            answers.append(await acknowledgements(MLLPFramer.Frame(bytes: message), user))
+        }
+        return MLLPFramer.framed(batch.response(answers, controlID: controlID, nowMs: nowMs))
+    }
+
+    private var controlID: String { String(UInt64.random(in: 0 ... .max), radix: 36) }
+    private var nowMs: Int64 { Int64(clamping: node.records.clock()) }
+
+    private func acknowledgements(_ frame: MLLPFramer.Frame, _ user: MLLPUser) async -> [[UInt8]] {
         var header: Segment?
         let acknowledgement: Acknowledgement
         do {
@@ -54,10 +73,7 @@ struct MessageReceiver: Sendable {
             header = header ?? HL7Message.header(of: frame.bytes)
             acknowledgement = refusal(error, user)
         }
-        return acknowledgement.messages(
-            answering: header, controlID: String(UInt64.random(in: 0 ... .max), radix: 36),
-            nowMs: Int64(clamping: node.records.clock())
-        ).flatMap(MLLPFramer.framed)
+        return acknowledgement.messages(answering: header, controlID: controlID, nowMs: nowMs)
     }
 
     private func store(_ message: HL7Message, _ bytes: [UInt8], _ user: MLLPUser) async throws
