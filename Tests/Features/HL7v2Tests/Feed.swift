@@ -38,6 +38,10 @@ struct Feed {
 
     /// Writes each packet on its own, ends the input, and returns all answers.
     func exchange(_ packets: [[UInt8]]) async throws -> [HL7Message] {
+        try await frames(packets).map { try HL7Message(parsing: $0) }
+    }
+
+    func frames(_ packets: [[UInt8]]) async throws -> [[UInt8]] {
         let connection = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .connect(host: "127.0.0.1", port: port) { channel in
                 channel.eventLoop.makeCompletedFuture {
@@ -49,11 +53,9 @@ struct Feed {
         return try await connection.executeThenClose { inbound, outbound in
             for packet in packets { try await outbound.write(ByteBuffer(bytes: packet)) }
             outbound.finish()
-            var (framer, answers) = (MLLPFramer(), [HL7Message]())
+            var (framer, answers) = (MLLPFramer(), [[UInt8]]())
             for try await buffer in inbound {
-                answers += try framer.take(Array(buffer.readableBytesView)).map {
-                    try HL7Message(parsing: $0.bytes)
-                }
+                answers += framer.take(Array(buffer.readableBytesView)).map(\.bytes)
             }
             return answers
         }

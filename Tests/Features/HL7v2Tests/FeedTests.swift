@@ -28,6 +28,8 @@ import Testing
                 try await stay.shareANumber()
                 try await stay.repeatReadings()
                 try await stay.labelOriginals()
+                try await stay.changeAnIdentifier()
+                try await stay.sendABatch()
             }
             try await Feed.with(member.node, try await member.enrol(.auditor).mllp) { feed in
                 let reason = try await feed.send(
@@ -243,6 +245,39 @@ private struct Stay {
             #expect(try await classes(Messages.text("ORU^R01", id: id, pid, result)) == [["hiv"]])
             #expect(try await classes(Messages.text("ADT^A01", id: id, pid, stay)) == [["psy"]])
         }
+    }
+
+    func changeAnIdentifier() async throws {
+        let (old, new) = (
+            "PID|1||51^^^HIS^MR||Vik^Siv||19900101|F", "PID|1||52^^^HIS^MR||Vik^Siv||19900101|F"
+        )
+        try await feed.send(Messages.text("ADT^A28", old))
+        let reason = try await feed.send(Messages.text("ADT^A47", new), expecting: "AE")
+        #expect(reason.contains("changes an identifier") && reason.contains("no MRG segment"))
+        try await feed.send(Messages.text("ADT^A47", new, "MRG|51^^^HIS^MR"))
+        #expect(try await only("Patient?identifier=52").at("active") != "false")
+    }
+
+    func sendABatch() async throws {
+        let result = { Messages.text("ORU^R01", id: $0, pid, "OBX|1|NM|BATCH|\($0)|1") }
+        let batch =
+            "FHS|^~\\&|LIS|LAB|CAIRN|HOSP|||||F7\rBHS|^~\\&|LIS|LAB|CAIRN|HOSP|||||B7\r"
+            + result("a")
+            + Messages.text("ORU^R01", id: "b", "no segment") + "BTS|3\rBHS|^~\\&\r" + result("c")
+        let frames = try await feed.frames([MLLPFramer.framed(Array(batch.utf8))])
+        try #require(frames.count == 1)
+        let lines = String(decoding: frames[0], as: UTF8.self).split(separator: "\r")
+        #expect(lines[0].hasPrefix("FHS|^~\\&|CAIRN|HOSP|LIS|LAB|") && lines[0].hasSuffix("|F7"))
+        #expect(
+            lines[1].split(separator: "|", omittingEmptySubsequences: false).dropFirst(11) == ["B7"]
+        )
+        #expect(
+            lines.filter { $0.hasPrefix("MSA") }.map { $0.prefix(8) } == [
+                "MSA|AA|a", "MSA|AR|b", "MSA|AA|c",
+            ])
+        #expect(lines.contains("BTS|2|Your trailer counts 3 but 2 arrived"))
+        #expect(lines.suffix(2) == ["BTS|1", "FTS|2"])
+        #expect(try await doctor.find("Observation?code=BATCH").count == 2)
     }
 
     func refuseAndQueue() async throws {
