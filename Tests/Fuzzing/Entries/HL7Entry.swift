@@ -18,6 +18,12 @@ enum HL7Entry {
         guard answers.allSatisfy({ !$0.contains(0x0B) && !$0.contains(0x1C) }) else {
             throw BrokenPromise("an acknowledgement breaks its frame")
         }
+        if HL7Batch.recognises(bytes), let batch = try? HL7Batch(parsing: bytes) {
+            let response = batch.response(batch.messages.map { _ in [] }, controlID: "1", nowMs: 0)
+            guard !response.contains(0x0B), !response.contains(0x1C) else {
+                throw BrokenPromise("a batch's response breaks its frame")
+            }
+        }
         guard let message = try? HL7Message(parsing: bytes) else { return false }
         _ = (message.byPatient(), MappedMessage.patient(of: message, tables: tables))
         guard let mapped = try? MappedMessage(message, tables: tables, zone: { _ in 60 }) else {
