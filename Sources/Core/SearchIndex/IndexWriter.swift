@@ -14,7 +14,7 @@ struct IndexWriter {
     private let into:
         (
             tokens: RawStatement, strings: RawStatement, dates: RawStatement, refs: RawStatement,
-            resources: RawStatement, versions: RawStatement
+            resources: RawStatement, versions: RawStatement, systems: RawStatement
         )
 
     init(_ db: Database, _ names: IndexNames) throws {
@@ -24,12 +24,13 @@ struct IndexWriter {
         into = try (
             insert("tokens"), insert("strings"), insert("dates"), insert("refs"),
             RawStatement("INSERT INTO resources VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", db),
-            RawStatement("INSERT OR REPLACE INTO versions VALUES (?, ?, ?, ?, ?, ?, ?)", db)
+            RawStatement("INSERT OR REPLACE INTO versions VALUES (?, ?, ?, ?, ?, ?, ?)", db),
+            RawStatement("INSERT OR IGNORE INTO token_systems VALUES (?, ?, ?)", db)
         )
         self.db = db
         self.names = IndexNames.Pending(names)
-        nextResource =
-            (try Int64.fetchOne(db, sql: "SELECT max(id) FROM resources") ?? 0) + 1
+        let last = try db.cachedStatement(sql: "SELECT max(id) FROM resources")
+        nextResource = (try Int64.fetchOne(last) ?? 0) + 1
     }
 
     mutating func apply(_ batch: IndexBatch) throws {
@@ -185,9 +186,7 @@ struct IndexWriter {
         switch entry {
         case .token(let parameter, let system, let code):
             if knownSystems.insert([type, parameter, system]).inserted {
-                try run(
-                    "INSERT OR IGNORE INTO token_systems VALUES (?, ?, ?)",
-                    [type, parameter, system])
+                try into.systems.run(.integer(type), .integer(parameter), .integer(system))
             }
             try into.tokens.run(
                 .integer(type), .integer(parameter), .integer(system), .text(code),

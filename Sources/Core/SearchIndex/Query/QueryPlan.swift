@@ -124,8 +124,8 @@ struct QueryPlanner {
     func count(_ sql: String, _ arguments: [any DatabaseValueConvertible], _ limit: Int) throws
         -> Int
     {
-        let statement = try db.makeStatement(sql: "SELECT count(*) FROM (\(sql) LIMIT \(limit))")
-        return try Int.fetchOne(statement, arguments: StatementArguments(arguments)) ?? 0
+        let statement = try db.queryStatement(sql: "SELECT count(*) FROM (\(sql) LIMIT ?)")
+        return try Int.fetchOne(statement, arguments: StatementArguments(arguments + [limit])) ?? 0
     }
 
     private func cost(of seek: ClauseSeek, _ limit: Int) throws -> Int {

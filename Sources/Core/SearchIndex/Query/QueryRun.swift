@@ -113,7 +113,8 @@ struct QueryRun {
         _ visit: (Candidate) throws -> Bool
     ) throws -> Ending {
         let rows = try Row.fetchCursor(
-            matcher.db.makeStatement(sql: plan.sql), arguments: StatementArguments(plan.arguments))
+            matcher.db.queryStatement(sql: plan.sql),
+            arguments: StatementArguments(plan.arguments))
         var candidates = 0
         while let row = try rows.next() {
             candidates += 1
