@@ -52,6 +52,10 @@ enum JSONText {
     static func appendQuoted<Bytes: Collection>(_ text: Bytes, to out: inout [UInt8])
     where Bytes.Element == UInt8 {
         out.append(UInt8(ascii: "\""))
+        defer { out.append(UInt8(ascii: "\"")) }
+        guard text.contains(where: { $0 < 0x20 || $0 == 0x22 || $0 == 0x5C }) else {
+            return out.append(contentsOf: text)
+        }
         for byte in text {
             switch byte {
             case UInt8(ascii: "\""), UInt8(ascii: "\\"):
@@ -67,6 +71,5 @@ enum JSONText {
             default: out.append(byte)
             }
         }
-        out.append(UInt8(ascii: "\""))
     }
 }

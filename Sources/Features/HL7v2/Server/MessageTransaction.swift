@@ -139,6 +139,7 @@ struct MessageTransaction {
                 let key = reading.keys[step]
                 let candidates = try await unclaimed(
                     draft, [key], onlyOpen: reading.needsOpen(under: key))
+                if candidates.isEmpty { continue }
                 let result = draft.resource(over: nil, links: [:])
                 guard
                     let match = reading.match(result, among: candidates.map(\.resource), under: key)

@@ -15,7 +15,8 @@ package enum Attachments {
     /// The file of this server that a URL names, and its version where it names one, as the
     /// `Location` does under which a file was kept.
     package static func file(at url: String) -> (id: String, version: String?)? {
-        var parts = url.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+        var parts = url.utf8.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
+            .map { String(decoding: $0, as: UTF8.self) }
         let isWhole = parts[0].contains(":") || url.hasPrefix("//")
         var version: String?
         if parts.count > 3, parts[parts.count - 2] == "_history" {
@@ -56,7 +57,9 @@ package enum Attachments {
                 collect(value, into: &names)
                 continue
             }
-            if let file = file(at: url) { names.insert(file.id) }
+            if url.utf8.contains(UInt8(ascii: "/")), let file = file(at: url) {
+                names.insert(file.id)
+            }
         }
     }
 }
