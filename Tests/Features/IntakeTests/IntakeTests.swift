@@ -205,6 +205,11 @@ private struct Confidential: Importer {
             type: "Observation", id: weight.at("id") ?? "", as: Choice(names: ["psy"]),
             by: nurse.caller)
         #expect(changed.first { $0.reference == item.at("provenance") }?.to.codes == ["psy"])
+        let later = try await node.access.relabel(
+            type: "Patient", id: item.at("patient") ?? "", as: Choice(names: ["eth"]),
+            by: nurse.caller)
+        #expect(
+            later.first { $0.reference == item.at("provenance") }?.to.codes.contains("eth") == true)
     }
 
     private func correctsInTheConsole(_ nurse: TestPerson, _ id: String) async throws {

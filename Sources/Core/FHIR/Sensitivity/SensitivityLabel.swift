@@ -74,13 +74,19 @@ package struct SensitivityLabel: Sendable {
 
     private static func sources(of resource: JSONView) -> [(type: String, id: String)] {
         var known: Set<String> = []
-        return ReferenceFinder.references(in: resource).compactMap { occurrence in
+        let all = ReferenceFinder.references(in: resource).compactMap {
+            occurrence -> (type: String, id: String)? in
             guard occurrence.kind == .reference,
                 case .relative(let type, let id, _) = occurrence.target,
-                !surroundings.contains(type), known.insert("\(type)/\(id)").inserted
+                known.insert("\(type)/\(id)").inserted
             else { return nil }
             return (type, id)
         }
+        // The file from which a Provenance's targets were made says what each of them does.
+        let hasOriginal =
+            resource["resourceType"]?.isString("Provenance") == true
+            && all.contains { $0.type == "Binary" }
+        return all.filter { hasOriginal ? $0.type != "Binary" : !surroundings.contains($0.type) }
     }
 
     /// Of HL7's ActCode: the label that stood here does not hold any more.
