@@ -48,11 +48,16 @@ extension Vault {
         try reserve(locators)
         defer { release(locators) }
         let sealing = try versions.map { try SealingVersion($0, keystore) }
+        let sizeBytes = versions.reduce(0) { $0 + $1.sizeBytes }
         if isUrgent {
             try await commit(sealing, isUrgent: true)
+        } else if sizeBytes > Limits.packPlaintextBytes {
+            // It would share no pack, and small writes would wait behind it.
+            let place = try await storing.enter()
+            defer { withExtendedLifetime(place) {} }
+            try await commit(sealing)
         } else {
-            try await commits.submit(
-                sealing, sizeBytes: versions.reduce(0) { $0 + $1.sizeBytes })
+            try await commits.submit(sealing, sizeBytes: sizeBytes)
         }
         return versions.map {
             SealedVersion(
@@ -64,12 +69,11 @@ extension Vault {
     /// Commits one group: packs, then fragments and slots side by side, then the catalogue.
     func commit(_ versions: [SealingVersion], isUrgent: Bool = false) async throws {
         try checkFreeSpace(isUrgent: isUrgent)
-        let packs = try sealPacks(versions)
         let slots = versions.map(\.slot)
         async let slotsKept: Void = BlockingPool.run { [keystore] in try keystore.put(slots) }
         var stored: [PackRecord] = []
         do {
-            for pack in packs {
+            try await sealPacks(versions) { pack in
                 let record = try await spread(pack, isUrgent: isUrgent)
                 stored.append(record)
                 await keepCopy(pack, as: record)
@@ -79,7 +83,7 @@ extension Vault {
         } catch {
             try? await slotsKept
             await undo(stored, slots: slots)
-            for pack in packs { cache.remove(pack.id) }
+            for record in stored { cache.remove(record.pack) }
             throw error
         }
     }
@@ -165,13 +169,14 @@ extension Vault {
 
     /// Fills packs in the versions' order. A version that does not fit into what is left of a pack
     /// starts a new one; one beyond a pack's size is cut into segments, a pack each.
-    private func sealPacks(_ versions: [SealingVersion]) throws -> [Pack] {
-        var packs: [Pack] = []
+    private func sealPacks(_ versions: [SealingVersion], store: (Pack) async throws -> Void)
+        async throws
+    {
         let total = versions.reduce(0) { $0 + $1.version.sizeBytes + 192 }
         let capacity = min(total, Limits.packPlaintextBytes)
         var builder = PackBuilder(capacity: capacity)
-        func cut() throws {
-            packs.append(try builder.finish(keys))
+        func cut() async throws {
+            try await store(try builder.finish(keys))
             builder = PackBuilder(capacity: capacity)
         }
         for sealing in versions {
@@ -180,7 +185,7 @@ extension Vault {
             if !builder.isEmpty,
                 version.sizeBytes > room || builder.versionCount >= Limits.packVersions
             {
-                try cut()
+                try await cut()
             }
             if let runs = sealing.runs {
                 builder.add(runs)
@@ -196,12 +201,11 @@ extension Vault {
                     dataKey: sealing.keys.dataKey)
                 if rest.isEmpty { break }
                 segment += 1
-                try cut()
+                try await cut()
             }
             try builder.addSidecar(
                 version.sidecar, locator: version.locator, dataKey: sealing.keys.dataKey)
         }
-        if !builder.isEmpty { packs.append(try builder.finish(keys)) }
-        return packs
+        if !builder.isEmpty { try await store(try builder.finish(keys)) }
     }
 }
