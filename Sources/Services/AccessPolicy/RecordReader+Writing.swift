@@ -147,7 +147,17 @@ extension RecordReader: WriteAuthorizer {
     /// resource would read the file.
     package func requireFiles(namedIn resource: JSONView) throws {
         guard !seesAll else { return }
-        for id in Attachments.ids(in: resource) {
+        var ids = Attachments.ids(in: resource)
+        // Whoever reads the version before reads its files already. A study has thousands.
+        if !ids.isEmpty, request.caller.scope == nil, let type = resource["resourceType"]?.string,
+            let id = resource["id"]?.string,
+            let before = try records.index.found(type: type, fhirID: id), before.data.share == nil,
+            try knows(before)
+        {
+            let named = Set(try records.index.files(namedBy: before.row.record))
+            ids.removeAll(where: named.contains)
+        }
+        for id in ids {
             guard let file = try records.index.found(type: "Binary", fhirID: id),
                 try !note(.listing, file)
             else { continue }

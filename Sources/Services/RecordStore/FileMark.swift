@@ -45,6 +45,17 @@ enum FileMark {
         try index.resources(naming: file.fhirID, type: type, parameter: naming)
     }
 
+    fileprivate static func files(namedBy record: Identifier, _ index: SearchIndex.Index) throws
+        -> [String]
+    {
+        try index.entries(record).compactMap { entry in
+            guard entry.parameter == naming, case .reference(_, let id) = entry.value else {
+                return nil
+            }
+            return id
+        }
+    }
+
     /// Whether somebody brought the newest version of a file.
     fileprivate static func isAuthor(
         _ person: Identifier, of file: VersionRow, _ index: SearchIndex.Index
@@ -58,6 +69,11 @@ extension RecordIndex {
     /// The records that name a file, copies too.
     package func found(naming file: VersionRow) throws -> [FoundRecord] {
         try ask { try FileMark.records(naming: file, $0) }.map(found)
+    }
+
+    /// The ids of the files that a record's newest version names.
+    package func files(namedBy record: Identifier) throws -> [String] {
+        try ask { try FileMark.files(namedBy: record, $0) }
     }
 
     /// Whether somebody brought the newest version of a file.
