@@ -36,9 +36,6 @@ package struct ImportFormat: Sendable {
     package let isText: Bool
     /// Whether the parts of a file must be stored one after the other.
     package let isOrdered: Bool
-    /// Whether every original is stored as a file that `RecordReader.stream` reads in ranges. That
-    /// takes a commit of its own. Otherwise only large ones are.
-    package let keepsFile: Bool
     /// Whether an input may wait in the queue, which all staff can read. Otherwise it is refused.
     package let mayWait: Bool
     /// The size of the largest file.
@@ -51,11 +48,11 @@ package struct ImportFormat: Sendable {
 
     package init(
         name: String, title: String, mediaType: String, isText: Bool, isOrdered: Bool = true,
-        keepsFile: Bool = false, mayWait: Bool = true, bytesMax: Int = IntakeService.fileBytesMax,
+        mayWait: Bool = true, bytesMax: Int = IntakeService.fileBytesMax,
         readsRanges: Bool = false
     ) {
         (self.name, self.title, self.mediaType) = (name, title, mediaType)
-        (self.isText, self.isOrdered, self.keepsFile) = (isText, isOrdered, keepsFile)
+        (self.isText, self.isOrdered) = (isText, isOrdered)
         (self.mayWait, self.bytesMax, self.readsRanges) = (mayWait, bytesMax, readsRanges)
     }
 }
@@ -132,8 +129,8 @@ package struct ImportContext: Sendable {
     package let patient: String
     /// The newest version of a known patient; `nil` where this transaction creates the Patient.
     package let existing: VersionRow?
-    /// The reference to the original's Binary, also for `Attachment.url`. It is `Binary/id` for a
-    /// format that `keepsFile`, and may otherwise be a `urn:uuid:`.
+    /// The reference to the original's Binary, also for `Attachment.url`. It may be a
+    /// `urn:uuid:`.
     package let original: String
     /// The records as the caller sees them.
     package let reader: RecordReader

@@ -12,6 +12,7 @@ import LedgerCore
 import NodeSupport
 @testable import NodeTestSupport
 import RecordStore
+import SearchIndex
 import Testing
 
 /// A generated series, from STOW-RS to its erasure. The steps share one network.
@@ -39,13 +40,13 @@ import Testing
             try await retrieve(scanner)
             try await keepToThePatient(ada, study: study)
             try await keepWhatOthersWrote(scanner)
-            let unnamed = try await failAfterTheFiles(scanner)
+            try await failWithoutLeavingFiles(scanner)
             try await share(from: member, with: network[1])
             try await listOnlyWhatIsServed(network[1].administrator)
 
             let files = try await member.node.records.erasureScope(.subject("ada"))
                 .filter { $0.type == "Binary" }
-            #expect(files.count > ct.slices && files.map(\.fhirID).contains(unnamed))
+            #expect(files.count > ct.slices)
             try await member.erase(patient: "ada")
             #expect(try await scanner.get(ct.path(1)).status == 404)
             #expect(try await scanner.qido("studies?PatientID=A1&AccessionNumber=ACC7").isEmpty)
@@ -60,8 +61,8 @@ import Testing
         }
     }
 
-    /// The study is deleted while a request writes its files. Returns the id of the file.
-    private func failAfterTheFiles(_ scanner: TestPerson) async throws -> String {
+    /// The study is deleted while a request adds to it. No erasure would find a file left behind.
+    private func failWithoutLeavingFiles(_ scanner: TestPerson) async throws {
         let series = SampleCT(study: "2.25.6", slices: 2, patient: "A1", name: "Lovelace^Ada")
         #expect(try await scanner.stow([series.file(1)]).status == 200)
         let services = scanner.member.node.services
@@ -72,11 +73,12 @@ import Testing
         let study = try #require(try await reader.ownStudy(uid: series.study))
         #expect(try await scanner.send("DELETE", "/fhir/\(study.row.reference)").status < 300)
         let late = try IncomingInstance(series.file(2))
+        func fileCount() throws -> Int {
+            try reader.records.index.rows(IndexQuery(type: "Binary", limit: 200), in: .whole).count
+        }
+        let before = try fileCount()
         await #expect(throws: NodeError.self) { try await store.extend(study, with: [late]) }
-        let index = reader.records.index
-        let file = try #require(try index.current(type: "Binary", fhirID: store.fileID(late)))
-        #expect(try index.found(naming: file).isEmpty)
-        return file.fhirID
+        #expect(try fileCount() == before && before > ct.slices)
     }
 
     /// The clinic has a copy of Ada's study, and gets another patient's with the same UID.

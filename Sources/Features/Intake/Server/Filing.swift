@@ -49,10 +49,7 @@ struct Filing {
         } catch let error as Unmappable { problem = error.reason }
         let key =
             input.large?.key
-            ?? Self.name(
-                Array("\(importer.format.name) ".utf8)
-                    + (item?.key.map { Array($0.utf8) } ?? input.bytes)
-            )
+            ?? Self.key(of: item?.key.map { Array($0.utf8) } ?? input.bytes, importer.format)
         let turn = await turns.take(["input \(key)"] + (item?.locks ?? []))
         defer { turn.end() }
         let isReplay = waiting != nil
@@ -82,6 +79,11 @@ struct Filing {
         } catch let error as NodeError where Self.contentErrors.contains(error.code) {
             return try await queue(key, because: error.sentence)
         } catch let error as Misfiled { throw error.refusal }
+    }
+
+    /// What names an input's Provenance and its queue item.
+    static func key(of content: [UInt8], _ format: ImportFormat) -> String {
+        name(Array("\(format.name) ".utf8) + content)
     }
 
     /// 128 bits of a hash, as a part of a FHIR id.
@@ -139,7 +141,7 @@ struct Filing {
             do {
                 var transaction = try ImportTransaction(try await item.entries(context))
                 if context.existing == nil { transaction.create(described, id: id) }
-                if !original.isFile { transaction.add(original.entry(input.bytes)) }
+                if !original.isSeparate { transaction.add(original.entry) }
                 try transaction.addProvenance(provenance, of: self, original, context)
                 if var waiting {
                     waiting.complete(patient: id, provenance: provenance)
@@ -150,9 +152,10 @@ struct Filing {
                 outcome.createdPatient = context.existing == nil
                 if isDryRun { try transaction.validate() }
                 guard !isDryRun else { return outcome }
-                let files = original.isFile && file == nil ? 1 : 0
-                if original.isFile { try await keep(original) }
-                let written = try await reader.commit(transaction.entries)
+                let files = original.isSeparate && file == nil ? 1 : 0
+                if original.isSeparate { try await keep(original) }
+                let written = try await reader.commit(
+                    transaction.entries, files: [original.reference: input.bytes])
                 outcome.provenance = "Provenance/\(provenance)"
                 outcome.entries = Array(written.prefix(transaction.importedCount))
                 outcome.created = written.count { $0.effect == .created } + files
@@ -181,7 +184,7 @@ struct Filing {
         outcome.queued = (waiting?.id ?? key, reason)
         guard !isDryRun else { return outcome }
         let original =
-            file ?? Original(input, importer.format, by: author, asFile: true)
+            file ?? Original(input, importer.format, by: author, waits: true)
         try await keep(original)
         var next =
             waiting

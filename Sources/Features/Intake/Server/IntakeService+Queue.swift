@@ -123,9 +123,12 @@ extension RecordReader {
     var writeRequest: WriteRequest { WriteRequest(caller: request.caller, reader: self) }
 
     /// Writes the entries of a transaction as the caller.
-    func commit(_ entries: [JSONObject]) async throws -> [WriteOutcome] {
+    func commit(_ entries: [JSONObject], files: [String: [UInt8]] = [:]) async throws
+        -> [WriteOutcome]
+    {
         let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
-        return try await records.bundle(bundle.bytes, writeRequest).entries.compactMap {
+        let outcome = try await records.transaction(bundle.bytes, files: files, writeRequest)
+        return outcome.entries.compactMap {
             if case .written(let outcome) = $0 { outcome } else { nil }
         }
     }

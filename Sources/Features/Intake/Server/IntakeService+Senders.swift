@@ -12,7 +12,7 @@ extension IntakeService {
     package func isWaiting(key: String, _ format: ImportFormat, as reader: RecordReader)
         async throws -> Bool
     {
-        let id = Filing.name(Array("\(format.name) \(key)".utf8))
+        let id = Filing.key(of: Array(key.utf8), format)
         return try await QueueItem.find(id, reader)?.state == .waiting
     }
 }

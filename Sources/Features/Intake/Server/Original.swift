@@ -7,27 +7,23 @@ import Vault
 
 /// The Binary that holds an input's bytes.
 struct Original: Equatable, Sendable {
-    /// `Binary/id` for a file, else the `fullUrl` of its entry in the transaction.
+    /// `Binary/id` if it has a commit of its own, else its `fullUrl` in the transaction.
     let reference: String
     let mediaType: String
     let sizeBytes: Int
 
-    /// Up to here, base64 in the transaction costs less than a second commit.
-    private static let inlineBytesMax = 256 * 1024
     private static let prefix = "Binary/"
 
-    var isFile: Bool { reference.hasPrefix(Self.prefix) }
+    var isSeparate: Bool { reference.hasPrefix(Self.prefix) }
     var id: String { String(reference.dropFirst(Self.prefix.count)) }
 
-    /// A file's id follows from its bytes and its author, so a repeated attempt finds it.
-    init(_ input: ImportInput, _ format: ImportFormat, by author: Identifier, asFile: Bool = false)
-    {
-        let isFile = asFile || format.keepsFile || input.sizeBytes > Self.inlineBytesMax
+    /// A separate one's id follows from its bytes and its author, so a repeated attempt finds it.
+    init(_ input: ImportInput, _ format: ImportFormat, by author: Identifier, waits: Bool = false) {
         func hash() -> [UInt8] {
             input.large.map { Array($0.key.utf8) } ?? Digest.sha256(input.bytes).bytes
         }
         reference =
-            isFile
+            waits || input.large != nil
             ? "\(Self.prefix)import-\(Filing.name(hash() + author.bytes))"
             : ImportTransaction.fullURL(0)
         (mediaType, sizeBytes) = (format.mediaType, input.sizeBytes)
@@ -45,10 +41,8 @@ struct Original: Equatable, Sendable {
         JSONObject(["contentType": mediaType, "url": reference, "size": sizeBytes])
     }
 
-    func entry(_ bytes: [UInt8]) -> JSONObject {
-        .creating(
-            "Binary", JSONObject(["contentType": mediaType, "data": Base64.encode(bytes)]),
-            fullURL: reference)
+    var entry: JSONObject {
+        .creating("Binary", JSONObject(["contentType": mediaType]), fullURL: reference)
     }
 
     func upload(_ input: ImportInput, _ records: Records, _ request: WriteRequest) async throws {

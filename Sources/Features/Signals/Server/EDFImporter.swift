@@ -6,7 +6,7 @@ import SignalsParser
 struct EDFImporter: Importer {
     let format = ImportFormat(
         name: "edf", title: "EDF recording", mediaType: Recording.mediaType, isText: false,
-        keepsFile: true, bytesMax: EDFImporter.bytesMax, readsRanges: true)
+        bytesMax: EDFImporter.bytesMax, readsRanges: true)
 
     /// An import reads the whole file, which must be within `Recording.readBytesMax`.
     private static let bytesMax = 2_000 << 20
@@ -47,7 +47,7 @@ struct EDFImporter: Importer {
                 patient: context.patient)
             let observation = rate.flatMap {
                 recording.observation(
-                    $0, document: Self.documentURL, binary: context.original,
+                    $0, document: Self.documentURL,
                     patient: context.patient)
             }
             return [.creating("DocumentReference", document, fullURL: Self.documentURL)]

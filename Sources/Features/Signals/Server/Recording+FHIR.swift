@@ -80,21 +80,23 @@ extension Recording {
     /// A transaction entry that stores a heart rate, unless that of the same span is stored.
     ///
     /// - Parameters:
-    ///   - document: the reference to the DocumentReference, and `binary` that to its file.
+    ///   - document: the reference to the DocumentReference.
     ///   - labels: the DocumentReference's `meta.security`.
     /// - Returns: `nil` if no rate was found.
     func observation(
-        _ rate: HeartRate, document: String, binary: String, patient: String,
+        _ rate: HeartRate, document: String, patient: String,
         labels: [JSONView] = []
     ) -> JSONObject? {
         guard let perMinute = rate.perMinute else { return nil }
         let (from, to) = (
             Number(seconds: rate.span.lowerBound).text, Number(seconds: rate.span.upperBound).text
         )
-        // With the rate, because a Binary's content can be replaced.
         let value = Int(perMinute.rounded())
+        // With the result, because anonymised recordings all start at the same time.
         let key = Digest.sha256(
-            Array("\(patient) \(binary) \(rate.channel.number) \(from) \(to) \(value)".utf8))
+            period(rate.span).bytes
+                + "\(patient) \(rate.channel.number) \(from) \(to) \(rate.beatCount) \(perMinute)"
+                .utf8)
         let note =
             "Mean of \(rate.beatCount) beats in channel \(rate.channel.label), from second \(from) "
             + "to second \(to) of the recording. Detected automatically."

@@ -21,7 +21,10 @@ struct BundlePlan {
         var isNew: Bool { entry.request?.method == .post && target.satisfiedBy == nil }
     }
 
-    init(_ bundle: BundleReader, records: Records, _ request: WriteRequest) async throws {
+    /// - Parameter files: the content of Binary entries, by their `fullUrl`.
+    init(
+        _ bundle: BundleReader, files: [String: [UInt8]], records: Records, _ request: WriteRequest
+    ) async throws {
         // All that its patches read is in memory at once.
         var planner = try records.planner(request.together())
         let resolver = ReferenceResolver(
@@ -58,7 +61,12 @@ struct BundlePlan {
         // A condition is reserved once. It creates again only for the first entry that meets it.
         var conditions = Set<Digest>()
         for step in steps {
-            var write = try BundlePlan.write(step, planner, resolver)
+            var write =
+                if let bytes = step.entry.fullUrl.flatMap({ files[$0] }) {
+                    try planner.file(step.target, binary: step.entry.resource, bytes)
+                } else {
+                    try BundlePlan.write(step, planner, resolver)
+                }
             try await records.finish(&write, planner)
             let again = write.claims.filter { claim in
                 claim.kind == .condition && !conditions.insert(claim.id).inserted

@@ -237,6 +237,18 @@ package struct Planner {
         return plan(target, content: content, resource, sidecar: sidecar)
     }
 
+    /// The write of a file, which has the media type that a Binary resource states.
+    func file(_ target: Target, binary: JSONView?, _ bytes: [UInt8]) throws -> PlannedWrite {
+        try request.reader?.requireScope(to: .create, "Binary", about: nil)
+        let mediaType = binary?["contentType"]?.string ?? "application/octet-stream"
+        var sidecar = Sidecar(
+            record: target.record, version: target.previous + 1, type: "Binary",
+            fhirID: target.fhirID, lastUpdatedMs: target.lastUpdatedMs,
+            form: .init(mediaType: mediaType), author: request.caller.person)
+        (sidecar.mediaType, sidecar.contentBytes) = (mediaType, UInt64(bytes.count))
+        return plan(target, content: bytes, nil, sidecar: sidecar)
+    }
+
     /// The write of a deletion.
     func deletion(_ target: Target) -> PlannedWrite {
         var sidecar = Sidecar(

@@ -31,6 +31,29 @@ extension Records {
     package func bundle(
         _ body: [UInt8], _ request: WriteRequest
     ) async throws -> BundleOutcome {
+        let bundle = try read(bundle: body, request)
+        switch bundle.kind {
+        case .transaction: return try await transaction(bundle, request)
+        case .batch: return try await batch(bundle, request)
+        default:
+            throw NodeError(
+                .unprocessable, "only bundles of type transaction or batch can be processed",
+                hint: "PUT or POST the resources of other bundles one by one, or use cairn load")
+        }
+    }
+
+    /// Carries out a transaction that stores files too, all or none.
+    ///
+    /// - Parameter files: the content of Binary entries that have no `data`, by their `fullUrl`.
+    package func transaction(
+        _ body: [UInt8], files: [String: [UInt8]], _ request: WriteRequest
+    ) async throws -> BundleOutcome {
+        for bytes in files.values { try checkLength(UInt64(bytes.count)) }
+        try committer.space.check(forBytes: files.values.reduce(0) { $0 + UInt64($1.count) })
+        return try await transaction(try read(bundle: body, request), files: files, request)
+    }
+
+    private func read(bundle body: [UInt8], _ request: WriteRequest) throws -> BundleReader {
         let root = try parse(body)
         let bundle: BundleReader
         do {
@@ -43,20 +66,13 @@ extension Records {
                 .tooLarge, "a bundle may have at most \(WireLimit.writesPerIntent) entries",
                 hint: "split the bundle")
         }
-        switch bundle.kind {
-        case .transaction: return try await transaction(bundle, request)
-        case .batch: return try await batch(bundle, request)
-        default:
-            throw NodeError(
-                .unprocessable, "only bundles of type transaction or batch can be processed",
-                hint: "PUT or POST the resources of other bundles one by one, or use cairn load")
-        }
+        return bundle
     }
 
     // MARK: Transaction
 
     private func transaction(
-        _ bundle: BundleReader, _ request: WriteRequest
+        _ bundle: BundleReader, files: [String: [UInt8]] = [:], _ request: WriteRequest
     ) async throws -> BundleOutcome {
         try validate(bundle, request)
         let idempotency = try idempotencyReservation(request, entry: 0)
@@ -72,7 +88,7 @@ extension Records {
                 return earlier
             }
             try await checkReads(bundle, request, since: start)
-            let plan = try await BundlePlan(bundle, records: self, request)
+            let plan = try await BundlePlan(bundle, files: files, records: self, request)
             if plan.writes.allSatisfy({ $0.satisfiedBy != nil }) {
                 return await result(bundle, plan, nil, request, since: start)
             }

@@ -39,7 +39,7 @@ package struct DICOMFile: Sendable {
     }
 
     /// Whether a text can serve as a UID. Anonymisers write letters and hyphens, so these pass.
-    package static func isUID(_ text: some Collection<UInt8>) -> Bool {
+    @inlinable package static func isUID(_ text: some Collection<UInt8>) -> Bool {
         (1...64).contains(text.count) && text.first != UInt8(ascii: ".")
             && text.allSatisfy {
                 (0x30...0x39).contains($0) || (0x61...0x7a).contains($0 | 0x20) || $0 == 0x2d

@@ -88,15 +88,10 @@ extension RecordReader {
     }
 
     /// This member's study to which the caller adds instances.
-    ///
-    /// - Parameter known: what an earlier call gave. It is not read again if it is still current.
-    func ownStudy(uid: String, known: Study? = nil) async throws -> Study? {
+    func ownStudy(uid: String) async throws -> Study? {
         guard let found = try records.studies(uid: uid, in: scope).first, found.data.share == nil,
             try note(.listing, found)
         else { return nil }
-        if known?.row.record == found.row.record, known?.row.version == found.row.version {
-            return known
-        }
         return try Study(try await records.open(found.row, isDecided: true))
     }
 }

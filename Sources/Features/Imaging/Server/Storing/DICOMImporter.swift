@@ -14,7 +14,7 @@ struct DICOMImporter: Importer {
 
     let format = ImportFormat(
         name: "dicom", title: "DICOM instance", mediaType: InstanceFile.mediaType, isText: false,
-        keepsFile: true, bytesMax: DICOMLimits.instanceBytesMax)
+        bytesMax: DICOMLimits.instanceBytesMax)
 
     func recognises(_ head: [UInt8]) -> Bool {
         DICOMFile.hasPrefix(head) || Self.isBareDataSet(head)

@@ -8,13 +8,12 @@ import Intake
 import LedgerCore
 import NodeSupport
 import RecordStore
-import Threads
 
 /// Stores the instances of a STOW-RS request.
 ///
 /// A study's first instance goes through the intake, which finds the patient. Further instances
-/// that describe the patient in the same way follow in batches: their files side by side, then one
-/// transaction with the ImagingStudy, the metadata and a Provenance.
+/// that describe the patient in the same way follow in batches: one transaction has their files,
+/// their metadata, the ImagingStudy and a Provenance.
 struct InstanceStore: Sendable {
     let importer: DICOMImporter
     let intake: IntakeService
@@ -67,60 +66,21 @@ struct InstanceStore: Sendable {
     /// Stores all if their study is filed with a patient, and otherwise the first.
     private func storeSome(_ batch: [IncomingInstance]) async throws -> [Outcome] {
         let first = batch[0]
-        var study = try await reader.ownStudy(uid: first.study)
-        if study?.hasPatient(of: first) != true {
-            let turn = await importer.turns.take([first.study])
-            defer { turn.end() }
-            study = try await reader.ownStudy(uid: first.study, known: study)
-            if study?.hasPatient(of: first) != true { return [try await file(first)] }
+        let turn = await importer.turns.take([first.study])
+        defer { turn.end() }
+        for attempt in 1... {
+            guard let study = try await reader.ownStudy(uid: first.study),
+                study.hasPatient(of: first)
+            else { return [try await file(first)] }
+            do {
+                try await extend(study, with: batch)
+                break
+            } catch let error as NodeError
+                where [.conflict, .preconditionFailed].contains(error.code)
+                && attempt < Self.attemptsMax
+            {}
         }
-        var known = study?.digests ?? []
-        let new = batch.filter { known.insert($0.digest).inserted }
-        if let study, !new.isEmpty { try await extend(study, with: new) }
         return batch.map { _ in .stored }
-    }
-
-    /// Writes the files of new instances, and then the version of the study that names them.
-    func extend(_ study: Study, with instances: [IncomingInstance]) async throws {
-        // It throws for a sender who may only read the study, before any file is written.
-        _ = try reader.hides(study.row, for: .update)
-        let files = instances.map { ($0, content: "Binary/\(fileID($0))") }
-        do {
-            // All at once, so that their commits share a block.
-            try await withThrowingTaskGroup(of: Void.self) { group in
-                for instance in instances { group.addTask { try await upload(instance) } }
-                try await group.waitForAll()
-            }
-            // Another sender may have added some of them meanwhile.
-            if try await add(files, to: study) == files.count { return }
-        } catch {
-            await keepErasable(instances, of: study)
-            throw error
-        }
-        await keepErasable(instances, of: study)
-    }
-
-    /// Erasure finds a file only through a version of a patient's record that names it. This names
-    /// the files that no record does in a Provenance, and deletes that so that it grants no access.
-    private func keepErasable(_ instances: [IncomingInstance], of study: Study) async {
-        // If the node cannot write now, the sender's retry finds the files.
-        try? await withCancellationShield { [self] in
-            let (records, index) = (reader.records, reader.records.index)
-            let unnamed = try instances.map(fileID)
-                .compactMap { try index.current(type: "Binary", fhirID: $0) }
-                .filter { try index.found(naming: $0).isEmpty }.map(\.reference)
-            guard !unnamed.isEmpty else { return }
-            let entry = provenance(of: study, unnamed, asAttachments: true)
-            let result = try await records.bundle(Self.transaction([entry]), request)
-            guard case .written(let outcome)? = result.entries.first, let row = outcome.row else {
-                return
-            }
-            _ = try await records.delete(type: row.type, id: row.fhirID, request)
-        }
-    }
-
-    private static func transaction(_ entries: [JSONObject]) -> [UInt8] {
-        JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries]).bytes
     }
 
     private func file(_ instance: IncomingInstance) async throws -> Outcome {
@@ -138,67 +98,23 @@ struct InstanceStore: Sendable {
         return outcome.queued.map { .queued(reason: $0.reason) } ?? .stored
     }
 
-    /// It follows from the content and the sender, so a request that is repeated finds its files.
-    func fileID(_ instance: IncomingInstance) -> String {
-        let name = Digest.sha256(Array(instance.digest.utf8) + request.caller.person.bytes)
-        return "dicom-" + "\(name)".prefix(32)
+    /// Writes new instances and the version of the study that names them, all or none.
+    func extend(_ study: Study, with instances: [IncomingInstance]) async throws {
+        let files = instances.map { ($0, content: RandomUUID.urn()) }
+        guard let update = StudyUpdate(study, adding: files) else { return }
+        let binary = JSONObject(["contentType": InstanceFile.mediaType])
+        let entries =
+            try update.entries(patient: study.patient ?? "")
+            + update.contents.map { JSONObject.creating("Binary", binary, fullURL: $0) }
+            + [provenance(of: study, update.contents)]
+        let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
+        let contents = Dictionary(uniqueKeysWithValues: files.map { ($1, $0.bytes) })
+        _ = try await reader.records.transaction(bundle.bytes, files: contents, request)
     }
 
-    private func upload(_ instance: IncomingInstance) async throws {
-        let (id, records) = (fileID(instance), reader.records)
-        let turn = await importer.turns.take([id])
-        defer { turn.end() }
-        guard try records.index.current(type: "Binary", fhirID: id)?.deleted != false else {
-            return
-        }
-        let upload = try await records.beginFile(id: id, mediaType: InstanceFile.mediaType, request)
-        do {
-            try await upload.append(instance.bytes)
-        } catch {
-            await upload.abandon()
-            throw error
-        }
-        _ = try await upload.finish()
-    }
-
-    /// - Returns: how many of them the study did not have yet.
-    private func add(_ files: [(IncomingInstance, content: String)], to known: Study) async throws
-        -> Int
-    {
-        let first = files[0].0
-        let turn = await importer.turns.take([first.study])
-        defer { turn.end() }
-        var attempt = 1
-        while true {
-            guard let study = try await reader.ownStudy(uid: first.study, known: known),
-                study.hasPatient(of: first)
-            else { throw NodeError(.conflict, "the study was removed", hint: "send it again") }
-            guard let update = StudyUpdate(study, adding: files) else { return 0 }
-            let entries =
-                try update.entries(patient: study.patient ?? "")
-                + [provenance(of: study, update.contents)]
-            do {
-                _ = try await reader.records.bundle(Self.transaction(entries), request)
-                return update.contents.count
-            } catch let error as NodeError
-                where [.conflict, .preconditionFailed].contains(error.code)
-                && attempt < Self.attemptsMax
-            { attempt += 1 }
-        }
-    }
-
-    /// - Parameter asAttachments: whether the files are read and erased with the Provenance.
-    private func provenance(of study: Study, _ files: [String], asAttachments: Bool = false)
-        -> JSONObject
-    {
+    private func provenance(of study: Study, _ files: [String]) -> JSONObject {
         func entity(_ file: String) -> JSONObject {
-            let attachment = JSONObject([
-                "url": "urn:cairn:extension:original", "valueAttachment": JSONObject(["url": file]),
-            ])
-            return JSONObject([
-                "extension": asAttachments ? [attachment] : [], "role": "source",
-                "what": JSONObject.reference(file, display: Self.source),
-            ])
+            JSONObject(["role": "source", "what": JSONObject.reference(file, display: Self.source)])
         }
         let person = JSONObject([
             "system": Records.personSystem, "value": "\(request.caller.person)",

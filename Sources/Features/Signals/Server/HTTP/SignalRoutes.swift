@@ -95,7 +95,7 @@ extension Handlers {
         }
         guard
             let entry = recording.observation(
-                rate, document: document.stored.row.reference, binary: "Binary/\(document.file.id)",
+                rate, document: document.stored.row.reference,
                 patient: patient, labels: document.json["meta"]?.items("security") ?? [])
         else {
             throw NodeError(
