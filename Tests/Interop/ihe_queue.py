@@ -111,6 +111,31 @@ def check_mhd(staff: Client, application: Client) -> None:
     assert not stored_once(staff, patient)
 
 
+def check_summary(staff: Client) -> None:
+    """A patient summary comes as a Bundle in place of the Binary."""
+    patient, inner = register(staff, "m68"), {"reference": new_id()}
+    composition = {
+        "resourceType": "Composition", "status": "final", "subject": inner, "date": "2024-03-01",
+        "type": {"coding": [{"system": "http://loinc.org", "code": "60591-5"}]},
+        "author": [{"display": "Dr. Lind"}], "title": "Summary"}
+    resources = {
+        new_id(): composition,
+        inner["reference"]: {"resourceType": "Patient", "identifier": [number("m68")]},
+        new_id(): {"resourceType": "Condition", "subject": inner, "code": {"text": "Asthma"}}}
+    body = bundle("68", b"", {"identifier": number("m68")},
+                  attachment={"contentType": "application/fhir+json"})
+    body["entry"][2]["request"]["url"] = "Bundle"
+    body["entry"][2]["resource"] = {
+        "resourceType": "Bundle", "type": "document", "timestamp": "2024-03-01T10:00:00Z",
+        "identifier": {"system": "urn:ietf:rfc:3986", "value": "urn:oid:2.999.2.68"},
+        "entry": [{"fullUrl": url, "resource": one} for url, one in resources.items()]}
+    for _ in range(2):
+        staff.json("/fhir/mhd", body)
+        [condition] = staff.find(f"Condition?patient={patient}")
+        assert condition["code"]["text"] == "Asthma"
+
+
 def check(staff: Client, application: Client) -> None:
     check_xds(staff)
     check_mhd(staff, application)
+    check_summary(staff)

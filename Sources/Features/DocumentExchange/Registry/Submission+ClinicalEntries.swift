@@ -23,7 +23,8 @@ extension Submission {
     /// - Returns: a warning for each document whose entries are not stored.
     func importClinicalEntries(_ outcomes: [Outcome]) async -> [RegistryError] {
         var warnings: [RegistryError] = []
-        for (place, bytes) in contents.sorted(by: { $0.key < $1.key }) {
+        for place in entries.indices {
+            guard let bytes = contents[place] ?? fhirDocument(of: place) else { continue }
             let head = Array(bytes.prefix(Self.headBytes))
             guard let format = ClinicalDocument.Format(recognising: head) else { continue }
             do {
@@ -40,6 +41,14 @@ extension Submission {
             }
         }
         return warnings
+    }
+
+    /// The Bundle that a DocumentReference has in place of a Binary.
+    private func fhirDocument(of place: Int) -> [UInt8]? {
+        guard let holder = self.place(of: entries[place].resource?.attachment?["url"]?.string),
+            entries[holder].sent["resource"]?["resourceType"]?.string == "Bundle"
+        else { return nil }
+        return entries[holder].sent["resource"].map { Array($0.rawBytes) }
     }
 
     private func importEntries(of document: ClinicalDocument, _ stored: Registered) async throws {
