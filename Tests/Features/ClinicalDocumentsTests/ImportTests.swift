@@ -138,6 +138,7 @@ extension TestPerson {
             let doctor = try await network[0].enrol(.practitioner)
             let patient = try await storesAndShows(doctor)
             try await overwritesNothing(doctor)
+            try await keepsEntriesOfAnEarlierRelease(doctor)
             try await listsOmissions(doctor)
             try await labelsRepeatedEncounters(doctor)
             try await refuses(doctor)
@@ -246,6 +247,26 @@ extension TestPerson {
         let xml = try FHIRXML.xml(fromJSON: JSONDocument(parsing: Array(summary.utf8)).root)
         #expect(try await doctor.load(xml) == patient)
         #expect(try await doctor.find("Condition?patient=\(patient)").count == 1)
+    }
+
+    /// 0.4.0 stored the entries of a summary under their own ids.
+    private func keepsEntriesOfAnEarlierRelease(_ doctor: TestPerson) async throws {
+        let summary = Sample.ips(
+            #"{"resource":{"resourceType":"Condition","id":"old","subject":{"reference":"Patient/p"}}}"#
+        ).replacing("Patient/p", with: "Patient/old").replacing(#""id":"p""#, with: #""id":"old""#)
+            .replacing("P-1", with: "P-9").replacing(#""status""#, with: #""id":"old","status""#)
+        for entry in try JSONDocument(parsing: Array(summary.utf8)).root.items("entry") {
+            let resource = try #require(entry["resource"])
+            let path = "/fhir/\(resource["resourceType"]?.string ?? "")/old"
+            let reply = try await doctor.send(
+                "PUT", path, body: Array(resource.rawBytes), type: "application/fhir+json")
+            #expect(reply.status == 201)
+        }
+        #expect(try await doctor.load(Array(summary.utf8)) == "old")
+        #expect(try await doctor.find("Condition?patient=old").count == 1)
+        #expect(try await doctor.find("DocumentReference?related=Condition/old").count == 1)
+        _ = try await doctor.load(Array(summary.replacing("2024-03-01", with: "2025-01-01").utf8))
+        #expect(try await doctor.find("Composition?patient=old").count == 2)
     }
 
     /// An original is as sensitive as its entries, and they are as restricted as it is.

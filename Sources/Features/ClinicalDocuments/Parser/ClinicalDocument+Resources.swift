@@ -25,11 +25,13 @@ extension ClinicalDocument {
     /// - Parameters:
     ///   - patient: `Patient/id`.
     ///   - attachment: where the original is.
+    ///   - existing: the entries, if they are stored already under other ids.
     ///   - digest: makes a FHIR id of bytes.
     package func resources(
         patient: String, attachment: (url: String, mediaType: String, sizeBytes: Int),
-        digest: ([UInt8]) -> String
+        existing: [String] = [], digest: ([UInt8]) -> String
     ) -> [Resource] {
+        let resources = existing.isEmpty ? resources : []
         let labelled = resources.map(labelled)
         var names = resources.map(\.type)
         for _ in 0..<Self.referenceDepth {
@@ -51,7 +53,7 @@ extension ClinicalDocument {
         stored.append(
             (
                 "DocumentReference/\(digest(Array(patient.utf8) + fingerprint))",
-                documentReference(patient, file, related: stored.map(\.0))
+                documentReference(patient, file, related: existing + stored.map(\.0))
             ))
         return stored.map { reference, json in
             var json = json

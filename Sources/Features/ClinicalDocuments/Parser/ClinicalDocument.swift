@@ -39,6 +39,9 @@ package struct ClinicalDocument: Sendable {
     package internal(set) var patient = FHIRValue([:])
     /// The content without its encoding and layout: equal for a document that is saved again.
     package internal(set) var fingerprint: [UInt8] = []
+    /// `Type/id` of a summary's entries as the Bundle names them, if its Composition has an id.
+    /// That is the first.
+    package internal(set) var ownReferences: [String] = []
 
     /// They refer to each other by `link(to:)`, and to the patient by `patientLink`.
     var resources: [FHIRValue] = []

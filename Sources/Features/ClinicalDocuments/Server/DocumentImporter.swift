@@ -37,14 +37,39 @@ struct DocumentImporter: Importer {
             context in
             let file = (context.original, kind.mediaType, sizeBytes)
             let records = context.reader.records
+            let existing = try await Self.entriesUnderOwnIDs(document, context)
             let resources = document.resources(
-                patient: context.patient, attachment: file, digest: ClinicalDocument.id)
+                patient: context.patient, attachment: file, existing: existing,
+                digest: ClinicalDocument.id)
             let labels = try Self.labels(ofSurroundings: resources, records)
             return try resources.compactMap { try Self.entry($0, labels, records) }
+                + existing.map(JSONObject.unchanged)
         }
         item.key = ClinicalDocument.id(document.fingerprint)
         item.warnings = document.notes
         return item
+    }
+
+    /// The patient's entries of a summary that was loaded like any other Bundle, as 0.4.0 did.
+    private static func entriesUnderOwnIDs(_ document: ClinicalDocument, _ context: ImportContext)
+        async throws -> [String]
+    {
+        let (reader, index) = (context.reader, context.reader.records.index)
+        guard let subject = try context.existing.flatMap({ try index.subject(of: $0.record) })
+        else { return [] }
+        func stored(_ reference: String) throws -> VersionRow? {
+            guard case .relative(let type, let id, _) = ReferenceTarget(reference),
+                let found = try index.found(type: type, fhirID: id), !found.row.deleted,
+                found.data.subject == subject, try reader.knows(found)
+            else { return nil }
+            return found.row
+        }
+        guard let row = try document.ownReferences.first.flatMap(stored) else { return [] }
+        // Some senders give each summary of a patient the same ids.
+        let composition = try JSONDocument(parsing: try await reader.records.open(row).served())
+            .root
+        guard composition["date"]?.string == document.date else { return [] }
+        return try document.ownReferences.filter { try stored($0) != nil }
     }
 
     /// What an earlier document brought is not written: staff may have corrected or deleted it.

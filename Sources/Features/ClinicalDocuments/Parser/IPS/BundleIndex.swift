@@ -20,6 +20,15 @@ struct IPSEntry {
         }
     }
 
+    /// `Type/id` by the resource's id, or else by its UUID in the Bundle.
+    var ownReference: String? {
+        let scheme = "urn:uuid:"
+        let uuid = fullURL.flatMap {
+            $0.hasPrefix(scheme) ? String($0.dropFirst(scheme.count)) : nil
+        }
+        return (resource["id"]?.string ?? uuid).map { "\(resource.type)/\($0)" }
+    }
+
     /// The resource without what belongs to the server that it came from.
     var content: FHIRValue {
         var content = resource

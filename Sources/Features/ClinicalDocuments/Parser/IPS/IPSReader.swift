@@ -41,6 +41,9 @@ struct IPSReader {
         }
         reader.readResources()
         reader.document.fingerprint = bundle.bytes
+        if reader.entries[0].ownReference != nil {
+            reader.document.ownReferences = reader.entries.compactMap(\.ownReference)
+        }
         return reader.document
     }
 
