@@ -103,9 +103,10 @@ struct InstanceStore: Sendable {
         let files = instances.map { ($0, content: RandomUUID.urn()) }
         guard let update = StudyUpdate(study, adding: files) else { return }
         let binary = JSONObject(["contentType": InstanceFile.mediaType])
+        // Files first. The next request reads the study, which has its whole pack checked.
         let entries =
-            try update.entries(patient: study.patient ?? "")
-            + update.contents.map { JSONObject.creating("Binary", binary, fullURL: $0) }
+            try update.contents.map { JSONObject.creating("Binary", binary, fullURL: $0) }
+            + update.entries(patient: study.patient ?? "")
             + [provenance(of: study, update.contents)]
         let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": entries])
         let contents = Dictionary(uniqueKeysWithValues: files.map { ($1, $0.bytes) })
