@@ -36,6 +36,8 @@ package struct ImportFormat: Sendable {
     package let isText: Bool
     /// Whether the parts of a file must be stored one after the other.
     package let isOrdered: Bool
+    /// Whether even an input that cannot be read is about one patient, as a row of a table is.
+    package let hasOnePatient: Bool
     /// Whether an input may wait in the queue, which all staff can read. Otherwise it is refused.
     package let mayWait: Bool
     /// The size of the largest file.
@@ -48,11 +50,12 @@ package struct ImportFormat: Sendable {
 
     package init(
         name: String, title: String, mediaType: String, isText: Bool, isOrdered: Bool = true,
-        mayWait: Bool = true, bytesMax: Int = IntakeService.fileBytesMax,
+        hasOnePatient: Bool = false, mayWait: Bool = true,
+        bytesMax: Int = IntakeService.fileBytesMax,
         readsRanges: Bool = false
     ) {
         (self.name, self.title, self.mediaType) = (name, title, mediaType)
-        (self.isText, self.isOrdered) = (isText, isOrdered)
+        (self.isText, self.isOrdered, self.hasOnePatient) = (isText, isOrdered, hasOnePatient)
         (self.mayWait, self.bytesMax, self.readsRanges) = (mayWait, bytesMax, readsRanges)
     }
 }

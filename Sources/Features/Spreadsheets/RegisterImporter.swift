@@ -11,7 +11,7 @@ struct RegisterImporter: Importer {
     let clock: @Sendable () -> UInt64
     let format = ImportFormat(
         name: "csv", title: "Spreadsheet row", mediaType: "text/csv; charset=utf-8", isText: true,
-        isOrdered: false)
+        isOrdered: false, hasOnePatient: true)
 
     /// Where the day begins first, it is this much later than in UTC.
     private static let earliestZoneMs: UInt64 = 14 * 3_600_000

@@ -288,6 +288,16 @@ private struct Stay {
         #expect(try await feed.send("Dear colleague", expecting: "AR").contains("MSH"))
         let silent = Messages.text("ADT^A28", acknowledge: "NE|NE", "PID|1||12^^^HIS||Quist^Bo")
         #expect(try await feed.exchange([MLLPFramer.framed(Array(silent.utf8))]).isEmpty)
-        _ = try await only("Patient?family=Quist")
+        let quist = try await only("Patient?family=Quist").at("id") ?? ""
+        let mixed = Messages.text(
+            "ORM^O01", "PID|1||12^^^HIS||Quist^Bo", "ORC|NW|M1", "PID|2||13^^^HIS||Roos^Eva",
+            "ORC|NW|M2")
+        _ = try await feed.send(mixed, expecting: "AE")
+        let waiting = "Task?_sort=-_lastUpdated&_count=1"
+        let item = try await doctor.find(waiting).first?.at("id")?.dropFirst("intake-".count) ?? ""
+        let replay = try await doctor.post(
+            "/api/v1/intake/\(item)/replay", json: #"{"patient":"\#(quist)"}"#)
+        #expect(try replay.json.at("status") == "queued")
+        #expect(try await doctor.find("Task?patient=\(quist)").isEmpty)
     }
 }

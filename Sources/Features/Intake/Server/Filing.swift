@@ -67,7 +67,8 @@ struct Filing {
             file = waiting?.original
         }
         guard let item else {
-            owner = chosen?.row.fhirID
+            // It may hold data of others, which the chosen patient must not read or erase.
+            if importer.format.hasOnePatient { owner = chosen?.row.fhirID }
             return try await queue(key, because: problem)
         }
         do {

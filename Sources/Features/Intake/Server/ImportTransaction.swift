@@ -16,7 +16,7 @@ struct ImportTransaction {
 
     private static let activities = "urn:cairn:import"
     private static let originalExtension = "urn:cairn:extension:original"
-    /// A Provenance inherits the labels of its targets, except of these types.
+    /// Their labels are stated: those of records that are hidden from the sender are not inherited.
     private static let surroundings: Set<String?> = [
         "Appointment", "Coverage", "Device", "Encounter", "EpisodeOfCare", "Patient",
         "RelatedPerson",
