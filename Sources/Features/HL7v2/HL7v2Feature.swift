@@ -18,7 +18,7 @@ package enum HL7v2Feature: NodeFeature {
         } catch {
             throw NodeError(
                 .conflict, "\(path): \(error)",
-                hint: "docs/guides/hl7v2.md describes the file's format")
+                hint: "docs/reference/configuration.md describes the file's format")
         }
     }
 }

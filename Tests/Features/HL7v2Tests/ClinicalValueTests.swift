@@ -36,6 +36,18 @@ import Testing
             "TQ1|1|40^mg|QD||||20260301|20260303", "TQ1|2|1|QD||||20260304")[0]["dosageInstruction"]
         #expect(texts(taper, "doseAndRate.doseQuantity.value") == ["40", "10"])
         #expect(texts(taper, "timing.repeat.boundsPeriod.end") == ["2026-03-03", nil])
+        for (order, step, dose, note) in [
+            ("4||mg", "1^mg", "1", nil), ("4|8|MG", "5^mg", "5", nil),
+            ("50||mg", "2^tablet", "50", "Quantity each time: 2 tablet"),
+            ("", "1^tablet", "1", nil),
+        ] {
+            let request = try resources(
+                "MedicationRequest", "RDE^O11", "ORC|NW|1", "RXE||^Drug|\(order)", "TQ1|1|\(step)")[
+                    0]
+            #expect(request.text("dosageInstruction.doseAndRate.doseQuantity.value") == dose)
+            #expect(request.at("dosageInstruction.doseAndRate.doseRange") == nil)
+            #expect(request.text("dosageInstruction.additionalInstruction.text") == note)
+        }
         let mixture = try resources(
             "MedicationRequest", "RDE^O11", "ORC|NW|1", "RXE|^Q8H", "RXC|B|1^Saline|250|mL",
             "RXC|A|2^KCl|20|mmol")[0]

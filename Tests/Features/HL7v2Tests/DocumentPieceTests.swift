@@ -45,6 +45,14 @@ import Testing
     @Test func wholeDocumentsStayApart() throws {
         let texts = [Self.pdf, "%PDF-1.4 one other", "%PDF-1.7 third"]
         #expect(try documents(results(texts.map { Self.head + Self.encoded($0) })) == texts)
+        for letters in [
+            ["<p>One</p>", "Dear Dr. Lind"], ["<html>One</html>", "<html>Another</html>"],
+        ] {
+            let segments = letters.enumerated().map {
+                "OBX|\($0 + 1)|ED|DOC|\($0 + 1)|^TEXT^HTML^Base64^\(Self.encoded($1))||||||F"
+            }
+            #expect(try documents(segments) == letters)
+        }
         let html = "^TEXT^HTML^Base64^" + Self.encoded("<p>")
         #expect(
             try documents(results([Self.head + Self.encoded(Self.pdf), html])) == [Self.pdf, "<p>"])

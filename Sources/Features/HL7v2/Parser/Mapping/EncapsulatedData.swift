@@ -16,7 +16,8 @@ struct EncapsulatedData {
         ("PDF", Array("%PDF-".utf8)), ("JPEG", [0xFF, 0xD8, 0xFF]), ("GIF", Array("GIF8".utf8)),
         ("PNG", [0x89, 0x50, 0x4E, 0x47]), ("RTF", Array("{\\rtf".utf8)),
         ("TIFF", [0x49, 0x49, 0x2A, 0]), ("TIFF", [0x4D, 0x4D, 0, 0x2A]),
-        ("XML", Array("<?xml".utf8)),
+        ("XML", Array("<?xml".utf8)), ("HTML", Array("<html".utf8)), ("HTML", Array("<HTML".utf8)),
+        ("HTML", Array("<!DOCTYPE".utf8)), ("HTML", Array("<!doctype".utf8)),
     ]
 
     init(_ value: HL7Value) {

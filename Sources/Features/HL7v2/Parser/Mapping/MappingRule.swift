@@ -40,11 +40,13 @@ struct MappingRule: Sendable {
         }
     }
 
-    /// `if SOURCE`, `if SOURCE = A,B`, or the same with `unless`.
+    /// `if SOURCE`, `if SOURCE = A,B`, `if SOURCE is SOURCE`, or the same with `unless`.
     struct Condition: Sendable {
         let source: Source
         /// Empty: any value.
         var values: [String] = []
+        /// What it must equal, in any case.
+        var other: Source?
         let isWanted: Bool
     }
 
@@ -87,6 +89,9 @@ struct MappingRule: Sendable {
                 if words.first == "=" {
                     words.removeFirst()
                     condition.values = try next().split(separator: ",").map(String.init)
+                } else if words.first == "is" {
+                    words.removeFirst()
+                    condition.other = try Source(try next())
                 }
                 conditions.append(condition)
             default: sources.append(try Source(word))

@@ -1,7 +1,7 @@
 import FHIR
 
 /// The rules by which segments become resources, and the code maps that they use.
-/// docs/guides/hl7v2.md describes their text form.
+/// docs/reference/configuration.md describes their text form.
 package struct MappingTables: Sendable {
     /// What a code becomes: `code`, or `system|code|display`.
     struct Target: Sendable {

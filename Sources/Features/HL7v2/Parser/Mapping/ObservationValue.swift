@@ -34,9 +34,10 @@ struct ObservationGroup {
         guard type == "TX" || type == "FT" || type == "ED", next[2].first == type else {
             return false
         }
-        let isSamePart = next.raw(4) == segment.raw(4) || next.raw(4) == next.raw(1)
+        let isSamePart = next.raw(4) == segment.raw(4)
         guard let start else {
-            return isSamePart && [3, 11].allSatisfy { next.raw($0) == segment.raw($0) }
+            return (isSamePart || next.raw(4) == next.raw(1))
+                && [3, 11].allSatisfy { next.raw($0) == segment.raw($0) }
         }
         guard next[3].isEmpty || next[3].first == segment[3].first,
             let last = lines.last?.repetitions(5).last

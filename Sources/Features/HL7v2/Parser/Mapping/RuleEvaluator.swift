@@ -132,9 +132,15 @@ struct RuleEvaluator {
 
     private func holds(_ rule: MappingRule, _ scope: MappingScope, _ outer: Found) -> Bool {
         rule.conditions.allSatisfy { condition in
-            let isMet = values(condition.source, scope, outer).contains {
-                condition.values.isEmpty
-                    ? !$0.value.isNull : condition.values.contains($0.value.first)
+            let isMet = values(condition.source, scope, outer).contains { found in
+                if let other = condition.other {
+                    let text = found.value.first.lowercased()
+                    return values(other, scope, outer).contains {
+                        $0.value.first.lowercased() == text
+                    }
+                }
+                return condition.values.isEmpty
+                    ? !found.value.isNull : condition.values.contains(found.value.first)
             }
             return isMet == condition.isWanted
         }

@@ -56,14 +56,18 @@ extension StandardTables {
         site = RXR-2 in HL70550
         """
 
-    /// A quantity with a unit in TQ1-2 is the dose of that step.
+    /// TQ1-2 is the dose of its step if it has the ordered dose's unit, or no dose is ordered. In
+    /// another unit, such as tablets, it is an instruction.
     private static func dose(least: String, most: String, unit: String) -> String {
-        """
-        doseAndRate.doseRange.low = \(least) \(unit) if \(most)
-        doseAndRate.doseRange.high = \(most) \(unit)
-        doseAndRate.doseQuantity = TQ1-2.1 TQ1-2.2 if TQ1-2.2 unless TQ1-2 = 1 unless \(most)
-        doseAndRate.doseQuantity = \(least) \(unit) unless \(most)
-        """
+        let isStep = "TQ1-2.2 is \(unit)"
+        return """
+            doseAndRate.doseRange.low = \(least) \(unit) if \(most) unless \(isStep)
+            doseAndRate.doseRange.high = \(most) \(unit) unless \(isStep)
+            doseAndRate.doseQuantity = TQ1-2.1 TQ1-2.2 if \(isStep)
+            doseAndRate.doseQuantity = TQ1-2.1 TQ1-2.2 if TQ1-2.2 unless \(least) unless \(most)
+            doseAndRate.doseQuantity = \(least) \(unit) unless \(most)
+            additionalInstruction = TQ1-2 as dose-count if TQ1-2.2 if \(least) unless \(isStep)
+            """
     }
 
     /// The timing of a field of type TQ, which TQ1 replaced in version 2.5.
