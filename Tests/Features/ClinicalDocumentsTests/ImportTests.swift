@@ -1,10 +1,14 @@
+import AccessPolicy
+import Contracts
 import FHIR
 import FHIRAPI
 import FHIRXML
+import FeatureKit
 import Foundation
 import Identity
 import LedgerCore
 @testable import NodeTestSupport
+import RecordStore
 import TestSupport
 import Testing
 
@@ -233,6 +237,11 @@ extension TestPerson {
                 #expect(record.header("Cairn-Sensitivity") == "hiv", "\(date)")
             }
         }
+        let changed = try await doctor.member.node.access.relabel(
+            type: "Encounter", id: try await doctor.find("Encounter").first?.at("id") ?? "",
+            as: Choice(names: ["hiv", "sdv"]), by: doctor.caller)
+        let followers = changed.filter { $0.to.codes.contains("sdv") }.map(\.reference)
+        #expect(followers.count { $0.hasPrefix("DocumentReference/") } == 2)
     }
 
     private func overwritesNothing(_ doctor: TestPerson) async throws {

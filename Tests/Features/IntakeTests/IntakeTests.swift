@@ -206,10 +206,10 @@ private struct Confidential: Importer {
             by: nurse.caller)
         #expect(changed.first { $0.reference == item.at("provenance") }?.to.codes == ["psy"])
         let later = try await node.access.relabel(
-            type: "Patient", id: item.at("patient") ?? "", as: Choice(names: ["eth"]),
+            type: "Patient", id: item.at("patient") ?? "", as: Choice(names: ["sdv"]),
             by: nurse.caller)
         #expect(
-            later.first { $0.reference == item.at("provenance") }?.to.codes.contains("eth") == true)
+            later.first { $0.reference == item.at("provenance") }?.to.codes.contains("sdv") == true)
     }
 
     private func correctsInTheConsole(_ nurse: TestPerson, _ id: String) async throws {

@@ -82,11 +82,19 @@ package struct SensitivityLabel: Sendable {
             else { return nil }
             return (type, id)
         }
-        // The file from which a Provenance's targets were made says what each of them does.
-        let hasOriginal =
-            resource["resourceType"]?.isString("Provenance") == true
-            && all.contains { $0.type == "Binary" }
-        return all.filter { hasOriginal ? $0.type != "Binary" : !surroundings.contains($0.type) }
+        // An original holds all that was made from it: a Provenance's targets, and what is related
+        // to a document.
+        if resource["resourceType"]?.isString("Provenance") == true,
+            all.contains(where: { $0.type == "Binary" })
+        {
+            return all.filter { $0.type != "Binary" }
+        }
+        let related = Set(
+            resource["context"]?["related"]?.elements.compactMap { $0["reference"]?.string } ?? [])
+        return all.filter {
+            !surroundings.contains($0.type)
+                || !related.isEmpty && related.contains("\($0.type)/\($0.id)")
+        }
     }
 
     /// Of HL7's ActCode: the label that stood here does not hold any more.
