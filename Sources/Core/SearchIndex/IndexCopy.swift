@@ -109,7 +109,7 @@ extension Index {
     /// Copies `directory`'s database and its log, if one was left, to a temporary folder and opens
     /// that. Changes no file of `directory`.
     ///
-    /// - Throws: `IndexError.clear` or `.foreign` for what the node's next start replaces;
+    /// - Throws: `IndexError.absent`, `.clear` or `.foreign` for what the next start replaces;
     ///   `.uncopied` where the temporary folder has no room for it.
     package static func open(
         readOnlyCopy directory: String, storageRootKey: SymmetricKey,
@@ -123,7 +123,8 @@ extension Index {
                 ).seal
             } ?? PageSeal.derived(from: storageRootKey)
         switch try IndexFile(path: directory + "/" + fileName).form(seal) {
-        case .absent, .sealed: break
+        case .sealed: break
+        case .absent: throw IndexError.absent
         case .clear: throw IndexError.clear
         case .foreign: throw IndexError.foreign
         }

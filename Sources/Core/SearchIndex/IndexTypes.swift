@@ -157,6 +157,8 @@ package enum IndexError: Error, Sendable, Equatable, CustomStringConvertible {
     case uncopied(folder: String)
     /// An earlier version wrote it, in the clear.
     case clear
+    /// There is none, as after a restore.
+    case absent
     /// It was sealed under another key.
     case foreign
     /// SQLite cannot be told to seal what it writes.
@@ -177,6 +179,7 @@ package enum IndexError: Error, Sendable, Equatable, CustomStringConvertible {
             "\(folder) has no space for a copy of the index: set TMPDIR to another directory"
         case .clear:
             "an earlier Cairn version wrote the index unencrypted; the next start rebuilds it"
+        case .absent: "there is no index; the next start builds it"
         case .foreign: "the index is encrypted under another key; the next start rebuilds it"
         case .unsealable:
             "this system's SQLite cannot encrypt an index: it was built without USE_URI"

@@ -73,6 +73,8 @@ struct CommandBackupTests {
         #expect(!FileManager.default.fileExists(atPath: data))
         let made = try await restore(folder, to: data).result(timeoutSeconds: 120)
         #expect(made.exit == 0, "\(made)")
+        let early = try await CairnBinary.run(["verify", "--data", data])
+        #expect((early.stdout + early.stderr).contains("the next start builds it"), "\(early)")
         let over = try await restore(folder, to: data).result(timeoutSeconds: 60)
         #expect(over.exit == 2 && over.stderr.contains("nothing is overwritten"), "\(over)")
 
