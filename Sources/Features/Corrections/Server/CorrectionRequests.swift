@@ -134,6 +134,18 @@ final class CorrectionRequests: Sendable {
         return try index.rows(query, in: reader.scope)
     }
 
+    /// The caller's requests, each once even if its answer arrives meanwhile.
+    func own(_ reader: RecordReader) throws -> (open: [CorrectionRequest], answers: [FoundRecord]) {
+        let asked = try unanswered { $0.person == reader.request.caller.person }
+        let answers = try answers(to: reader)
+        let answered = Set(answers.map(\.row.record))
+        let open = try asked.filter { request in
+            try !index.rows(Self.task(of: request.id), in: .whole)
+                .contains { answered.contains($0.row.record) }
+        }
+        return (open, answers)
+    }
+
     // MARK: Asking
 
     /// Files the caller's request about a record that they have read, here or at its custodian.

@@ -63,9 +63,9 @@ extension Handlers {
     }
 
     private func ownRequests(_ reader: RecordReader) async throws -> [WorkItem] {
-        let (requests, person) = (node.access.correctionRequests, reader.request.caller.person)
+        let (open, answers) = try node.access.correctionRequests.own(reader)
         var items: [WorkItem] = []
-        for request in try requests.unanswered(where: { $0.person == person }).reversed() {
+        for request in open.reversed() {
             let heading = try await RecordHeading(try reader.readable(request.record), reader)
             let keeper = try records.state.record(request.record).flatMap {
                 Identifier($0.custodian)
@@ -79,7 +79,7 @@ extension Handlers {
                     heading?.title ?? "A record", path: heading?.path,
                     detail: RecordHeading.line(parts), badge: "Waiting"))
         }
-        for found in try requests.answers(to: reader) {
+        for found in answers {
             let task = try await reader.read(type: "Task", id: found.row.fhirID).parsed()
             var heading: RecordHeading?
             if case .relative(let type, let id, _) = ReferenceTarget(
