@@ -1,4 +1,5 @@
 import Foundation
+import LocalEtcd
 
 /// Headless Chromium, driven over WebDriver (W3C) by Debian's chromium-driver. Both are killed when
 /// nobody holds this any more.
@@ -24,18 +25,17 @@ final class Browser: Sendable {
         guard FileManager.default.isExecutableFile(atPath: program) else {
             throw Problem(description: "\(program) is missing: Scripts/install-packages.sh --tests")
         }
-        let driver = try ChildProcess(program, ["--port=0"])
+        // With port 0 it takes one that is free for IPv6, and fails if IPv4 has that in use.
+        let port = try LoopbackPorts.reserve()
+        let driver = try ChildProcess(program, ["--port=\(port)"])
         let end = Deadline(seconds: 60)
-        var port: String?
-        while port == nil {
+        while !driver.stdout.contains("successfully on port") {
             guard driver.isRunning, !end.isOver else {
                 throw Problem(description: "chromedriver did not start: \(driver.stderr)")
             }
             try await Task.sleep(for: .milliseconds(20))
-            port = driver.stdout.components(separatedBy: "successfully on port ").dropFirst().first
-                .flatMap { $0.contains(".") ? String($0.prefix { $0.isNumber }) : nil }
         }
-        let url = "http://127.0.0.1:\(port ?? "")"
+        let url = "http://127.0.0.1:\(port)"
         let options: [String: Any] = [
             "args": [
                 "--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage",
