@@ -226,12 +226,14 @@ package struct ServeCommand: AsyncParsableCommand {
         if let restart { services.append(restart) }
         let group = ServiceGroup(
             configuration: ServiceGroupConfiguration(
-                services: services.map {
-                    $0 is NodeService
-                        ? .init(service: $0)
-                        : .init(
-                            service: $0, successTerminationBehavior: .gracefullyShutdownGroup,
-                            failureTerminationBehavior: .gracefullyShutdownGroup)
+                services: services.map { service in
+                    let behavior:
+                        ServiceGroupConfiguration.ServiceConfiguration.TerminationBehavior =
+                            service is NodeService ? .cancelGroup : .gracefullyShutdownGroup
+                    // The default name describes all that the service holds, which is slow.
+                    return .init(
+                        service: service, successTerminationBehavior: behavior,
+                        failureTerminationBehavior: behavior, serviceName: "\(type(of: service))")
                 }, gracefulShutdownSignals: [.sigint, .sigterm], logger: quiet))
         do {
             try await group.run()

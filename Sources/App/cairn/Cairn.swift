@@ -26,9 +26,20 @@ struct Cairn: AsyncParsableCommand {
             \(CommandStatus.help)
             """,
         version: Installation.release,
-        groupedSubcommands: Installation.commandGroups(
+        groupedSubcommands: commandGroups)
+
+    /// Only the command that is named, if one is: the parser inspects all that it is given, which
+    /// takes longer than most commands do.
+    private static var commandGroups: [CommandGroup] {
+        let groups = Installation.commandGroups(
             of: [ProgramCommands.self, RecordCommands.self, AdminCommands.self]
-                + StandardFeatures.all))
+                + StandardFeatures.all)
+        let name = CommandLine.arguments.dropFirst().first ?? ""
+        let named = groups.lazy.flatMap(\.subcommands).first {
+            $0.configuration.commandName == name
+        }
+        return named.map { [CommandGroup(name: "", subcommands: [$0])] } ?? groups
+    }
 
     static func main() async {
         leave(
