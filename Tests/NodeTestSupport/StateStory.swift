@@ -124,7 +124,7 @@ final class StateStory {
         }
         if !made.proof.isPresent {
             #expect(state[key] == nil)
-            seen.removed += keys.contains(key) ? 1 : 0
+            seen.removed += states.values.contains { $0[key] != nil } ? 1 : 0
         }
     }
 }

@@ -1,6 +1,7 @@
 import Foundation
 import Identity
 import LedgerCore
+import TestSupport
 import Testing
 
 /// Files in several requests, over a live socket: draft-ietf-httpbis-resumable-upload.
@@ -8,7 +9,8 @@ import Testing
     private static let part = ("content-type", "application/partial-upload")
 
     private static func bytes(_ count: Int) -> [UInt8] {
-        (0..<count).map { UInt8(truncatingIfNeeded: $0 &* 41 >> 4) }
+        var random = SeededGenerator(seed: 41)
+        return random.bytes(count)
     }
 
     /// Begins an upload without a body, and gives its path.

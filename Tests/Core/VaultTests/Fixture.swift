@@ -124,7 +124,8 @@ extension Vault {
         let opened = try await open(
             version.locator,
             commitment: Commitment(content: version.content, secret: version.secret))
-        #expect(opened.content == version.content, sourceLocation: place)
+        // Unoptimised, arrays compare byte by byte.
+        #expect(Data(opened.content) == Data(version.content), sourceLocation: place)
         #expect(opened.sidecar == version.sidecar, sourceLocation: place)
         #expect(opened.secret == version.secret, sourceLocation: place)
     }

@@ -1,5 +1,6 @@
 import AccessPolicy
 import Contracts
+import Foundation
 import Identity
 import LedgerCore
 import NodeSupport
@@ -32,7 +33,8 @@ struct NamedFileTests {
             try await stage.forbid(nurse, other)
             func update(_ urls: [String]) async throws -> WriteOutcome {
                 let body =
-                    #"{"resourceType":"DocumentReference","id":"\#(id)"\#(Self.content(known, urls))}"#
+                    #"{"resourceType":"DocumentReference","id":"\#(id)""#
+                    + Self.content(known, urls) + "}"
                 return try await stage.records.update(
                     type: "DocumentReference", id: id, body: Array(body.utf8), try nurse.writing())
             }
@@ -48,13 +50,15 @@ struct NamedFileTests {
         try await ErasureStage.with { stage in
             let (records, patient) = (stage.records, try await stage.create("Patient"))
             let url = "urn:uuid:00000000-0000-4000-8000-000000000001"
-            let bytes = Array(repeatElement(Array("0123456789".utf8), count: size / 10).joined())
+            let bytes = Array(String(repeating: "0123456789", count: size / 10).utf8)
             func store(condition: String) async throws -> Records.BundleOutcome {
                 let body = """
                     {"resourceType":"Bundle","type":"transaction","entry":[
-                    {"fullUrl":"\(url)","resource":{"resourceType":"Binary","contentType":"image/png"},
+                    {"fullUrl":"\(url)",
+                    "resource":{"resourceType":"Binary","contentType":"image/png"},
                     "request":{"method":"POST","url":"Binary"}},
-                    {"resource":{"resourceType":"DocumentReference","id":"d"\(Self.content(patient, [url]))},
+                    {"resource":{"resourceType":"DocumentReference","id":"d"
+                    \(Self.content(patient, [url]))},
                     "request":{"method":"PUT","url":"DocumentReference/d"\(condition)}}]}
                     """
                 return try await records.transaction(
@@ -74,7 +78,7 @@ struct NamedFileTests {
             for try await piece in try records.stream(file, range: 1_003..<bytes.count) {
                 part += piece
             }
-            #expect(part.elementsEqual(bytes[1_003...]))
+            #expect(Data(part) == Data(bytes[1_003...]))
         }
     }
 }
