@@ -18,6 +18,8 @@ struct FileImports: Sendable {
     /// As a document, such a file would lack the genetic sensitivity class.
     private static let vcf = "vcf"
     private static let hl7 = "hl7v2"
+    /// Of one file, except in a dry run. Hundreds would hide the failures between them.
+    private static let notesShown = 5
 
     /// What the imports of a load came to.
     struct Summary: Sendable {
@@ -196,11 +198,12 @@ struct FileImports: Sendable {
         summary.created += Self.number(report, "created")
         summary.updated += Self.number(report, "updated")
         var warned: Set<String> = []
+        let notesMax = options.dryRun ? Int.max : Self.notesShown
         for item in report["items"].map({ Array($0.elements) }) ?? [] {
             let place = [path, item["place"]?.string].compactMap { $0 }.joined(separator: ": ")
             let reason = item["reason"]?.string ?? ""
             for warning in item["warnings"]?.elements.compactMap(\.string) ?? []
-            where warned.insert(warning).inserted {
+            where warned.insert(warning).inserted && warned.count <= notesMax {
                 tell("note", path, warning)
             }
             if let id = item["queue_id"]?.string {
@@ -210,6 +213,9 @@ struct FileImports: Sendable {
             } else if item["status"]?.string == "failed" {
                 fail(Remark(place: place, key: "unprocessable", message: reason), in: &summary)
             }
+        }
+        if warned.count > notesMax {
+            tell("note", path, "\(warned.count - notesMax) more; --dry-run lists all notes.")
         }
     }
 

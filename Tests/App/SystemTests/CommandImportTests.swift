@@ -44,5 +44,19 @@ import Testing
 
         #expect(try await run("load", "--as-document", message).contains("1 file stored as"))
         #expect(try await bench.client.count("DocumentReference") == 1)
+
+        let goals = String(repeating: "<entry><observation moodCode='GOL'/></entry>", count: 8)
+        let plan = try bench.file(
+            "plan.xml",
+            """
+            <ClinicalDocument xmlns="urn:hl7-org:v3"><effectiveTime value="20240301"/>\
+            <recordTarget><patientRole><id root="1.2.3" extension="9"/></patientRole></recordTarget>\
+            <component><structuredBody><component><section>\(goals)</section></component>\
+            </structuredBody></component></ClinicalDocument>
+            """)
+        let brief = try await run("load", "--patient", id, plan)
+        #expect(brief.contains("entry 5:") && !brief.contains("entry 6:"), "\(brief)")
+        #expect(brief.contains("3 more; --dry-run lists all notes"))
+        #expect(try await run("load", "--dry-run", "--patient", id, plan).contains("entry 8:"))
     }
 }

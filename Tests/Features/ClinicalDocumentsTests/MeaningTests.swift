@@ -44,12 +44,20 @@ import Testing
         let running = "<effectiveTime><high value='20240401'/></effectiveTime>"
         let (clinical, done) = ("clinicalStatus.coding.code", "<statusCode code='completed'/>")
         let peanuts = "<code nullFlavor='NA'/><name>Peanuts</name>"
+        func stated(_ code: String) -> String {
+            related("<observation><code code='33999-4'/><value code='\(code)'/></observation>")
+        }
         for (entry, path, value) in [
             (Sample.act(30, allergy(ended)), clinical, "active"),
             (Sample.act(30, status: "completed", allergy(ended)), clinical, "resolved"),
             (Sample.act(3, Sample.problem("1", undated)), clinical, "resolved"),
             (medicine(done + running), "status", "active"),
             (medicine(done + ended), "status", "completed"),
+            (medicine(done + undated + stated("55561003")), "status", "active"),
+            (medicine(done + ended + stated("55561003")), "status", "completed"),
+            (medicine(done + running + stated("73425007")), "status", "stopped"),
+            (medicine(stated("421139008")), "status", "on-hold"),
+            (medicine("<statusCode code='aborted'/>" + stated("55561003")), "status", "stopped"),
             (allergy("", agent: peanuts, "negationInd='true'"), "code.text", "Peanuts"),
         ] {
             #expect(try map(entry).0?.at(path) == value, "\(entry)")
@@ -91,7 +99,10 @@ import Testing
         let below =
             "<value xsi:type='IVL_PQ'><low value='0'/><high value='5' inclusive='false'/></value>"
         let xray = "<code code='71020' codeSystem='2.16.840.1.113883.6.12'/>"
+        let comment = related("<act><code code='48767-8'/><text>Since a fall</text></act>")
+        let concern = Sample.statement(3, related(Sample.problem("1")) + comment, name: "act")
         for (entry, path, value) in [
+            (allergy(comment), "note.text", "Since a fall"), (concern, "note.text", "Since a fall"),
             (Sample.problem("1", knee), "bodySite.text", "Knee (left)"),
             (allergy(severe), "reaction.severity", "severe"),
             (medicine(daily), "dosage.timing.repeat.frequency", "3"),

@@ -45,7 +45,7 @@ extension CDAReader {
             code = .concept(CodeSystems.snomed, "160245001", "No known problems") ?? code
             isRefuted = false
         }
-        let stated = node.related(.problemStatus).first?["value"]?.code.flatMap {
+        let stated = node.related(.status).first?["value"]?.code.flatMap {
             Self.clinicalStatuses[$0] ?? Self.problemStatuses[$0]
         }
         let end = try time(node.at("effectiveTime/high"))

@@ -3,9 +3,9 @@ extension CDAReader {
     /// The nested statements that become a part of a resource, by its type.
     private static let parts: [String: [Template]] = [
         "AllergyIntolerance": [.allergyStatus, .criticality, .severity, .reaction],
-        "Condition": [.problemStatus], "Immunization": [.indication, .refusalReason],
-        "MedicationRequest": [.indication, .freeTextSig, .instruction],
-        "MedicationStatement": [.indication, .freeTextSig, .instruction],
+        "Condition": [.status], "Immunization": [.indication, .refusalReason],
+        "MedicationRequest": [.indication, .freeTextSig, .instruction, .status],
+        "MedicationStatement": [.indication, .freeTextSig, .instruction, .status],
         "Procedure": [.indication],
     ]
     /// Where a statement says what it is about.

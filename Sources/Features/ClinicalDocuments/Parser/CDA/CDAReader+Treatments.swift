@@ -4,6 +4,11 @@ extension CDAReader {
         "active": "active", "completed": "completed", "aborted": "stopped", "suspended": "on-hold",
         "held": "on-hold", "nullified": "entered-in-error",
     ]
+    /// The values of a status observation: active, on hold, no longer active, and prior history.
+    private static let statedStatuses = [
+        "55561003": "active", "421139008": "on-hold", "73425007": "stopped",
+        "392521001": "completed",
+    ]
     /// Pharmaceutical product, and drug or medicament: negated, they say that none is known.
     private static let anyMedicine: Set<String> = ["373873005", "410942007"]
     private static let medicationList = "10160-0"
@@ -37,18 +42,10 @@ extension CDAReader {
             ])
         }
         guard let product else { throw DocumentError("it names no medicine") }
-        var status = node.status.flatMap { Self.statuses[$0] } ?? "unknown"
-        if node.status == "cancelled" { status = isRequest ? "cancelled" : "not-taken" }
-        if node.isNegated, status != "entered-in-error" { status = "not-taken" }
         let span = node.all("effectiveTime").first {
             !["PIVL_TS", "EIVL_TS"].contains($0.dataType)
         }
-        // Some senders mean by "completed" that the prescription has been written.
-        if status == "completed", let today = document.date?.prefix(10), today.count == 10,
-            let end = try time(span?["high"]), end.prefix(10) > today
-        {
-            status = "active"
-        }
+        let status = try medicationStatus(node, isRequest: isRequest, end: span?["high"])
         var resource = FHIRValue([
             "resourceType": isRequest ? "MedicationRequest" : "MedicationStatement",
             "status": status, "medicationCodeableConcept": product, "reasonCode": reasons(node),
@@ -66,6 +63,23 @@ extension CDAReader {
             resource.set("dosage", [dosage(node, during: nil)])
         }
         return resource
+    }
+
+    private func medicationStatus(_ node: XMLNode, isRequest: Bool, end: XMLNode?) throws -> String
+    {
+        let status = node.status.flatMap { Self.statuses[$0] } ?? "unknown"
+        if node.isNegated, status != "entered-in-error" { return "not-taken" }
+        if node.status == "cancelled" { return isRequest ? "cancelled" : "not-taken" }
+        // Some senders mean by "completed" that the prescription has been written. They give the
+        // status in an observation, or only an end that lies ahead.
+        guard ["completed", "unknown"].contains(status) else { return status }
+        let stated = node.related(.status).first?["value"]?.code.flatMap { Self.statedStatuses[$0] }
+        if let stated, stated != "active" { return stated }
+        guard let today = document.date?.prefix(10), today.count == 10,
+            let last = try time(end)?.prefix(10)
+        else { return end?.attribute("value") == nil ? stated ?? status : status }
+        let isRunning = stated == nil ? status == "completed" && last > today : last >= today
+        return isRunning ? "active" : status
     }
 
     /// Of a dosage that cannot be mapped whole only the text is kept: a part would mislead.

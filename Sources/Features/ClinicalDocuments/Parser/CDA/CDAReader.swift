@@ -8,6 +8,8 @@ final class CDAReader {
         /// Whether it is about somebody else, such as a relative.
         var isAboutOther: Bool
         var concern: XMLNode?
+        /// Those of a concern with one statement, which they are about.
+        var comments: [XMLNode] = []
     }
 
     let root: XMLNode
@@ -93,11 +95,20 @@ final class CDAReader {
             } else if node.has(.vitalSignsOrganizer) {
                 try addVitalSigns(node, context)
             } else if Self.containers.contains(where: node.has) {
-                let inner = node.statements(in: "entryRelationship")
+                var inner = node.statements(in: "entryRelationship")
                 guard !node.isNegated else { throw DocumentError("it is negated as a whole") }
                 guard !inner.isEmpty else { throw DocumentError("it has no statements") }
                 var context = context
                 context.concern = node.inherited
+                let (comments, others) = (
+                    node.related(.comment), inner.filter { !$0.has(.comment) }
+                )
+                context.comments = []
+                if others.count == 1, others[0].name != "organizer",
+                    inner.count == comments.count + 1
+                {
+                    (inner, context.comments) = (others, comments)
+                }
                 for statement in inner { map(statement, context) }
             } else {
                 if node.has(.encounter) {
@@ -110,7 +121,7 @@ final class CDAReader {
 
     /// The resource of a statement that maps to exactly one.
     private func resource(_ node: XMLNode, _ context: Context) throws -> FHIRValue? {
-        for template in node.templates.compactMap(Template.init) {
+        for template in node.templates {
             switch template {
             case .problem: return try condition(node, context)
             case .allergy: return try allergy(node, context)
@@ -172,8 +183,8 @@ final class CDAReader {
         resource.set(
             subject ? "patient" : "subject", FHIRValue(["reference": ClinicalDocument.patientLink]))
         if resource.type != "DiagnosticReport" {
-            let comments = node.related(.comment).map { FHIRValue(["text": text($0["text"])]) }
-            resource.set("note", comments)
+            let comments = node.related(.comment) + context.comments
+            resource.set("note", comments.map { FHIRValue(["text": text($0["text"])]) })
         }
         // A report's results are valid already.
         var checked = resource

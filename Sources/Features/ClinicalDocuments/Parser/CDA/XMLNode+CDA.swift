@@ -1,6 +1,9 @@
 /// What most elements of CDA have.
 extension XMLNode {
     private static let templateRoot = "2.16.840.1.113883.10.20.22.4."
+    private static let templatesByCode: [String: Template] = [
+        "48767-8": .comment, "33999-4": .status,
+    ]
     private static let inline: Set<String> = ["content", "sub", "sup", "linkHtml"]
 
     /// An attribute without surrounding blanks; `nil` if it is empty.
@@ -14,14 +17,16 @@ extension XMLNode {
     /// `xsi:type` without a prefix.
     var dataType: String? { attribute("type")?.split(separator: ":").last.map(String.init) }
 
-    /// The last numbers of its C-CDA entry templates.
-    var templates: [Int] {
-        all("templateId").compactMap { $0.attribute("root") }
+    /// Its C-CDA entry templates. Senders still use older ones for comments and statuses.
+    var templates: [Template] {
+        let known = all("templateId").compactMap { $0.attribute("root") }
             .filter { $0.hasPrefix(Self.templateRoot) }
-            .compactMap { Int($0.dropFirst(Self.templateRoot.count)) }
+            .compactMap { Int($0.dropFirst(Self.templateRoot.count)).flatMap(Template.init) }
+        guard known.isEmpty, let code = self["code"]?.code else { return known }
+        return Self.templatesByCode[code].map { [$0] } ?? []
     }
 
-    func has(_ template: Template) -> Bool { templates.contains(template.rawValue) }
+    func has(_ template: Template) -> Bool { templates.contains(template) }
 
     /// What the statements inside it inherit, without them: a look-up would scan them all.
     var inherited: XMLNode {
@@ -29,7 +34,7 @@ extension XMLNode {
         let known = all("templateId").filter { id in
             var holder = self
             holder.content = [.element(id)]
-            return holder.templates.compactMap(Template.init).contains { seen.insert($0).inserted }
+            return holder.templates.contains { seen.insert($0).inserted }
         }
         var result = self
         result.content =
@@ -107,7 +112,7 @@ extension XMLNode {
 /// C-CDA's entry templates, by the last number of their OID.
 enum Template: Int {
     case resultOrganizer = 1, result, problemConcern, problem
-    case problemStatus = 6, allergy, severity, reaction
+    case status = 6, allergy, severity, reaction
     case procedureAct = 12, procedureObservation, procedure
     case medication = 16
     case indication = 19, instruction
