@@ -82,7 +82,7 @@ let package = Package(
             name: "CLibXML2", path: sources + "System/CLibXML2", pkgConfig: "libxml-2.0"),
         shared("FHIRXML", ["CLibXML2", "FHIR"]),
         shared(
-            "ClinicalDocumentsParser", ["CLibXML2", "FHIR", "FHIRXML"],
+            "ClinicalDocumentsParser", ["FHIR", "FHIRXML"],
             path: "Features/ClinicalDocuments/Parser"),
         shared("DevicesParser", ["FHIR"], path: "Features/Devices/Parser"),
         shared(

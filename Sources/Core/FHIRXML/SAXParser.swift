@@ -1,17 +1,18 @@
 import CLibXML2
 
 /// A start tag, with its prefixes resolved.
-struct XMLTag: Sendable {
-    struct Attribute: Sendable {
-        let name: String
-        let namespace: String?
-        let value: String
+package struct XMLTag: Sendable {
+    /// An attribute that is no namespace declaration.
+    package struct Attribute: Sendable {
+        package let name: String
+        package let namespace: String?
+        package let value: String
     }
 
-    let name: String
-    let namespace: String?
-    let attributes: [Attribute]
-    let line: Int
+    package let name: String
+    package let namespace: String?
+    package let attributes: [Attribute]
+    package let line: Int
 }
 
 /// Receives the elements and the character data of a document, in order.

@@ -1,3 +1,5 @@
+import FHIR
+
 /// Turns a file as it was saved into UTF-8, so that limits are checked on the bytes that libxml2
 /// parses, and libxml2 loads no converters.
 enum XMLEncoding {
@@ -16,7 +18,8 @@ enum XMLEncoding {
         switch (charset ?? declared ?? "utf-8").lowercased() {
         // Text in UTF-16 was recognised above.
         case "utf-8", "utf8", "us-ascii", "ascii", "utf-16", "utf-16le", "utf-16be": return text
-        case "iso-8859-1", "latin1", "latin-1", "windows-1252", "cp1252": return western(text)
+        case "iso-8859-1", "latin1", "latin-1", "windows-1252", "cp1252":
+            return SavedText.utf8(windows1252: text)
         case let other:
             throw XMLError(
                 "the encoding \(XMLError.quoted(other)) is not supported; save the text as UTF-8",
@@ -54,22 +57,6 @@ enum XMLEncoding {
         let encoding = name.map { String(decoding: $0, as: UTF8.self) }
         for index in rest.startIndex...end where !text[index].isXMLSpace { text[index] = 0x20 }
         return encoding
-    }
-
-    /// Windows-1252 from 0x80 to 0x9F, where Latin-1 has only control characters. Files that
-    /// declare Latin-1 mean these, and browsers read them so.
-    private static let windowsCharacters = Array(
-        "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8D}Ž\u{8F}\u{90}‘’“”•–—˜™š›œ\u{9D}žŸ".unicodeScalars)
-
-    private static func western(_ bytes: [UInt8]) -> [UInt8] {
-        var text: [UInt8] = []
-        text.reserveCapacity(bytes.count)
-        for byte in bytes {
-            let isWindows = (0x80..<0xA0).contains(byte)
-            let scalar = isWindows ? windowsCharacters[Int(byte) - 0x80] : Unicode.Scalar(byte)
-            UTF8.encode(scalar) { text.append($0) }
-        }
-        return text
     }
 }
 

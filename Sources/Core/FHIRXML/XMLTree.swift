@@ -1,22 +1,24 @@
 /// An element of any XML document, with all that it contains. For files that wrap resources, such
 /// as test vectors; it takes several times the memory of `FHIRXML.json(fromXML:)`.
 package struct XMLTree: Sendable {
-    fileprivate enum Content: Sendable {
+    /// A part of an element's content. One run of text may come in several parts.
+    package enum Content: Sendable {
         case element(XMLTree)
         case text([UInt8])
     }
 
-    fileprivate let tag: XMLTag
-    fileprivate var content: [Content] = []
+    package let tag: XMLTag
+    package fileprivate(set) var content: [Content] = []
 
     fileprivate init(_ tag: XMLTag) { self.tag = tag }
 
     /// Parses a document into its root element.
     ///
+    /// - Parameter charset: counts more than the document's declaration.
     /// - Throws: `XMLError`.
-    package init(parsing bytes: [UInt8]) throws {
+    package init(parsing bytes: [UInt8], charset: String? = nil) throws {
         let builder = TreeBuilder()
-        try SAXParser.parse(try XMLEncoding.utf8(bytes, charset: nil), into: builder)
+        try SAXParser.parse(try XMLEncoding.utf8(bytes, charset: charset), into: builder)
         guard let root = builder.open.first else { throw XMLError("there is no root element") }
         self = root
     }

@@ -122,6 +122,7 @@ import Testing
         let prolog = "<?xml version='1.0' encoding='ISO-8859-1'?>\n<?xml-stylesheet href='a.xsl'?>"
         let files = [
             ("\u{FEFF}" + plain).data(using: .utf8), (prolog + plain).data(using: .isoLatin1),
+            (prolog + plain).data(using: .utf8),
             ("\u{FEFF}" + prolog + plain).data(using: .utf16BigEndian),
             plain.data(using: .utf16LittleEndian), prefixed.data(using: .utf8),
             ("\n<!-- <a> -->" + plain.replacing("\n", with: "\r\n")).data(using: .utf8),

@@ -120,10 +120,20 @@ private func problem(_ file: String, _ options: RegisterOptions = RegisterOption
         ("A,1990-01-01,2,60", "column 3 (sex)"), ("A,1990-01-01,f,1.2.3", "not a number"),
         ("A,1990-01-01,f,#DIV/0!", "not a result"), ("A,1990-01-01,f,60,5", "has 5 of"),
         ("A,1990-01-01,f", "has 3 of"), ("1.2E+11,1990-01-01,f,60", "has rounded"),
+        ("\"1,2E+11\",1990-01-01,f,60", "has rounded"), ("#REF!,1990-01-01,f,60", "error value"),
+        ("####,1990-01-01,f,60", "error value"), ("#NV,1990-01-01,f,60", "error value"),
     ])
     func errorsNameRowAndColumn(_ row: String, _ words: String) {
         let text = problem("Title\n\nmrn,dob,sex,weight\n\(row)")
         #expect(text.hasPrefix("row 4") && text.contains(words), "\(text)")
+    }
+
+    @Test(arguments: [
+        ("1001.0", "1001"), ("1001,00", "1001"), ("NaN", nil), ("0042", "0042"), ("#17", "#17"),
+        ("12.000", "12.000"), ("A7.0", "A7.0"),
+    ])
+    func patientNumbers(_ cell: String, _ number: String?) throws {
+        #expect(try entries("mrn;name;sex\n\(cell);Ann Lee;f")[0].patient[.identifier] == number)
     }
 
     @Test func aMappingNamesOtherHeaders() throws {

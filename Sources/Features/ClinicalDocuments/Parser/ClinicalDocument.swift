@@ -1,3 +1,5 @@
+import FHIR
+
 /// A CDA document or an International Patient Summary: what people read, and its resources.
 package struct ClinicalDocument: Sendable {
     /// The formats that are read.

@@ -1,7 +1,6 @@
-import CLibXML2
 import FHIRXML
 
-/// An XML element with its namespace and its mixed content, which `XMLTree` does not show.
+/// An `XMLTree` for many look-ups: its attributes are keyed, and its text is decoded and joined.
 package struct XMLNode: Sendable {
     /// A part of an element's content. Comments and processing instructions are left out.
     package enum Content: Sendable {
@@ -17,7 +16,7 @@ package struct XMLNode: Sendable {
     package internal(set) var attributes: [String: String] = [:]
     /// In document order.
     package internal(set) var content: [Content] = []
-    /// Counted from 1; 0 where libxml2 does not keep it.
+    /// Counted from 1.
     package let line: Int
 
     /// The child elements, in order.
@@ -53,52 +52,35 @@ extension XMLNode {
         guard bytes.count(where: { $0 == UInt8(ascii: "<") }) <= DocumentLimits.tagsMax else {
             throw DocumentError("the XML has more than \(DocumentLimits.tagsMax) tags")
         }
-        // This pass enforces the limits and words the errors; libxml2's tree has neither.
-        do { _ = try XMLTree(parsing: bytes) } catch { throw DocumentError("\(error)") }
-        let whole = SavedText.utf8(bytes)
-        var text = whole.drop { $0 <= 0x20 }
-        if text.starts(with: "<?xml".utf8), text.dropFirst(5).first ?? 0xFF <= 0x20 {
-            text = text.drop { $0 != UInt8(ascii: ">") }.dropFirst()
+        // Editors save a file as UTF-8 and leave its declaration as it was.
+        let charset = String(validating: bytes, as: UTF8.self) == nil ? nil : "utf-8"
+        let tree: XMLTree
+        do { tree = try XMLTree(parsing: bytes, charset: charset) } catch {
+            throw DocumentError("\(error)")
         }
-        // Line numbers stay those of the file.
-        let breaks = whole[..<text.startIndex].filter { $0 == 0x0A }
-        let options = [XML_PARSE_NONET, XML_PARSE_HUGE, XML_PARSE_NOERROR, XML_PARSE_NOWARNING]
-            .reduce(0) { $0 | Int32($1.rawValue) }
-        let document = (Array(breaks) + text).withUnsafeBytes {
-            xmlReadMemory(
-                $0.bindMemory(to: CChar.self).baseAddress, Int32($0.count), nil, "UTF-8", options)
-        }
-        defer { xmlFreeDoc(document) }
-        guard let root = xmlDocGetRootElement(document) else {
-            throw DocumentError("invalid XML: the text is not well-formed")
-        }
-        self.init(root.pointee)
+        self.init(tree)
     }
 
-    private init(_ node: xmlNode) {
-        name = Self.string(node.name)
-        namespace = node.ns.map { Self.string($0.pointee.href) }
-        line = node.line == .max ? 0 : Int(node.line)
-        var property = node.properties
-        while let attribute = property?.pointee {
-            let key = Self.string(attribute.name)
-            if attribute.ns == nil || attributes[key] == nil {
-                attributes[key] = Self.string(attribute.children?.pointee.content)
-            }
-            property = attribute.next
+    private init(_ tree: XMLTree) {
+        (name, namespace, line) = (tree.tag.name, tree.tag.namespace, tree.tag.line)
+        for attribute in tree.tag.attributes
+        where attribute.namespace == nil || attributes[attribute.name] == nil {
+            attributes[attribute.name] = attribute.value
         }
-        var next = node.children
-        while let child = next?.pointee {
-            if child.type == XML_ELEMENT_NODE {
+        var run: [UInt8] = []
+        for part in tree.content {
+            switch part {
+            case .text(let bytes): run += bytes
+            case .element(let child):
+                end(&run)
                 content.append(.element(XMLNode(child)))
-            } else if child.type == XML_TEXT_NODE || child.type == XML_CDATA_SECTION_NODE {
-                content.append(.text(Self.string(child.content)))
             }
-            next = child.next
         }
+        end(&run)
     }
 
-    private static func string(_ text: UnsafePointer<xmlChar>?) -> String {
-        text.map { String(cString: $0) } ?? ""
+    private mutating func end(_ run: inout [UInt8]) {
+        if !run.isEmpty { content.append(.text(String(decoding: run, as: UTF8.self))) }
+        run = []
     }
 }

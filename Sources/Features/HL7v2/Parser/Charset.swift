@@ -1,3 +1,5 @@
+import FHIR
+
 /// The character sets of HL7 table 0211 that Cairn reads.
 enum Charset: Sendable {
     case utf8
@@ -5,8 +7,6 @@ enum Charset: Sendable {
     case latin1
     case latin9
 
-    private static let windows = Array(
-        "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8D}Ž\u{8F}\u{90}‘’“”•–—˜™š›œ\u{9D}žŸ".unicodeScalars)
     private static let latin9Changes: [UInt8: Unicode.Scalar] = [
         0xA4: "€", 0xA6: "Š", 0xA8: "š", 0xB4: "Ž", 0xB8: "ž", 0xBC: "Œ", 0xBD: "œ", 0xBE: "Ÿ",
     ]
@@ -57,17 +57,13 @@ enum Charset: Sendable {
 
     private func scalar(_ byte: UInt8) -> Unicode.Scalar {
         if self == .latin9 { return Charset.latin9Changes[byte] ?? Unicode.Scalar(byte) }
-        return byte < 0xA0 ? Charset.windows[Int(byte) - 0x80] : Unicode.Scalar(byte)
+        return SavedText.scalar(windows1252: byte)
     }
 
     /// The bytes without a byte order mark. UTF-16, as Windows saves files, becomes UTF-8.
     static func withoutMark(_ bytes: [UInt8]) -> ArraySlice<UInt8> {
         if bytes.starts(with: [0xEF, 0xBB, 0xBF]) { return bytes.dropFirst(3) }
-        let isLittle = bytes.starts(with: [0xFF, 0xFE])
-        guard isLittle || bytes.starts(with: [0xFE, 0xFF]) else { return bytes[...] }
-        let units = stride(from: 2, to: bytes.count - 1, by: 2).map {
-            UInt16(bytes[isLittle ? $0 + 1 : $0]) << 8 | UInt16(bytes[isLittle ? $0 : $0 + 1])
-        }
-        return ArraySlice(String(decoding: units, as: UTF16.self).utf8)
+        let isMarked = bytes.starts(with: [0xFF, 0xFE]) || bytes.starts(with: [0xFE, 0xFF])
+        return (isMarked ? SavedText.utf8(bytes) : bytes)[...]
     }
 }

@@ -1,3 +1,5 @@
+import FHIR
+
 /// What the user, or the file as a whole, says about how to read a register.
 package struct RegisterOptions: Sendable {
     /// Fields by header: a `RegisterField`, `loinc:CODE[:UNIT]` or `ignore`.
@@ -22,7 +24,7 @@ package struct Register: Sendable {
 
     /// Whether the beginning of a file has the header of a register.
     package static func recognises(_ head: [UInt8]) -> Bool {
-        let text = SheetText.utf8(head, isWhole: false)
+        let text = SavedText.utf8(head, isWhole: false)
         // Markup and JSON can have a line that looks like a header.
         guard !"<{".utf8.contains(text.first ?? 0), let found = try? locate(text, RegisterOptions())
         else { return false }
@@ -32,7 +34,7 @@ package struct Register: Sendable {
 
     /// Finds the header and the rows, and settles the order of dates and the decimal mark.
     package init(_ file: [UInt8], _ options: RegisterOptions) throws(RegisterError) {
-        let text = SheetText.utf8(file)
+        let text = SavedText.utf8(file)
         guard var found = try Self.locate(text, options) else {
             throw RegisterError(
                 "no row names the columns of a register",

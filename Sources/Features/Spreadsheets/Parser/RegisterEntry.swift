@@ -77,12 +77,26 @@ private struct RowReader {
                     + "columns", hint: "check its separators and quotation marks")
         }
         var entry = RegisterEntry()
-        for field in Self.texts { entry.patient[field] = cell(field) }
-        if let number = cell(.identifier), number.uppercased().contains("E+"), Double(number) != nil
-        {
+        for field in Self.texts {
+            entry.patient[field] = cell(field)
+            if cell(field).map(SheetText.isError) == true {
+                throw problem(columns.fields[field], "is a spreadsheet's error value")
+            }
+        }
+        entry.patient[.identifier] = try patientNumber()
+        return entry
+    }
+
+    /// Undoes what happens to it in a column of floating-point numbers, where that is possible.
+    private func patientNumber() throws(RegisterError) -> String? {
+        guard let number = cell(.identifier), number.lowercased() != "nan" else { return nil }
+        let withPoint = number.replacing(",", with: ".")
+        if withPoint.uppercased().contains("E+"), Double(withPoint) != nil {
             throw problem(columns.fields[.identifier], "is a number that a spreadsheet has rounded")
         }
-        return entry
+        let whole = number.prefix { $0.isASCII && $0.isNumber }
+        let isWhole = !whole.isEmpty && [".0", ".00"].contains(withPoint.dropFirst(whole.count))
+        return isWhole ? String(whole) : number
     }
 
     func entry() throws(RegisterError) -> RegisterEntry {

@@ -82,7 +82,7 @@ extension XMLNode {
     }
 
     /// Where it is, for a message.
-    var place: String { line > 0 ? "\(name) at line \(line)" : name }
+    var place: String { "\(name) at line \(line)" }
 
     /// Appends what it says, without prefixes and layout.
     func appendFingerprint(to bytes: inout [UInt8]) {
