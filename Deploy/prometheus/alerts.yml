@@ -100,6 +100,14 @@ groups:
           summary: The scrub is failing
           description: Damaged fragments may go unrepaired. Run cairn vault scrub to see why.
 
+      - alert: CairnJobsFailing
+        expr: cairn_retry_failing_jobs > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Work for another member or system keeps failing
+          description: The queue label says which work, and the node's log says why.
+
       # A member with one node never had two in sync.
       - alert: CairnNoReplicaInSync
         expr: >-

@@ -27,6 +27,11 @@ enum NodeGauges {
             ordering(registry, node)
             cosigners(registry, node)
             outside(registry, node)
+            for status in node.services.all((any RetryStatusSource).self).map(\.status) {
+                let label = [("queue", status.name)]
+                registry.gauge("cairn_retry_failing_jobs", label).set(Double(status.failingJobs))
+                registry.gauge("cairn_retry_failures", label).set(Double(status.failedAttempts))
+            }
             for hold in node.holds {
                 registry.gauge("cairn_held_for_operator", [("what", hold.what)]).set(
                     hold.reason == nil ? 0 : 1.0)

@@ -108,6 +108,7 @@ struct NodeService: Service {
         var scrub = ScrubStatusLogger(logger: logger)
         var mail = MailStatusLogger(logger: logger)
         var reindex = ReindexStatusLogger(logger: logger)
+        var retries = RetryStatusLogger(logger: logger, node)
         while !Task.isCancelled {
             ordering.tell(node)
             tellOrphans(&collected, &problem)
@@ -134,6 +135,7 @@ struct NodeService: Service {
             scrub.tell(node)
             mail.tell(node)
             reindex.tell(node)
+            retries.tell()
             if !isHalted, let halted = node.engine.halted, halted.code == .halted {
                 isHalted = true
                 logger.critical(

@@ -14,7 +14,8 @@ package enum BreakGlassFeature: NodeFeature {
         context.services.add(
             try BreakGlassService(
                 context.records, context.identity, context.access.shares, context.finality,
-                context.clock, journals: journals.compactMap { $0 }, evidence: directory.evidence))
+                context.clock, journals: journals.compactMap { $0 }, evidence: directory.evidence,
+                services: context.services))
         context.services.add(
             ReviewNotes(
                 folder: SealedFolder("\(directory.path)/\(ReviewNotes.path)", context.identity)))

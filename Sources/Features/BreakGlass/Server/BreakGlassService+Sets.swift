@@ -1,3 +1,4 @@
+import FeatureKit
 import FoundationEssentials
 package import LedgerCore
 import NodeSupport
@@ -8,9 +9,6 @@ import Synchronization
 extension BreakGlassService {
     /// For so long the custodian's node is asked alone: holders learn who is wanted.
     private static let custodianFirst = Duration.milliseconds(500)
-    /// After a failure; each pause is twice as long as the one before.
-    private static let setRetryMin = Duration.milliseconds(250)
-    private static let setRetryMax = Duration.seconds(5)
 
     // MARK: Where the glass was broken
 
@@ -18,8 +16,8 @@ extension BreakGlassService {
     func openSet(_ glass: BrokenGlass) async {
         guard let custodian = glass.custodian else { return }
         let start = ContinuousClock.now
-        var pause = BreakGlassService.setRetryMin
-        while !Task.isCancelled, glass.untilMs > clock() {
+        await openings.retry(glass.id) {
+            guard glass.untilMs > clock() else { return }
             do {
                 guard let opener = opener.withLock({ $0 }) else { return }
                 try await opener.open(
@@ -34,9 +32,8 @@ extension BreakGlassService {
                 return tell(error.message, of: glass.id)
             } catch {
                 tell((error as? NodeError)?.message ?? "\(error)", of: glass.id)
+                throw error
             }
-            try? await Task.sleep(for: pause)
-            pause = min(pause * 2, BreakGlassService.setRetryMax)
         }
     }
 

@@ -2,6 +2,7 @@ package import AccessAudit
 import AccessPolicy
 import ChainStore
 package import Contracts
+import FeatureKit
 import FHIR
 import Identity
 package import LedgerCore
@@ -58,6 +59,8 @@ package final class BreakGlassService: Sendable {
     package let onOpened = Mutex<(@Sendable (Identifier) -> Void)?>(nil)
     /// How people showed that it was them, as far as somebody asked.
     let confirmations = Mutex<[Digest: Confirmation]>([:])
+    /// Submits events to the ledger, and opens their emergency sets.
+    let submissions, openings: RetryQueue<Digest>
     /// Moves whenever copies of others' records have come.
     package let arrivals = HeadSignal(height: 0)
 
@@ -73,8 +76,13 @@ package final class BreakGlassService: Sendable {
     /// - Parameter journals: folders, in the order in which they are written to.
     init(
         _ records: Records, _ identity: NodeIdentity, _ shares: ShareTable, _ finality: Finality,
-        _ clock: @escaping @Sendable () -> UInt64, journals: [String], evidence: String
+        _ clock: @escaping @Sendable () -> UInt64, journals: [String], evidence: String,
+        services: FeatureServices
     ) throws {
+        submissions = RetryQueue(
+            "break-glass-events", services, pauses: .seconds(1)...(.seconds(1)))
+        openings = RetryQueue(
+            "emergency-sets", services, pauses: .milliseconds(250)...(.seconds(5)))
         self.records = records
         self.identity = identity
         self.shares = shares

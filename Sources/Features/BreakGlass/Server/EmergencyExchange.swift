@@ -1,5 +1,6 @@
 import AccessPolicy
 import Contracts
+import FeatureKit
 import FoundationEssentials
 import Glibc
 package import LedgerCore
@@ -13,9 +14,7 @@ import VaultSharing
 
 /// Emergencies on their way: to the ledger, and to the member whose records are wanted.
 extension BreakGlassService {
-    /// A failure to hand in is tried again after the first pause; a refusal, by a ledger that does
-    /// not run the contract yet, after the second.
-    private static let retry = Duration.seconds(1)
+    /// The pause after a refusal by a ledger that does not run the contract yet.
     private static let refusedRetry = Duration.seconds(600)
     /// Events that one message names, and that are remembered of a member until the ledger has
     /// them.
@@ -33,17 +32,12 @@ extension BreakGlassService {
     }
 
     private func handIn(_ glass: BrokenGlass) async {
-        while !Task.isCancelled {
-            var pause = BreakGlassService.retry
-            do {
-                if try ledger.emergency(glass.id) != nil { return }
-                let committed = try await engine.submit(glass.transaction(engine))
-                if committed.refusal == nil { return }
-                pause = BreakGlassService.refusedRetry
-            } catch {
-                // The journal has it, and nobody waits for this.
+        await submissions.retry(glass.id) {
+            while try ledger.emergency(glass.id) == nil,
+                try await engine.submit(glass.transaction(engine)).refusal != nil
+            {
+                try await Task.sleep(for: BreakGlassService.refusedRetry)
             }
-            try? await Task.sleep(for: pause)
         }
     }
 

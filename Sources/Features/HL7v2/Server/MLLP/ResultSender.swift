@@ -22,11 +22,12 @@ package struct ResultSender: Service {
     private let logger: Logger
     private let path: String
     private let startHeight: UInt64
+    /// Its jobs are block heights.
+    private let retries: RetryQueue<UInt64>
 
     /// `meta.source` of a report that came as a message. It is not sent back.
     private static let importedSource = "urn:cairn:hl7v2"
     private static let pause = Duration.milliseconds(250)
-    private static let retryPauseMax = Duration.seconds(30)
     /// Blocks without a report that a restart may have to read again.
     private static let unsavedBlocksMax: UInt64 = 1_000
 
@@ -53,6 +54,7 @@ package struct ResultSender: Service {
                 hint: "write the height after which results are to be sent, or remove the file")
         }
         startHeight = min(saved, height)
+        retries = RetryQueue("hl7v2-results", node.services, pauses: Self.pause...(.seconds(30)))
     }
 
     /// Sends until a graceful shutdown or cancellation.
@@ -66,33 +68,26 @@ package struct ResultSender: Service {
 
     private func follow() async {
         guard await node.role?.waitUntilPrimary() ?? true else { return }
-        var (height, saved, pause) = (startHeight, startHeight, Self.pause)
+        var (height, saved) = (startHeight, startHeight)
         var sent = Set<VersionRow>()
-        while !Task.isCancelled {
-            do {
-                while try node.engine.head.tip.height > height
-                    && node.records.index.appliedHeight ?? 0 > height
-                {
-                    try Task.checkCancellation()
-                    for row in try reports(in: height + 1) where !sent.contains(row) {
+        repeat {
+            while !Task.isCancelled, node.engine.head.tip.height > height {
+                let next = height + 1
+                await retries.retry(next) {
+                    while try node.records.index.appliedHeight ?? 0 < next {
+                        try await Task.sleep(for: Self.pause)
+                    }
+                    for row in try reports(in: next) where !sent.contains(row) {
                         if try await send(row) { sent.insert(row) }
                     }
-                    if !sent.isEmpty || height - saved >= Self.unsavedBlocksMax {
-                        try FileSystem.write(Array("\(height + 1)".utf8), to: path, mode: 0o600)
-                        saved = height
+                    if !sent.isEmpty || next - saved > Self.unsavedBlocksMax {
+                        try FileSystem.write(Array("\(next)".utf8), to: path, mode: 0o600)
+                        saved = next
                     }
-                    (height, sent, pause) = (height + 1, [], Self.pause)
+                    (height, sent) = (next, [])
                 }
-            } catch {
-                guard !Task.isCancelled else { return }
-                pause = min(pause * 2, Self.retryPauseMax)
-                let reason = (error as? NodeError)?.message ?? "\(error)"
-                logger.warning(
-                    "cannot send a result as HL7 v2; trying again",
-                    metadata: ["block": "\(height + 1)", "why": "\(reason)"])
             }
-            try? await Task.sleep(for: pause)
-        }
+        } while (try? await Task.sleep(for: Self.pause)) != nil
     }
 
     /// The member's own reports whose newest version a block wrote.

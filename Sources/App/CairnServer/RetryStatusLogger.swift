@@ -1,0 +1,40 @@
+import FeatureKit
+import Logging
+import NodeSupport
+
+/// Logs when the jobs of a retry queue fail, and when they succeed again.
+struct RetryStatusLogger {
+    private let logger: Logger
+    private let queues: [any RetryStatusSource]
+    /// By queue: the last warning, while its jobs fail.
+    private var warnings: [String: (reason: String, repeatAt: ContinuousClock.Instant)] = [:]
+
+    /// Between two lines with the same reason.
+    private static let pause = Duration.seconds(600)
+
+    init(logger: Logger, _ node: CairnNode) {
+        self.logger = logger
+        queues = node.services.all((any RetryStatusSource).self)
+    }
+
+    /// Logs what is new since the last call.
+    mutating func tell() {
+        for status in queues.map(\.status) {
+            guard status.failingJobs > 0, let reason = status.lastError else {
+                if warnings.removeValue(forKey: status.name) != nil {
+                    logger.notice("no job fails any more", metadata: ["queue": "\(status.name)"])
+                }
+                continue
+            }
+            if let last = warnings[status.name], last.reason == reason, last.repeatAt > .now {
+                continue
+            }
+            logger.warning(
+                "a job failed; retrying",
+                metadata: [
+                    "queue": "\(status.name)", "jobs": "\(status.failingJobs)", "why": "\(reason)",
+                ])
+            warnings[status.name] = (reason, .now + Self.pause)
+        }
+    }
+}
