@@ -30,7 +30,9 @@ enum Exceptions {
     ]
 
     /// Files above `RepositoryTests.fileBytesMax`: test vectors and fixtures only.
-    static let largeFiles: Set<String> = ["Tests/Fixtures/v0.4.0/release.tar.xz"]
+    static let largeFiles: Set<String> = [
+        "Tests/Fixtures/v0.4.0/release.tar.xz", "Tests/Fixtures/v0.5.0/release.tar.xz",
+    ]
 
     /// Places where `UnsortedIteration` is mistaken: path and name.
     static let unsorted: Set<String> = []

@@ -21,7 +21,7 @@ package enum CommandAudience: String, Sendable, CaseIterable {
 package enum Installation {
     /// The software's version, said here only: by `--version`, by what a server says of itself, and
     /// as the release that an activation names.
-    package static let release = "0.5.0"
+    package static let release = "0.6.0"
 
     /// The features of the running command. The argument parser makes commands without arguments,
     /// so `CommandRun` binds them here.

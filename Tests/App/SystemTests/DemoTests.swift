@@ -1,5 +1,6 @@
 import Foundation
 import LocalEtcd
+import TestSupport
 import Testing
 
 /// `cairn demo --basic --json`, run outside the checkout. `SampleNetworkTests` covers the text
@@ -74,6 +75,7 @@ struct DemoTests {
         #expect(stopped.exit == 0, "\(stopped)")
         #expect((members.map(\.pid) + etcd.map(\.pid)).allSatisfy { kill($0, 0) != 0 })
 
+        guard Soak.isOn else { return }
         // On other ports, and the founder must catch up before it can write.
         let second = try await RunningDemo(in: folder, usingEtcd: true)
         #expect(try await patientCounts(second.report) == patients)
@@ -190,10 +192,13 @@ struct RunningDemo {
     let report: Report
 
     /// Runs in `folder` with a relative `--data`, which the report must turn into absolute paths.
-    init(in folder: TempFolder, usingEtcd: Bool = false, isBasic: Bool = true) async throws {
-        let port = try SampleNetwork.freePorts((usingEtcd ? 6 : 3) + (isBasic ? 0 : 4))
+    init(
+        in folder: TempFolder, usingEtcd: Bool = false, isBasic: Bool = true, port: Int? = nil,
+        program: String? = nil
+    ) async throws {
+        let port = try port ?? SampleNetwork.freePorts((usingEtcd ? 6 : 3) + (isBasic ? 0 : 4))
         process = try ChildProcess(
-            try CairnBinary.path(),
+            try program ?? CairnBinary.path(),
             ["demo", "--data", "demo", "--port", "\(port)", "--json"]
                 + (usingEtcd ? ["--etcd"] : []) + (isBasic ? ["--basic"] : []),
             folder: folder.path)

@@ -4,7 +4,7 @@ import Testing
 /// Whatever a release stored, signed or offered must keep working (`Tests/Fixtures/README.md`).
 @Suite("A release's data and interface keep working", .serialized)
 struct ReleasePromiseTests {
-    static let releases = ["v0.4.0"]
+    static let releases = ["v0.4.0", "v0.5.0"]
 
     /// `expected.json`: paths below `/fhir`, each with the digest of its resource.
     private struct Expected: Decodable {
@@ -91,7 +91,7 @@ struct ReleasePromiseTests {
         withExtendedLifetime(fixture) {}
     }
 
-    /// The release did not index `status`. The clinic has copies beside its own records.
+    /// 0.4.0 did not index `status`. The clinic has copies beside its own records.
     private func expectReindexing(of records: [String: String], at client: HTTPClient) async throws
     {
         try await Network.eventually("reindexing ends") {

@@ -1,0 +1,90 @@
+import Foundation
+import TestSupport
+import Testing
+
+/// The demo of 0.5.0 has data of every feature. This program continues it in the same folder.
+@Suite("Every feature's data survives an upgrade")
+struct DemoUpgradeTests {
+    /// The released program, beside the shared test data.
+    private static let archive = SharedData.root?.deletingLastPathComponent()
+        .appending(path: "releases/0a93774f-cairn.xz").path
+
+    /// The lists that must not shrink, by the wallet that reads them.
+    private static let lists = [
+        "patient": [
+            "/fhir/MedicationRequest", "/fhir/MedicationDispense", "/fhir/ImagingStudy",
+            "/api/v1/claims", "/api/v1/policies", "/api/v1/trials", "/api/v1/peer-support",
+        ],
+        "peer": ["/api/v1/peer-support"],
+        "doctor": ["/dicomweb/studies", "/api/v1/trials"],
+        "clerk": ["/api/v1/claims"],
+        "pharmacist": ["/fhir/MedicationDispense"],
+        "insurer-officer": ["/api/v1/claims", "/api/v1/policies"],
+        "researcher": ["/api/v1/studies", "/api/v1/trials", "/api/v1/models"],
+        "public-health-officer": ["/api/v1/public-health/cases"],
+    ]
+
+    @Test(.soak, .enabled(if: SharedData.isPresent, "\(SharedData.absence)"))
+    func everybodyFindsWhatTheReleaseStored() async throws {
+        let folder = try TempFolder("demo-upgrade")
+        let port = try SampleNetwork.freePorts(7)
+        let released = try await RunningDemo(
+            in: folder, isBasic: false, port: port, program: try await unpack(into: folder))
+        let before = try await items(in: released.report, folder)
+        #expect(before.filter(\.value.isEmpty).keys.sorted() == [])
+        #expect(try await released.stop().exit == 0)
+
+        let current = try await RunningDemo(in: folder, isBasic: false, port: port)
+        try await Network.eventually("every list has what it had") {
+            let after = try await items(in: current.report, folder)
+            let lost = before.map { ($0, $1.subtracting(after[$0] ?? [])) }.filter { !$1.isEmpty }
+            return (lost.isEmpty, "\(lost)")
+        }
+        #expect(try await current.stop().exit == 0)
+        for member in current.report.members {
+            let data = URL(filePath: member.wallet).deletingLastPathComponent()
+                .deletingLastPathComponent()
+            let verified = try await CairnBinary.run(["verify", "--data", data.path])
+            #expect(verified.exit == 0, "\(verified)")
+        }
+    }
+
+    /// Returns a script that starts the released program with this toolchain's libraries.
+    private func unpack(into folder: TempFolder) async throws -> String {
+        let script = """
+            xz -dc "$1" >release
+            libraries=$(swiftc -print-target-info | grep -A1 runtimeLibraryPaths | cut -sd'"' -f2 | tail -1)
+            printf '#!/bin/sh\\nLD_LIBRARY_PATH=%s exec %s/release "$@"\\n' "$libraries" "$PWD" >cairn
+            chmod +x release cairn
+            """
+        let shell = try ChildProcess(
+            "/bin/sh", ["-ec", script, "unpack", try #require(Self.archive)], folder: folder.path)
+        let result = try await shell.result(timeoutSeconds: 120)
+        try #require(result.exit == 0, "\(result)")
+        return folder.url("cairn").path
+    }
+
+    /// The ids, pseudonyms and DICOM study UIDs in each list.
+    private func items(in report: RunningDemo.Report, _ folder: TempFolder) async throws
+        -> [String: Set<String>]
+    {
+        var items: [String: Set<String>] = [:]
+        for (label, paths) in Self.lists {
+            let wallet = folder.url("demo/people/\(label).wallet").path
+            // The patient's peer is not among the people whom the demo lists, and is at the clinic.
+            let person = report.people.first { $0.wallet.hasSuffix("/\(label).wallet") }
+            let client = try await DemoTests().client(person?.url ?? report.members[1].url, wallet)
+            for path in paths {
+                let answer = try await client.get(path)
+                let found = answer.text.matches(
+                    of: #/"(?:id|pseudonym|fullUrl|0020000D":\{"vr":"UI","Value)":\[?"([^"]+)"/#)
+                // A search result's own id is new each time.
+                let bundle = path.hasPrefix("/fhir") ? answer.object["id"] as? String : nil
+                items["\(label) \(path)"] =
+                    answer.status == 200
+                    ? Set(found.map { String($0.1) }).subtracting([bundle ?? ""]) : []
+            }
+        }
+        return items
+    }
+}
