@@ -97,6 +97,7 @@ struct ReadmeTests {
         let newcomer = try Newcomer()
         let network = try await SampleNetwork.start(
             newcomer.data, port: try SampleNetwork.freePorts())
+        try await SampleNetworkTests().expectFirstStart(network)
         // What the first steps export.
         let known = [
             "CAIRN_SERVER": network.hospital,

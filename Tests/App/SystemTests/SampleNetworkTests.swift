@@ -63,14 +63,12 @@ extension ChildProcess {
 @Suite("make run", .serialized)
 struct SampleNetworkTests {
     /// Twice: the second start, on other ports, finds all that the first one made, and the data of
-    /// both members holds in the end.
-    @Test func startsTwoMembersAndLoadsOnce() async throws {
+    /// both members holds in the end. `ReadmeTests` checks the first start in every run.
+    @Test(.soak) func startsTwoMembersAndLoadsOnce() async throws {
         let folder = try TempFolder("run")
         let data = folder.url("data").path
         var network = try await SampleNetwork.start(data, port: try SampleNetwork.freePorts())
-        #expect(network.output.contains("Open \(network.hospital) and"), "\(network.output)")
-        let loaded = network.output.components(separatedBy: "\n").filter { $0.contains("created") }
-        #expect(loaded.count == 2 && loaded.allSatisfy { $0.contains(" 0 failed") }, "\(loaded)")
+        try await expectFirstStart(network)
         let first = try await network.stop()
         #expect(first.exit == 0 && !first.stderr.contains(#/error|warning/#), "\(first)")
 
@@ -87,6 +85,13 @@ struct SampleNetworkTests {
             let verified = try await CairnBinary.run(["verify", "--data", "\(data)/\(member)"])
             #expect(verified.exit == 0, "\(verified)")
         }
+    }
+
+    func expectFirstStart(_ network: SampleNetwork) async throws {
+        #expect(network.output.contains("Open \(network.hospital) and"), "\(network.output)")
+        let loaded = network.output.components(separatedBy: "\n").filter { $0.contains("created") }
+        #expect(loaded.count == 2 && loaded.allSatisfy { $0.contains(" 0 failed") }, "\(loaded)")
+        try await expectWholeTimeline(network)
     }
 
     /// The files of one patient arrive side by side; whichever is first, all of it is theirs.
