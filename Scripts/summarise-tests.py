@@ -14,6 +14,8 @@ import xml.etree.ElementTree as ElementTree
 
 # More than these are no matter of a busy machine.
 FEW = 5
+# How many of the slowest tests are named.
+SLOWEST: int = 20
 
 
 def filter_of_failed(path):
@@ -36,7 +38,7 @@ def main(path):
     skipped = [case for case in cases if case.find("skipped") is not None]
     for case in failed:
         print(f"failed: {case.get('classname')} {case.get('name')}")
-    slowest = sorted(cases, key=lambda case: -float(case.get("time") or 0))[:5]
+    slowest = sorted(cases, key=lambda case: -float(case.get("time") or 0))[:SLOWEST]
     for case in slowest:
         if float(case.get("time") or 0) >= 1:
             print(f"slow: {float(case.get('time')):.1f} s  {case.get('classname')} {case.get('name')}")

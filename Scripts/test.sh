@@ -13,7 +13,7 @@ Scripts/install-packages.sh || exit 1
 # Fetching dependencies and installing the tests' packages leave the cores mostly idle, so they run
 # beside the format check. The build repeats a fetch that failed, and says why.
 step "set-up and format"
-[ -d .build/checkouts ] || tuned_swift package resolve &>/dev/null &
+[ -e Package.resolved ] || tuned_swift package --scratch-path "$build_folder" resolve &>/dev/null &
 fetching=$!
 Scripts/lint.sh &
 linting=$!
