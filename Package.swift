@@ -141,7 +141,7 @@ let features = [
     Feature("BulkExport"),
     Feature("Directory", [.tests]),
     Feature("EPCIS", [.tests]),
-    Feature("Erasure", [.tests]),
+    Feature("Erasure", uses: ["MemberCalls"], [.tests]),
     Feature("FHIROperations", uses: ["FHIRPath"], [.tests]),
     Feature("NetworkStatus", [.tests]),
     Feature("Governance", [.assets]),
