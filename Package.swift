@@ -181,7 +181,7 @@ let features = [
     Feature("Trials", uses: ["Cohorts", "Notifications"], [.assets, .tests]),
     Feature("PeerSupport", uses: ["MemberCalls", "Notifications"], [.assets, .tests]),
     Feature("Genomes", uses: ["ChildProcess", "Cohorts", "Intake"], [.assets, .tests]),
-    Feature("PublicHealth", uses: ["MemberCalls", "Notifications"], [.assets, .tests]),
+    Feature("PublicHealth", uses: ["MemberCalls", "Notifications", "Sharing"], [.assets, .tests]),
     Feature("Intake", uses: ["PatientIdentity"], [.tests]),
     Feature("Spreadsheets", uses: ["Intake"], [.parser, .tests]),
     Feature("HL7v2", uses: ["Intake", "Orders"], [.parser, .tests]),
