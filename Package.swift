@@ -173,7 +173,8 @@ let features = [
         ],
         [.contract, .assets, .tests]),
     Feature("Views", uses: ["FHIRPath"], [.tests]),
-    Feature("Insurance", uses: ["Erasure", "MemberCalls"], [.contract, .assets, .tests]),
+    Feature(
+        "Insurance", uses: ["Erasure", "MemberCalls", "Sharing"], [.contract, .assets, .tests]),
     Feature("Studies", uses: ["AuditReports"], [.contract, .assets, .tests]),
     Feature("Cohorts", uses: ["MemberCalls", "Studies"], [.assets, .tests]),
     Feature("Models", uses: ["Cohorts"], [.assets, .tests]),

@@ -24,6 +24,8 @@ package struct FoundingPlan: Sendable {
     package var etcd: [String] = []
     /// How many members make a checkpoint final.
     package var quorum = WireFinalityQuorum.majority
+    /// The contracts that it starts with. Tests of upgrades begin with an earlier release's.
+    package var contracts = ContractRegistry.standard.versions
 
     package init(
         network: String = "Cairn", member: String = "Founding member", passphrase: String? = nil,
@@ -68,7 +70,7 @@ package enum Founding {
         body.members = [try describe(member, plan.member, keys, authority, plan.jurisdiction)]
         body.nodes = [try describe(node, of: member, keys)]
         body.people = [try administrator(person, member, walletKey)]
-        body.contracts = ContractRegistry.standard.versions
+        body.contracts = plan.contracts
         let genesis = try Genesis(
             body: body, founders: [.ed25519(keys.stamp), walletKey.signingKey])
         let wallet = try Wallet(
