@@ -8,7 +8,7 @@ from refusals import demand
 
 KNOWN = {
     "access": 1, "approvals": 1, "basis": 1, "claims": 1, "emergency": 1, "erasure": 1,
-    "members": 5, "packs": 1, "people": 4, "prescriptions": 1, "records": 3, "release": 1,
+    "members": 5, "packs": 1, "people": 4, "prescriptions": 1, "records": 4, "release": 1,
     "sharing": 1, "studies": 1}
 BEFORE = ("members", "people", "records")
 CONTRACTS_MAX, ACTIVATIONS_MAX = 64, 1_000
@@ -42,6 +42,11 @@ class Versions:
         """Whether version 3 of records has begun."""
         row = self.find("records")
         return row is not None and row.newest >= 3
+
+    def nodes_write(self) -> bool:
+        """Whether version 4 of records has begun."""
+        row = self.find("records")
+        return row is not None and row.newest >= 4
 
     def demand_active(self, intent):
         row = self.find(intent.contract)
