@@ -133,7 +133,8 @@ extension Handlers {
             ("Who", who), ("When", FHIRTime.minute(Int64(clamping: entry.event.atMs))),
             ("Reason", entry.event.reason.replacing("-", with: " ")),
         ]
-        if let member = try Identifier(entry.event.custodian).flatMap(node.engine.state.member) {
+        let custodian = Identifier(entry.event.custodian)
+        if let member = try custodian.flatMap({ try node.engine.state.member($0) }) {
             facts.append(("Records of", member.description_p.name))
             if isTracer, !reads.subjects.isEmpty, try patients(in: reads).isEmpty {
                 let gone = "The copies have been destroyed. Ask \(member.description_p.name)."
