@@ -1,5 +1,6 @@
 import Backup
 import CairnServer
+import FeatureKit
 import LedgerCore
 import NodeSupport
 import Proofs

@@ -175,7 +175,8 @@ package struct GatewayResponder: HTTPResponder {
 
     /// The answer in the format that the client asked for. Only a read may fail for lack of memory.
     private func encoded(_ call: Call, _ target: RequestTarget) async throws -> Response {
-        let response = try await settled(call)
+        let replicated = try await forwarder?.replicating(call) { try await settled(call) }
+        let response = if let replicated { replicated } else { try await settled(call) }
         let isRead = call.head.method == .get || call.head.method == .head
         return try await ResponseEncoding(call.head, target, format: call.requestedFormat.value)
             .encode(response, lease: isRead ? call.sight.lease : nil)

@@ -1,5 +1,6 @@
 import CLIKit
 import FHIR
+import FeatureKit
 import NodeSupport
 import Proofs
 

@@ -4,14 +4,14 @@ import NodeSupport
 /// De-identified tables for approved studies. Each member de-identifies its own records, and the
 /// researcher's node runs views on the result.
 package enum ExtractsFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {
-        context.services.add(ExtractSource(context))
+    package static func open(_ context: NodeContext) throws {
+        context.services.add(try ExtractSource(context))
         context.services.add(ExtractService(context))
     }
 }
 
-extension ExtractsFeature: BackupParticipant {
-    package static let backupFolders = [BackupFolder(ExtractPermits.folderName)]
+extension ExtractsFeature: StoreOwner {
+    package static let stores = [ExtractPermits.declaration]
 }
 
 extension CairnNode {

@@ -7,14 +7,13 @@ import RecordStore
 /// cluster before a vote for it, and brings an idle ledger to the height of an activation. It
 /// also has the console's pages for people, roles and votes.
 package enum GovernanceFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {
+    package static func open(_ context: NodeContext) throws {
         context.services.add(
             ActivationDriver(engine: context.records.committer.engine, clock: context.clock))
-        let folder = "\(context.configuration.directory.path)/\(Roster.path)"
-        context.services.add(Roster(SealedFolder(folder, context.identity)))
+        context.services.add(try Roster(context))
     }
 }
 
-extension GovernanceFeature: BackupParticipant {
-    package static let backupFolders = [BackupFolder(Roster.path, filesMayVanish: true)]
+extension GovernanceFeature: StoreOwner {
+    package static let stores = [Roster.declaration]
 }

@@ -3,15 +3,15 @@ import NodeSupport
 
 /// Regression across members, and second opinions.
 package enum ModelsFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {
-        let store = ModelStore(context)
+    package static func open(_ context: NodeContext) throws {
+        let store = try ModelStore(context)
         context.services.add(store)
         context.services.add(FitService(context, store))
     }
 }
 
-extension ModelsFeature: BackupParticipant {
-    package static let backupFolders = [BackupFolder(ModelStore.folderName)]
+extension ModelsFeature: StoreOwner {
+    package static let stores = [ModelStore.declaration]
 }
 
 extension CairnNode {

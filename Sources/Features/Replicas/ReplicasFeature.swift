@@ -11,9 +11,10 @@ import Synchronization
 package enum ReplicasFeature: RoleProvider {
     package static func join(
         _ configuration: NodeConfiguration, _ identity: NodeIdentity, _ state: LedgerState,
-        _ indexer: Indexer, height: UInt64
+        _ indexer: Indexer, _ stores: FeatureStores, height: UInt64
     ) async throws -> any NodeRole {
-        let group = try ReplicaGroup(configuration, identity, state, indexer, height: height)
+        let group = try ReplicaGroup(
+            configuration, identity, state, indexer, stores, height: height)
         do {
             try await group.join()
         } catch {

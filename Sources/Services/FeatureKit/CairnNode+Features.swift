@@ -32,6 +32,7 @@ extension NodeContext {
         -> [any BlockObserver]
     {
         if let role { services.add(role) }
+        services.add(role?.stores ?? FeatureStores(features, configuration.directory, identity))
         services.add(access.shares)
         services.add(OrphanObserver(collector: orphans, node: identity.node))
         for feature in features.all((any NodeFeature.Type).self) { try await feature.open(self) }

@@ -11,6 +11,8 @@ package protocol NodeRole: Sendable {
     var isPrimary: Bool { get }
     /// Why records are not served here; `nil` where they are.
     var unavailable: NodeError? { get }
+    /// Those that it was given when it joined. At a replica they follow the primary's.
+    var stores: FeatureStores { get }
 
     /// Returns `false` if the task was cancelled first.
     func waitUntilPrimary() async -> Bool
@@ -31,7 +33,7 @@ package protocol RoleProvider: Feature {
     /// Called when the ledger is recovered up to `height`, before the index is brought up to it.
     static func join(
         _ configuration: NodeConfiguration, _ identity: NodeIdentity, _ state: LedgerState,
-        _ indexer: Indexer, height: UInt64
+        _ indexer: Indexer, _ stores: FeatureStores, height: UInt64
     ) async throws -> any NodeRole
 }
 
@@ -43,8 +45,9 @@ extension CairnNode {
         _ features: [any Feature.Type], _ configuration: NodeConfiguration,
         _ identity: NodeIdentity, _ recovery: Recovery, _ indexer: Indexer, _ tip: LedgerTip
     ) async throws -> (any NodeRole)? {
-        try await features.all((any RoleProvider.Type).self).first?
-            .join(configuration, identity, recovery.state, indexer, height: tip.height)
+        let stores = FeatureStores(features, configuration.directory, identity)
+        return try await features.all((any RoleProvider.Type).self).first?
+            .join(configuration, identity, recovery.state, indexer, stores, height: tip.height)
     }
 
     /// Looks after the vault, as far as this node's role allows, until it is cancelled.

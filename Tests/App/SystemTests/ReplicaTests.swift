@@ -54,9 +54,11 @@ struct ReplicaTests {
 
         // The primary dies.
         let doomed = try await create("Doomed", at: one)
+        try await ReplicatedMember.rename("Adalind", to: "Berengar", at: two)
         try await first.kill()
         paths.append(try await create("After", at: two))
         try await member.expect(second, "role: primary; 0 of 1")
+        try await ReplicatedMember.rename("Berengar", to: "Cunigunde", at: two)
         for path in paths + [doomed, shared] { #expect(try await two.get(path).status == 200) }
 
         // An erasure is not certified while a node that is down still has the keys.
@@ -71,6 +73,7 @@ struct ReplicaTests {
         _ = try await erased
         try await member.expect(first, "role: replica; in sync")
         for client in [one, two] {
+            try await ReplicatedMember.expectName("Cunigunde", at: client)
             #expect(try await client.get(doomed).status == 410)
             #expect(try await client.count("Patient?name=doomed") == 0)
             for path in paths { #expect(try await client.get(path).status == 200) }
@@ -88,6 +91,7 @@ struct ReplicaTests {
         try await member.expect(second, "role: replica; in sync")
         for path in paths { #expect(try await two.get(path).status == 200) }
         try await missedKeysBarTheTakeover(member, one, two)
+        try await member.filesThatOnlyTheReplicaHas()
         try await stopAndVerify([second, first])
     }
 

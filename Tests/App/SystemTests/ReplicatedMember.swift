@@ -38,6 +38,7 @@ struct ReplicatedMember {
         try await first.start()
         try await network.agree()
         try await before(first)
+        try await name("Adalind", at: try await first.client())
 
         let added = try JSONSerialization.jsonObject(
             with: Data(try await first.output(adding).utf8))

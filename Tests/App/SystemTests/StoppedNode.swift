@@ -1,4 +1,5 @@
 import CairnServer
+import FeatureKit
 import Foundation
 import NodeSupport
 import Proofs

@@ -1,3 +1,5 @@
+import CLIKit
+import FeatureKit
 import Glibc
 import Identity
 import LedgerCore
@@ -14,10 +16,10 @@ struct ReplicaDraft {
     private let target: DataDirectory
     private let draft: DataDirectory
 
-    private static let settings = [
-        "genesis.cairn", "snapshot.cairn", "providers.json", "clients.json", "accounts.json",
-        "sensitivity.txt", "lost", "replica-required", "peer/addresses",
-    ]
+    private static var settings: [String] {
+        ["genesis.cairn", "snapshot.cairn", "lost", "peer/addresses"]
+            + Installation.current.siteFiles.map(\.name)
+    }
     /// Some thousand nodes.
     private static let addressBytesMax = 4 << 20
 

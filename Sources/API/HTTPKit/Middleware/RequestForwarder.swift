@@ -24,4 +24,6 @@ package protocol RequestForwarder: Sendable {
     func attach(_ responder: @escaping Responder)
     /// The other node's answer to a permitted request; `nil` if this node is to answer.
     func forward(_ call: Call, from address: String) async throws -> Response?
+    /// This node's own answer, once the other nodes have what the request changed.
+    func replicating(_ call: Call, _ answer: () async throws -> Response) async throws -> Response
 }

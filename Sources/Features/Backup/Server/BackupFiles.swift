@@ -94,6 +94,17 @@ package struct BackupTarget {
         return (bytes, digest)
     }
 
+    /// Keeps a small file's content. An object that was damaged in the backup is replaced.
+    func take(_ content: [UInt8]) throws -> (digest: Digest, isNew: Bool) {
+        let digest = Digest.sha256(content)
+        if (try? FileSystem.read(object(digest), limitBytes: content.count)) == content {
+            return (digest, false)
+        }
+        try FileSystem.makeDirectory(folder("\(digest)"), mode: 0o700)
+        try FileSystem.write(content, to: object(digest), mode: 0o600)
+        return (digest, true)
+    }
+
     /// Whether an object is there, with that length.
     func holds(_ digest: Digest, bytes: UInt64) -> Bool {
         var status = stat()

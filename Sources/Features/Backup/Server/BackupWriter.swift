@@ -16,7 +16,7 @@ package struct BackupWriter: Sendable {
     let source: DataDirectory
     private let target: BackupTarget
     private let keys: String
-    private let participants: [any BackupParticipant.Type]
+    private let features: [any Feature.Type]
     let clock: @Sendable () -> UInt64
     /// The node's keys as it has them, where it asks by itself: their file may be under another
     /// passphrase by now.
@@ -48,7 +48,7 @@ package struct BackupWriter: Sendable {
         self.source = source
         self.target = BackupTarget(path: DataDirectory(target).path)
         self.keys = keys
-        participants = features.all((any BackupParticipant.Type).self)
+        self.features = features
         self.clock = clock
     }
 
@@ -88,11 +88,13 @@ package struct BackupWriter: Sendable {
         let hold = try CollectionHold(source)
         defer { hold.release() }
         let createdMs = clock()
-        for participant in participants { try participant.willBackUp(source, to: target.path) }
+        for participant in features.all((any BackupParticipant.Type).self) {
+            try participant.willBackUp(source, to: target.path)
+        }
         let generation = Identifier.random()
         let head = KeysBackup.head(identity, createdMs: createdMs, generation: generation)
         var list = FileList(source: source, target: target, before: before)
-        try list.addAll(with: participants.flatMap { $0.backupFolders })
+        try list.addAll(of: features, identity)
         var manifest = WireBackupManifest()
         // The keys first: with newer ones an older list can be restored, not the other way round.
         let rows = try keep(head, &manifest)
@@ -211,129 +213,5 @@ package struct BackupWriter: Sendable {
         guard FileSystem.exists(target.scratch) else { return }
         for name in try FileSystem.names(in: target.scratch) { unlink("\(target.scratch)/\(name)") }
         rmdir(target.scratch)
-    }
-}
-
-/// The files of a backup, gathered one after the other.
-private struct FileList {
-    private let source: DataDirectory
-    private let target: BackupTarget
-    private let known: [String: WireBackupFile]
-    private(set) var files: [WireBackupFile] = []
-    private(set) var copiedBytes: UInt64 = 0
-
-    init(source: DataDirectory, target: BackupTarget, before: WireBackupManifest?) {
-        self.source = source
-        self.target = target
-        known = Dictionary(
-            (before?.files ?? []).map { ($0.path, $0) }, uniquingKeysWith: { first, _ in first })
-    }
-
-    /// Adds everything but keys, in the order that ``Backup`` promises.
-    mutating func addAll(with folders: [BackupFolder]) throws {
-        try add("genesis.cairn", isFixed: true)
-        // Before the chain, so that none covers more than the copy has.
-        try addFolder("timestamps", mayLack: true) { _ in true }
-        for folder in folders where folder.precedesChain { try add(folder) }
-        // Before all that it names.
-        try addFolder("chain") { !$0 }
-        try add("snapshot.cairn", isFixed: true, mayLack: true)
-        // Before the journal that takes them over: some may then be in both, and none is lost.
-        for name in try names(
-            in: "access/beside", mayLack: true, where: { !$0.hasSuffix(FileSystem.draftSuffix) })
-        {
-            try add("access/beside/\(name)", isFixed: true, mayLack: true)
-        }
-        // Behind the chain, which has a root over them.
-        try addFolder("access/log", mayLack: true) { !$0 }
-        try addFolder("catalogue") { !$0 }
-        try add("providers.json", isFixed: false, mayLack: true)
-        try add("clients.json", isFixed: false, mayLack: true)
-        try add("sensitivity.txt", isFixed: false, mayLack: true)
-        // Whose word a restore has lost follows from nothing else.
-        try add("lost", isFixed: false, mayLack: true)
-        for folder in try ProvidersFile.folders(source) {
-            try addProvider(folder.path, mayLack: folder.isDraining)
-        }
-        try add("peer/signatures", isFixed: false, mayLack: true)
-        for folder in ["evidence", "witness"] {
-            try addFolder(folder, mayLack: true) { _ in false }
-        }
-        for folder in folders where !folder.precedesChain { try add(folder) }
-    }
-
-    /// Adds a feature's files.
-    private mutating func add(_ folder: BackupFolder) throws {
-        for name in try names(in: folder.path, mayLack: true, where: folder.includes) {
-            try add("\(folder.path)/\(name)", isFixed: false, mayLack: folder.filesMayVanish)
-        }
-    }
-
-    /// Adds a file.
-    ///
-    /// - Parameters:
-    ///   - isFixed: whether it never changes once it has its length.
-    ///   - mayLack: whether a node may be without it.
-    private mutating func add(_ path: String, isFixed: Bool, mayLack: Bool = false) throws {
-        let place = "\(source.path)/\(path)"
-        if mayLack, FileSystem.isAbsent(place) { return }
-        let input = try FileStream(reading: place)
-        if isFixed, let earlier = known[path], earlier.bytes == (try input.size),
-            let digest = Digest(earlier.digest), target.holds(digest, bytes: earlier.bytes)
-        {
-            files.append(earlier)
-            return
-        }
-        let taken = try target.take(input)
-        copiedBytes += taken.bytes
-        var file = WireBackupFile()
-        file.path = path
-        file.bytes = taken.bytes
-        file.digest = taken.digest.bytes.field
-        files.append(file)
-    }
-
-    /// Adds the files of a folder in the order of their names, but for what is being written.
-    ///
-    /// - Parameter isFixed: whether a file never changes once it has its length, by whether it is
-    ///   the last one.
-    private mutating func addFolder(
-        _ path: String, mayLack: Bool = false, isFixed: (_ isLast: Bool) -> Bool
-    ) throws {
-        let names = try names(in: path, mayLack: mayLack) {
-            !$0.hasSuffix(FileSystem.draftSuffix)
-        }
-        for name in names { try add("\(path)/\(name)", isFixed: isFixed(name == names.last)) }
-    }
-
-    /// Adds a provider's fragments, each named by its digest.
-    private mutating func addProvider(_ path: String, mayLack: Bool) throws {
-        for folder in try names(in: path, mayLack: mayLack, where: { $0.utf8.count == 2 }) {
-            for name in try FileSystem.names(in: "\(source.path)/\(path)/\(folder)") {
-                try add("\(path)/\(folder)/\(name)", isFixed: true, mayLack: true)
-            }
-        }
-    }
-
-    /// The names in a folder.
-    ///
-    /// - Throws: where it must not lack and is missing, or has none and had some at the last
-    ///   backup: a disk that is not mounted would take its files out of that, too.
-    private func names(
-        in path: String, mayLack: Bool = false, where isOne: (String) -> Bool
-    ) throws -> [String] {
-        let place = "\(source.path)/\(path)"
-        let isAbsent = FileSystem.isAbsent(place)
-        let names = try isAbsent ? [] : FileSystem.names(in: place).filter(isOne)
-        let hadSome = names.isEmpty && known.keys.contains { $0.hasPrefix(path + "/") }
-        guard mayLack || !(isAbsent || hadSome) else {
-            throw NodeError(
-                .damaged, "\(place) is \(isAbsent ? "missing" : "empty, but was not before")",
-                hint:
-                    "mount its disk; if a storage backend's disk is permanently lost, start the "
-                    + "node once to recreate the directory, then back up into an empty target"
-            )
-        }
-        return names
     }
 }

@@ -16,6 +16,8 @@ package struct Restore: Sendable {
     private let keys: String
     private let directory: DataDirectory
     private let participants: [any BackupParticipant.Type]
+    private let stores: [StoreDeclaration]
+    private let siteFiles: [SiteFile]
 
     /// What was restored.
     package struct Summary: Sendable {
@@ -33,6 +35,7 @@ package struct Restore: Sendable {
         from source: String, keys: String, to directory: DataDirectory, features: [any Feature.Type]
     ) {
         participants = features.all((any BackupParticipant.Type).self)
+        (stores, siteFiles) = (features.stores.filter(\.isBackedUp), features.siteFiles)
         self.source = BackupTarget(path: DataDirectory(source).path)
         self.keys = keys
         self.directory = directory
@@ -55,6 +58,7 @@ package struct Restore: Sendable {
             // The keys first: a wrong passphrase should not cost the time of all the rest.
             try restoreKeys(sealed, file, passphrase, to: draft)
             for file in manifest.files { try restore(file, to: draft) }
+            for file in siteFiles { try file.decrypt(in: draft) }
             try Witness.noteRestore(draft.witness)
             try AccessLog.noteRestore(draft)
             for participant in participants {
@@ -195,10 +199,7 @@ package struct Restore: Sendable {
 
     /// Paths as ``Backup`` writes them, and no others: none leads out of the folder.
     func isData(_ path: String) -> Bool {
-        let files = [
-            "genesis.cairn", "snapshot.cairn", "providers.json", "clients.json", "sensitivity.txt",
-            "lost",
-        ]
+        let files = ["genesis.cairn", "snapshot.cairn", "lost"] + siteFiles.map(\.backupName)
         if files.contains(path) { return true }
         let parts = Restore.parts(path)
         switch (parts.first, parts.count) {
@@ -209,7 +210,8 @@ package struct Restore: Sendable {
         case ("access", 3): return ["log", "beside"].contains(parts[1])
         default:
             let folder = parts.dropLast().joined(separator: "/")
-            return participants.contains { $0.backupFolders.contains { $0.path == folder } }
+            return stores.contains { $0.path == folder }
+                || participants.contains { $0.backupFolders.contains { $0.path == folder } }
         }
     }
 

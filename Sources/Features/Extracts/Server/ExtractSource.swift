@@ -39,9 +39,9 @@ final class ExtractSource: MemberCallHandler {
     /// The oldest first.
     private let sessions = Mutex<[Session]>([])
 
-    init(_ context: NodeContext) {
+    init(_ context: NodeContext) throws {
         (records, member, clock) = (context.records, context.identity.member, context.clock)
-        (permits, services) = (ExtractPermits(context), context.services)
+        (permits, services) = (try ExtractPermits(context), context.services)
     }
 
     private var studies: StudyService { services[StudyService.self] }
@@ -81,7 +81,7 @@ final class ExtractSource: MemberCallHandler {
             let person = try records.state.person(study.researcher),
             try records.state.roles(of: person).contains(.researcher)
         else { throw NodeError(.forbidden, "the study is not in force at this member") }
-        guard let permit = permits.permit(of: id), permit.isAllowed else {
+        guard let permit = try permits.permit(of: id), permit.isAllowed else {
             throw NodeError(.forbidden, "the member has not allowed extracts for this study")
         }
         return (study, PseudonymKey(permit.secret))

@@ -1,12 +1,9 @@
 import FeatureKit
-import FoundationEssentials
 import LedgerCore
-import Synchronization
 
 /// What administrators know of their member's people beside the ledger. It grants nothing.
 final class Roster: Sendable {
-    /// Relative to the data directory.
-    static let path = "roster"
+    static let declaration = StoreDeclaration("roster")
     /// An invitation or a key request lasts a week, which covers a holiday.
     static let waitingMs: UInt64 = 7 * 86_400_000
 
@@ -48,24 +45,21 @@ final class Roster: Sendable {
         }
     }
 
-    private let folder: SealedFolder
-    private let writing = Mutex(())
+    private let entries: FeatureStore<Entry>
 
-    init(_ folder: SealedFolder) { self.folder = folder }
+    init(_ context: NodeContext) throws { entries = try FeatureStore(Roster.declaration, context) }
 
-    func people() throws -> [Identifier] { try folder.names() }
+    func people() throws -> [Identifier] { try entries.names() }
 
     subscript(person: Identifier) -> Entry {
-        folder.read(person).flatMap { try? JSONDecoder().decode(Entry.self, from: Data($0)) }
-            ?? Entry()
+        get throws { try entries.read(person) ?? Entry() }
     }
 
     func change(_ person: Identifier, _ body: (inout Entry) throws -> Void) throws {
-        try writing.withLock { _ in
-            var entry = self[person]
+        try entries.update(person) { stored in
+            var entry = stored ?? Entry()
             try body(&entry)
-            guard entry != Entry() else { return try folder.remove(person) }
-            try folder.write(Array(try JSONEncoder().encode(entry)), as: person)
+            stored = entry == Entry() ? nil : entry
         }
     }
 }

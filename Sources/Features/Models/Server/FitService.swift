@@ -55,7 +55,7 @@ final class FitService: Sendable {
                     hint: "try again later")
             }
             let id = try name(of: plan, study, round)
-            if var model = store.stored(id) {
+            if var model = try store.stored(id) {
                 model.privacy.epsilonSpent = Double(spent) / 1_000
                 return model
             }

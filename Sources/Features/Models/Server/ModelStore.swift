@@ -31,33 +31,30 @@ final class ModelStore: MemberCallHandler {
         let known: [String]
     }
 
-    static let folderName = "models"
+    /// Fits are writes, so only copies are ever added at a replica.
+    static let declaration = StoreDeclaration("models", .fetched)
     /// Within the limit of a call. The rest comes with the next one.
     private static let fetchBytesMax = 3 << 20
-    /// What `SealedFolder` reads back, less its framing.
+    /// What the nodes of every release accept.
     private static let modelBytesMax = 250 << 10
 
-    private let folder: SealedFolder
+    private let store: FeatureStore<FittedModel>
     private let own: Identifier
     private let state: LedgerState
     private unowned let services: FeatureServices
 
-    init(_ context: NodeContext) {
-        folder = SealedFolder(
-            context.configuration.directory.path + "/" + Self.folderName, context.identity)
+    init(_ context: NodeContext) throws {
+        store = try FeatureStore(Self.declaration, context)
         (own, state, services) = (context.identity.member, context.records.state, context.services)
     }
 
-    func stored(_ id: Identifier) -> FittedModel? {
-        folder.read(id).flatMap { try? JSONDecoder().decode(FittedModel.self, from: Data($0)) }
-    }
+    func stored(_ id: Identifier) throws -> FittedModel? { try store.read(id) }
 
     func keep(_ model: FittedModel, as id: Identifier) throws {
-        let bytes = try canonicalJSON(model)
-        guard bytes.count <= Self.modelBytesMax else {
+        guard try canonicalJSON(model).count <= Self.modelBytesMax else {
             throw NodeError(.tooLarge, "the model exceeds \(Self.modelBytesMax) bytes")
         }
-        try folder.write(bytes, as: id)
+        try store.write(model, as: id)
     }
 
     func names(of members: [Identifier]) throws -> [String] {
@@ -81,8 +78,9 @@ final class ModelStore: MemberCallHandler {
 
     func model(_ name: String, for caller: Caller) async throws -> FittedModel {
         let (studies, id) = (try studies(of: caller), Identifier(hex: name))
-        if let id, stored(id) == nil { _ = try await fetch(studies) }
-        guard let model = id.flatMap(stored), studies.contains(where: { "\($0.id)" == model.study })
+        if let id, try stored(id) == nil { _ = try await fetch(studies) }
+        guard let model = try id.flatMap(stored),
+            studies.contains(where: { "\($0.id)" == model.study })
         else {
             throw NodeError(
                 .notFound, "there is no such model", hint: "`cairn study models` lists them")
@@ -92,7 +90,7 @@ final class ModelStore: MemberCallHandler {
 
     private func models(of studies: [Study]) throws -> [FittedModel] {
         let ids = Set(studies.map { "\($0.id)" })
-        return try folder.names().compactMap(stored).filter { ids.contains($0.study) }
+        return try store.all().values.filter { ids.contains($0.study) }
             .sorted { ($0.created, $0.id) > ($1.created, $1.id) }
     }
 
@@ -112,7 +110,7 @@ final class ModelStore: MemberCallHandler {
         }
         for (sponsor, models) in answers {
             for model in models where model.isWellFormed {
-                guard let id = Identifier(hex: model.id), stored(id) == nil,
+                guard let id = Identifier(hex: model.id), try stored(id) == nil,
                     let study = bySponsor[sponsor]?.first(where: { "\($0.id)" == model.study }),
                     (try? model.specification.check(in: study)) != nil
                 else { continue }

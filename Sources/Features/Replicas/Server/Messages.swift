@@ -4,7 +4,7 @@ import LedgerCore
 
 /// What a replica copies from the primary, as rows in the order of their keys.
 enum Table: String, Codable, Sendable {
-    case keystore, packs, receipts
+    case keystore, packs, receipts, stores
 }
 
 /// One entry of the primary's feed.
@@ -13,12 +13,19 @@ enum Change: Codable, Sendable {
     case keystore(PackedRows)
     case packs(PackedRows)
     case generation(Data)
+    /// Files of feature stores.
+    case stores(PackedRows)
     /// The primary has indexed this block; all that it changed for it came before.
     case height(UInt64)
 
+    /// For a replica that knows no feature stores. It still takes its place in the feed.
+    var withoutStores: Change {
+        if case .stores = self { .packs(PackedRows([])) } else { self }
+    }
+
     var sizeBytes: Int {
         switch self {
-        case .keystore(let rows), .packs(let rows): rows.bytes.count + 32
+        case .keystore(let rows), .packs(let rows), .stores(let rows): rows.bytes.count + 32
         case .generation(let bytes): bytes.count + 32
         case .height: 32
         }
@@ -65,6 +72,8 @@ struct PackedRows: Codable, Sendable {
 struct BeginRequest: Codable, Sendable {
     /// Of its ledger. A primary that cannot index that far lacks keys which the replica may have.
     let height: UInt64
+    /// Absent from a replica of release 0.5.0, which knows no changes of feature stores.
+    var hasStores: Bool? = true
 }
 
 struct BeginAnswer: Codable, Sendable {
@@ -73,6 +82,14 @@ struct BeginAnswer: Codable, Sendable {
     let next: UInt64
     let height: UInt64
     let generation: Data
+    /// Absent from a primary of release 0.5.0, which does not replicate feature stores.
+    var hasStores: Bool? = true
+}
+
+/// `POST /peer/v1/replica-adopt`: files from before feature stores were replicated.
+struct AdoptRequest: Codable, Sendable {
+    let session: String
+    let rows: PackedRows
 }
 
 /// `POST /peer/v1/replica-page`: the rows after a key, or their digest.
@@ -101,6 +118,8 @@ struct ChangesRequest: Codable, Sendable {
     let purged: FeedPlace
     /// Fingerprint of its token and reservation keys.
     let keys: Data
+    /// As in ``BeginRequest``.
+    var hasStores: Bool? = true
 }
 
 struct ChangesAnswer: Codable, Sendable {

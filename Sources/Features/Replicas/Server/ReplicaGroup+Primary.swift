@@ -195,6 +195,14 @@ extension ReplicaGroup: VaultMirror {
     }
 }
 
+extension ReplicaGroup: StoreMirror {
+    func note(file: [UInt8]?, named name: Identifier, in store: StoreDeclaration) {
+        guard isPrimary else { return }
+        feed.append(.stores(PackedRows([KeyValueRow(StoreTable.key(store, name), file)])))
+        if store.kind == .shared || file == nil { storeChanges.add(1, ordering: .releasing) }
+    }
+}
+
 extension ReplicaGroup: ErasureParticipant {
     /// Waits for every other node in service, in sync or not: each has the keys on its disk.
     func confirmErased() async throws {

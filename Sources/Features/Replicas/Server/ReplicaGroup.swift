@@ -83,6 +83,7 @@ final class ReplicaGroup: Sendable {
     let identity: NodeIdentity
     let ledger: LedgerState
     let indexer: Indexer
+    let stores: FeatureStores
     let standing: Watched<Standing>
     let parts = Mutex<Parts?>(nil)
     let feed = ChangeFeed()
@@ -91,20 +92,24 @@ final class ReplicaGroup: Sendable {
     let session = Identifier.random().description
     /// Held while the keystore is written, so that the feed has its batches in their order.
     let writing = Mutex(())
+    /// Counts the changes of feature stores that exist nowhere else until a replica has them.
+    let storeChanges = Atomic(0)
 
     var directory: DataDirectory { configuration.directory }
     var role: Role { standing.withLock { $0.role } }
 
     init(
         _ configuration: NodeConfiguration, _ identity: NodeIdentity, _ ledger: LedgerState,
-        _ indexer: Indexer, height: UInt64
+        _ indexer: Indexer, _ stores: FeatureStores, height: UInt64
     ) throws {
         (self.configuration, self.identity) = (configuration, identity)
-        (self.ledger, self.indexer) = (ledger, indexer)
+        (self.ledger, self.indexer, self.stores) = (ledger, indexer, stores)
         let peers = PeerDirectory(state: ledger)
         links = PrimaryLinks(identity, peers)
         follower = VaultFollower(
-            Tables(vault: indexer.vault, directory: configuration.directory),
+            Tables(
+                vault: indexer.vault, directory: configuration.directory,
+                stores: StoreTable(stores, configuration.directory)),
             CopyFollower(indexer, ledger), identity)
         standing = Watched(
             Standing(others: [], published: min(height, try indexer.index.appliedHeight ?? 0)))
@@ -117,6 +122,7 @@ final class ReplicaGroup: Sendable {
             engine: committer.engine, secrets: committer.secrets, shares: context.access.shares,
             eraser: context.services[Eraser.self])
         parts.withLock { $0 = opened }
+        for folder in follower.tables.stores.folders { folder.attach(self) }
         let height = committer.engine.head.tip.height
         standing.change { $0.published = height }
         feed.append(.height(height))
@@ -254,6 +260,7 @@ extension ReplicaGroup: ClosableService {
     func close() {
         parts.withLock { $0 = nil }
         indexer.follower.withLock { $0 = nil }
+        for folder in follower.tables.stores.folders { folder.attach(nil) }
     }
 }
 

@@ -9,6 +9,7 @@ import Vault
 struct Tables: Sendable {
     let vault: Vault
     let directory: DataDirectory
+    let stores: StoreTable
 
     /// At a replica: the height of the last block that the primary had indexed.
     static let heightKey: [UInt8] = [255]
@@ -82,6 +83,7 @@ struct Tables: Sendable {
                 }
                 last = packs.last
             } while last != nil
+        case .stores: try stores.scan(after: after, visit)
         case .receipts:
             guard FileSystem.exists(directory.erasures) else { return }
             for name in try FileSystem.names(in: directory.erasures)

@@ -9,7 +9,7 @@ import Synchronization
 import Threads
 import Vault
 
-/// Keeps a replica's keystore and catalogue like the primary's.
+/// Keeps a replica's keystore, catalogue and feature stores like the primary's.
 ///
 /// At each start it compares all rows, while the primary goes on writing, and then applies the
 /// changes since the comparison began. Every change is idempotent, so the two end up the same.
@@ -76,6 +76,11 @@ final class VaultFollower: Sendable {
         }
         try await compare(.keystore, with: link)
         try await compare(.packs, with: link)
+        if begun.hasStores == true {
+            try await handOverStores(to: link, session: begun.session)
+            try tables.stores.markReplicated()
+            try await compare(.stores, with: link)
+        }
         var reached = begun.height
         while true {
             let answer = try await pull(from: link, published: nil, isWhole: false)
@@ -84,6 +89,24 @@ final class VaultFollower: Sendable {
         }
         try await BlockingPool.run { [self, reached] in try apply([.height(reached)], isWhole: true)
         }
+    }
+
+    /// Release 0.5.0 kept feature state only at the node that made it. So before its first
+    /// comparison, which would delete them, a node gives the primary the files that it has. Those
+    /// from a backup may have been removed since.
+    private func handOverStores(to link: PrimaryLink, session: String) async throws {
+        guard !tables.stores.isReplicated, !FileSystem.exists(tables.directory.restored) else {
+            return
+        }
+        var after: [UInt8]?
+        repeat {
+            let page = try await BlockingPool.run { [tables, after] in
+                try tables.page(.stores, after: after)
+            }
+            let _: Bool = try await link.ask(
+                "adopt", AdoptRequest(session: session, rows: PackedRows(page.rows)))
+            after = page.last
+        } while after != nil
     }
 
     /// Fetches and applies the next changes, and acknowledges those before.
@@ -145,6 +168,7 @@ final class VaultFollower: Sendable {
         switch table {
         case .keystore: try write(changed, durable: false)
         case .packs: try mirror(packs: changed)
+        case .stores: try tables.stores.follow(changed)
         case .receipts: try changed.forEach(tables.keepReceipt)
         }
         return true
@@ -167,6 +191,9 @@ final class VaultFollower: Sendable {
             case .packs(let packs):
                 try flush()
                 try mirror(packs: try packs.unpacked())
+            case .stores(let files):
+                try flush()
+                try tables.stores.follow(try files.unpacked())
             case .generation(let bytes):
                 try flush()
                 try keystore.mirror(generation: [UInt8](bytes))

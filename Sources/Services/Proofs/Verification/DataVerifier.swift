@@ -9,19 +9,22 @@ import VaultSharing
 /// Re-checks everything in a data directory, offline and without changing a file: the chain and all
 /// its stamps and roots by replay; the state against that replay; catalogue and fragments; that
 /// every committed version can be rebuilt from fragments and is what its commitment names; the
-/// index against those versions.
+/// index against those versions; the features' stores.
 package struct DataVerifier: Sendable {
     private let contributors: [any IndexContributor.Type]
     private let directory: DataDirectory
     private let peers: FragmentPeers?
+    private let checkStores: @Sendable (NodeIdentity) -> [VerificationReport.Finding]
 
-    /// - Parameter peers: how nodes are reached that keep fragments; without it those are damage.
+    /// For `init(_:features:peers:)` of FeatureKit, which knows the features' stores.
     package init(
-        _ directory: DataDirectory, features: [any Feature.Type], peers: FragmentPeers? = nil
+        _ directory: DataDirectory, indexing features: [any Feature.Type], peers: FragmentPeers?,
+        checkStores: @escaping @Sendable (NodeIdentity) -> [VerificationReport.Finding]
     ) {
         contributors = features.all((any IndexContributor.Type).self)
         self.directory = directory
         self.peers = peers
+        self.checkStores = checkStores
     }
 
     /// Runs all checks.
@@ -44,6 +47,7 @@ package struct DataVerifier: Sendable {
         try await replay.run(&report)
         AccessCheck(directory: directory, identity: identity, state: replay.state).run(&report)
         await checkVault(identity, replay, &report)
+        report.findings += checkStores(identity)
         return report
     }
 

@@ -45,7 +45,7 @@ extension Handlers {
     private func permitSection(_ study: Study, _ caller: Caller) async throws -> PageSection? {
         guard study.approvers.contains(caller.member) else { return nil }
         let member = try node.extracts.name(of: caller.member)
-        let permit = node.extractSource.permits.permit(of: study.id)
+        let permit = try node.extractSource.permits.permit(of: study.id)
         let isAllowed = permit?.isAllowed == true
         let decides = !ExtractsFeature.officers.isDisjoint(with: caller.roles)
         var officer = "an officer"

@@ -49,7 +49,7 @@ extension Handlers {
 
     private func nameField(_ initial: String) -> Field {
         Field(
-            "name", "Name", isRequired: true, hint: "Kept at this node, not on the ledger.",
+            "name", "Name", isRequired: true, hint: "Kept at this member, not on the ledger.",
             initial: initial)
     }
 
@@ -148,7 +148,7 @@ extension Handlers {
     /// The name that an administrator gave the caller, while no Practitioner record has it.
     func unpublishedName(of caller: Caller) throws -> String? {
         guard caller.roles.contains(where: Permissions.authors.contains),
-            let name = roster[caller.person].name,
+            let name = try roster[caller.person].name,
             try records.resources("Practitioner", ofPerson: caller.person).isEmpty
         else { return nil }
         return name

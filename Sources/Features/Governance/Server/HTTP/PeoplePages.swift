@@ -173,7 +173,7 @@ extension Handlers {
     }
 
     func listed(_ person: PeopleDirectory.Person) async throws -> ListedPerson {
-        let entry = roster[person.id]
+        let entry = try roster[person.id]
         let name = await name(of: person.id, isOwn: false) ?? entry.name
         let kind = isPatient(person) ? "Patient or guardian" : "Person"
         return ListedPerson(

@@ -18,6 +18,8 @@ import Vault
 extension ReplicasFeature: PeerEndpointProvider {
     /// A request names a key at most.
     private static let requestBytesMax = 16 << 10
+    /// A page that ends with the largest file of a store, in base64 with escaped slashes.
+    private static let adoptBytesMax = 4 * StoreFolder.valueBytesMax
 
     package static func answer(_ call: PeerCall, _ responder: PeerResponder) async throws
         -> Response?
@@ -40,14 +42,17 @@ extension ReplicasFeature: PeerEndpointProvider {
         case "begin": return try await exchange(call) { try await group.begin(peer.id, $0) }
         case "page": return try await exchange(call) { try await group.page($0) }
         case "changes": return try await exchange(call) { try await group.changes(peer.id, $0) }
+        case "adopt":
+            return try await exchange(call, upTo: adoptBytesMax) { try await group.adopt($0) }
         default: return nil
         }
     }
 
     private static func exchange<Question: Decodable>(
-        _ call: PeerCall, _ reply: (Question) async throws -> some Encodable
+        _ call: PeerCall, upTo bytesMax: Int = requestBytesMax,
+        _ reply: (Question) async throws -> some Encodable
     ) async throws -> Response {
-        let body = [UInt8](buffer: try await call.request.body.collect(upTo: requestBytesMax))
+        let body = [UInt8](buffer: try await call.request.body.collect(upTo: bytesMax))
         guard let question = try? JSONDecoder().decode(Question.self, from: Data(body)) else {
             throw MalformedBytes("replica request", .badField)
         }
@@ -67,7 +72,8 @@ extension ReplicaGroup {
             throw NodeError(.unavailable, "the primary does not reach etcd")
         }
         return try await BlockingPool.run { [self] in
-            indexer.vault.keystore.withGeneration { generation in
+            if request.hasStores == true { try follower.tables.stores.markReplicated() }
+            return indexer.vault.keystore.withGeneration { generation in
                 let (next, height) = feed.begin(node)
                 return BeginAnswer(
                     session: session, next: next, height: height, generation: Data(generation))
@@ -88,11 +94,22 @@ extension ReplicaGroup {
         }
     }
 
+    fileprivate func adopt(_ request: AdoptRequest) async throws -> Bool {
+        guard request.session == session else {
+            throw NodeError(.unavailable, "the primary has restarted")
+        }
+        try await BlockingPool.run { [tables = follower.tables] in
+            try tables.stores.adopt(try request.rows.unpacked())
+        }
+        return true
+    }
+
     fileprivate func changes(
         _ node: Identifier, _ request: ChangesRequest
     ) async throws -> ChangesAnswer {
         guard request.session == session else { return ChangesAnswer() }
         var answer = await feed.changes(for: node, request)
+        if request.hasStores != true { answer.changes = answer.changes?.map(\.withoutStores) }
         answer.receiptsNs = follower.tables.receiptsNs
         let keys = identity.keys
         if [UInt8](request.keys) != keys.rotatedFingerprint {

@@ -34,6 +34,8 @@ final class WriteForwarder: RequestForwarder, ClosableService {
     ]
     /// Reads of what only the primary knows.
     private static let primaryPaths = ["/api/v1/uploads", "/api/v1/erasures", "/api/v1/storage"]
+    /// Break-glass access, which waits for no other node.
+    private static let emergencyPath = "/api/v1/emergencies"
     /// A write waits for a takeover.
     private static let takeover = Duration.seconds(10)
     /// A read waits for what the primary has already answered.
@@ -66,7 +68,7 @@ final class WriteForwarder: RequestForwarder, ClosableService {
         }
         let end = ContinuousClock.now + WriteForwarder.takeover
         while !group.isPrimary {
-            let isEmergency = call.endpoint.pattern == "/api/v1/emergencies"
+            let isEmergency = call.endpoint.pattern == WriteForwarder.emergencyPath
             if let response = try await relay(call, head) {
                 if isEmergency, response.status.kind == .successful {
                     emergencies.expect(caller.person)
@@ -84,6 +86,20 @@ final class WriteForwarder: RequestForwarder, ClosableService {
             try Task.checkCancellation()
         }
         return nil
+    }
+
+    /// A change of a feature store need not be followed by a transaction, which would wait.
+    func replicating(_ call: Call, _ answer: () async throws -> Response) async throws -> Response {
+        let before = group.storeChanges.load(ordering: .acquiring)
+        let response = try await answer()
+        guard group.storeChanges.load(ordering: .acquiring) != before, WriteForwarder.isWrite(call),
+            call.endpoint.pattern != WriteForwarder.emergencyPath,
+            await !group.feed.waitForReplicas()
+        else { return response }
+        throw NodeError(
+            .unavailable,
+            "neither a replica nor etcd has responded; the change is stored on this node only",
+            hint: "check in a few seconds whether it took effect")
     }
 
     private static func isLocal(_ call: Call) -> Bool {

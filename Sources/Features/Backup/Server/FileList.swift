@@ -1,0 +1,164 @@
+import FeatureKit
+import LedgerCore
+import NodeSupport
+import Vault
+
+/// The files of a backup, gathered one after the other.
+struct FileList {
+    private let source: DataDirectory
+    private let target: BackupTarget
+    private let known: [String: WireBackupFile]
+    private(set) var files: [WireBackupFile] = []
+    private(set) var copiedBytes: UInt64 = 0
+
+    init(source: DataDirectory, target: BackupTarget, before: WireBackupManifest?) {
+        self.source = source
+        self.target = target
+        known = Dictionary(
+            (before?.files ?? []).map { ($0.path, $0) }, uniquingKeysWith: { first, _ in first })
+    }
+
+    /// Adds everything but keys, in the order that ``Backup`` promises.
+    mutating func addAll(of features: [any Feature.Type], _ identity: NodeIdentity) throws {
+        let folders = features.all((any BackupParticipant.Type).self).flatMap { $0.backupFolders }
+        try add("genesis.cairn", isFixed: true)
+        // Before the chain, so that none covers more than the copy has.
+        try addFolder("timestamps", mayLack: true) { _ in true }
+        for folder in folders where folder.precedesChain { try add(folder) }
+        for store in FeatureStores(features, source, identity).folders
+        where store.declaration.isBackedUp {
+            try add(store)
+        }
+        for file in features.siteFiles { try add(file, identity) }
+        // Before all that it names.
+        try addFolder("chain") { !$0 }
+        try add("snapshot.cairn", isFixed: true, mayLack: true)
+        // Before the journal that takes them over: some may then be in both, and none is lost.
+        for name in try names(
+            in: "access/beside", mayLack: true, where: { !$0.hasSuffix(FileSystem.draftSuffix) })
+        {
+            try add("access/beside/\(name)", isFixed: true, mayLack: true)
+        }
+        // Behind the chain, which has a root over them.
+        try addFolder("access/log", mayLack: true) { !$0 }
+        try addFolder("catalogue") { !$0 }
+        // Whose word a restore has lost follows from nothing else.
+        try add("lost", isFixed: false, mayLack: true)
+        for folder in try ProvidersFile.folders(source) {
+            try addProvider(folder.path, mayLack: folder.isDraining)
+        }
+        try add("peer/signatures", isFixed: false, mayLack: true)
+        for folder in ["evidence", "witness"] {
+            try addFolder(folder, mayLack: true) { _ in false }
+        }
+        for folder in folders where !folder.precedesChain { try add(folder) }
+    }
+
+    /// Adds a feature's files.
+    private mutating func add(_ folder: BackupFolder) throws {
+        for name in try names(in: folder.path, mayLack: true, where: folder.includes) {
+            try add("\(folder.path)/\(name)", isFixed: false, mayLack: folder.filesMayVanish)
+        }
+    }
+
+    /// Adds the very bytes that were seen to decrypt, so that damage never replaces a good copy.
+    private mutating func add(_ store: StoreFolder) throws {
+        let path = store.declaration.path
+        // Only a migration removes a store's folder.
+        if store.declaration.kind != .legacy, FileSystem.isAbsent("\(source.path)/\(path)"),
+            known.keys.contains(where: { $0.hasPrefix(path + "/") })
+        {
+            throw NodeError(
+                .damaged, "\(source.path)/\(path) is missing, but the last backup has it",
+                hint: "restore that backup into a new directory and copy the folder from there; "
+                    + "or create it empty, and the next backup drops its files")
+        }
+        for name in try store.names() {
+            if let file = try store.verifiedFile(name) { try add(file, as: "\(path)/\(name)") }
+        }
+    }
+
+    private mutating func add(_ file: SiteFile, _ identity: NodeIdentity) throws {
+        guard file.isSecret else { return try add(file.name, isFixed: false, mayLack: true) }
+        guard let encrypted = try file.encrypted(in: source, identity) else { return }
+        try add(encrypted, as: file.backupName)
+    }
+
+    private mutating func add(_ content: [UInt8], as path: String) throws {
+        let (digest, isNew) = try target.take(content)
+        if isNew { copiedBytes += UInt64(content.count) }
+        list(path, bytes: UInt64(content.count), digest)
+    }
+
+    private mutating func list(_ path: String, bytes: UInt64, _ digest: Digest) {
+        var file = WireBackupFile()
+        file.path = path
+        file.bytes = bytes
+        file.digest = digest.bytes.field
+        files.append(file)
+    }
+
+    /// Adds a file.
+    ///
+    /// - Parameters:
+    ///   - isFixed: whether it never changes once it has its length.
+    ///   - mayLack: whether a node may be without it.
+    private mutating func add(_ path: String, isFixed: Bool, mayLack: Bool = false) throws {
+        let place = "\(source.path)/\(path)"
+        if mayLack, FileSystem.isAbsent(place) { return }
+        let input = try FileStream(reading: place)
+        if isFixed, let earlier = known[path], earlier.bytes == (try input.size),
+            let digest = Digest(earlier.digest), target.holds(digest, bytes: earlier.bytes)
+        {
+            files.append(earlier)
+            return
+        }
+        let taken = try target.take(input)
+        copiedBytes += taken.bytes
+        list(path, bytes: taken.bytes, taken.digest)
+    }
+
+    /// Adds the files of a folder in the order of their names, but for what is being written.
+    ///
+    /// - Parameter isFixed: whether a file never changes once it has its length, by whether it is
+    ///   the last one.
+    private mutating func addFolder(
+        _ path: String, mayLack: Bool = false, isFixed: (_ isLast: Bool) -> Bool
+    ) throws {
+        let names = try names(in: path, mayLack: mayLack) {
+            !$0.hasSuffix(FileSystem.draftSuffix)
+        }
+        for name in names { try add("\(path)/\(name)", isFixed: isFixed(name == names.last)) }
+    }
+
+    /// Adds a provider's fragments, each named by its digest.
+    private mutating func addProvider(_ path: String, mayLack: Bool) throws {
+        for folder in try names(in: path, mayLack: mayLack, where: { $0.utf8.count == 2 }) {
+            for name in try FileSystem.names(in: "\(source.path)/\(path)/\(folder)") {
+                try add("\(path)/\(folder)/\(name)", isFixed: true, mayLack: true)
+            }
+        }
+    }
+
+    /// The names in a folder.
+    ///
+    /// - Throws: where it must not lack and is missing, or has none and had some at the last
+    ///   backup: a disk that is not mounted would take its files out of that, too.
+    private func names(
+        in path: String, mayLack: Bool = false, where isOne: (String) -> Bool
+    ) throws -> [String] {
+        let place = "\(source.path)/\(path)"
+        let isAbsent = FileSystem.isAbsent(place)
+        let names = try isAbsent ? [] : FileSystem.names(in: place).filter(isOne)
+        let hadSome = names.isEmpty && known.keys.contains { $0.hasPrefix(path + "/") }
+        guard mayLack || !(isAbsent || hadSome) else {
+            throw NodeError(
+                .damaged, "\(place) is \(isAbsent ? "missing" : "empty, but was not before")",
+                hint:
+                    "mount its disk; if a storage backend's disk is permanently lost, start the "
+                    + "node once to recreate the directory, then back up into an empty target"
+            )
+        }
+        return names
+    }
+}

@@ -1,0 +1,5 @@
+package import FeatureKit
+
+extension DevicesFeature: SiteFileOwner {
+    package static let siteFiles = [SiteFile("mqtt.json", isSecret: true)]
+}

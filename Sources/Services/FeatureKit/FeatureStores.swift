@@ -1,0 +1,70 @@
+package import LedgerRuntime
+package import NodeSupport
+package import Proofs
+
+/// The declared stores of a data directory.
+package struct FeatureStores: Sendable {
+    /// Sorted by path.
+    package let folders: [StoreFolder]
+    /// The one that belongs to no feature.
+    let grants: StoreFolder
+
+    /// Nothing is read or created yet.
+    package init(
+        _ features: [any Feature.Type], _ directory: DataDirectory, _ identity: NodeIdentity
+    ) {
+        grants = StoreFolder(GrantFiles.declaration, in: directory, identity)
+        folders = ([grants] + features.stores.map { StoreFolder($0, in: directory, identity) })
+            .sorted { $0.path < $1.path }
+        precondition(Set(folders.map(\.path)).count == folders.count, "two stores share a folder")
+    }
+
+    func folder(_ declaration: StoreDeclaration) throws -> StoreFolder {
+        guard let folder = folders.first(where: { $0.declaration == declaration }) else {
+            throw NodeError(
+                .notFound, "no feature declares the store \(declaration.path)",
+                hint: "list it in the feature's `StoreOwner.stores`")
+        }
+        return folder
+    }
+
+    /// Decrypts every file.
+    fileprivate func verify() -> [VerificationReport.Finding] {
+        var findings: [VerificationReport.Finding] = []
+        func check(_ place: String, _ body: () throws -> Void) {
+            do { try body() } catch {
+                let reason = (error as? NodeError).map { "\($0.message); \($0.hint ?? "")" }
+                findings.append(.init(.damage, "stores", place, reason ?? "\(error)"))
+            }
+        }
+        for folder in folders {
+            check(folder.path) {
+                for name in try folder.names() {
+                    check("\(folder.path)/\(name)") { _ = try folder.verifiedFile(name) }
+                }
+            }
+        }
+        return findings
+    }
+}
+
+extension FeatureStores: HealthSource {
+    package var healthWarnings: [String] {
+        let count = folders.reduce(0) { $0 + $1.damagedCount }
+        return count == 0
+            ? [] : ["damaged files of feature state: \(count); cairn verify --data names them"]
+    }
+}
+
+extension DataVerifier {
+    /// Checks a node with these features: their index entries and their stores too.
+    ///
+    /// - Parameter peers: how nodes are reached that keep fragments; without it those are damage.
+    package init(
+        _ directory: DataDirectory, features: [any Feature.Type], peers: FragmentPeers? = nil
+    ) {
+        self.init(directory, indexing: features, peers: peers) {
+            FeatureStores(features, directory, $0).verify()
+        }
+    }
+}
