@@ -16,6 +16,10 @@ package enum SupplyChainFeature: NodeFeature {
     }
 }
 
+extension SupplyChainFeature: StoreOwner {
+    package static let stores = [Catalogue.declaration, PendingEvents.declaration]
+}
+
 extension SupplyChainFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [.lotRecalled]
 }

@@ -21,18 +21,18 @@ package final class Catalogue: Sendable {
     private let records: Records
     private let member: Identifier
     private unowned let services: FeatureServices
-    private let copies: SealedFolder
+    private let copies: FeatureStore<[UInt8]>
     private let known = Mutex<[Identifier: any CatalogueEntry]>([:])
 
+    static let declaration = StoreDeclaration("pack-catalogue", .fetched)
     /// Entries in memory: a large wholesaler's lots, in a few megabytes.
     private static let knownMax = 20_000
     /// Entries in one question.
     private static let askedMax = 1_000
 
-    init(_ context: NodeContext) {
+    init(_ context: NodeContext) throws {
         (records, member, services) = (context.records, context.identity.member, context.services)
-        copies = SealedFolder(
-            "\(context.configuration.directory.path)/pack-catalogue", context.identity)
+        copies = try FeatureStore(bytes: Catalogue.declaration, context)
     }
 
     /// A registered product; `nil` also if its owner is needed and cannot be reached.
@@ -130,8 +130,9 @@ package final class Catalogue: Sendable {
         return found
     }
 
+    /// A damaged copy is fetched again, and reported at `/readyz` until then.
     private func copy<Entry: CatalogueEntry>(_ id: Identifier) -> Entry? {
-        copies.read(id).flatMap { try? JSONDecoder().decode(Entry.self, from: Data($0)) }
+        try? copies.read(id).map { try JSONDecoder().decode(Entry.self, from: Data($0)) }
     }
 
     private func remember(_ entry: some CatalogueEntry) {

@@ -9,10 +9,11 @@ import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SupplyChainContract
+import Synchronization
 
 /// The events of this node's own commands, from before their ledger step until they are stored.
 /// Without them a crash in between would lose the event, and with it new serial numbers.
-struct PendingEvents: Sendable {
+final class PendingEvents: Sendable {
     /// One file; a long event takes several.
     fileprivate struct Piece: Codable {
         /// The event's id and time, which tell attempts apart.
@@ -24,31 +25,49 @@ struct PendingEvents: Sendable {
         let person, evidence: [UInt8]
         let roles: [String]
         let tier: Tier.RawValue
+
+        /// Of all its event's files, in order.
+        var namesOfEvent: [Identifier] { (0..<count).map { PendingEvents.name(attempt, $0) } }
     }
 
-    /// In base64 it stays below the limit of a sealed file.
+    fileprivate enum Job: Hashable {
+        case findLeftovers
+        /// The event of which this file is a piece.
+        case finish(Identifier)
+    }
+
+    static let declaration = StoreDeclaration("pack-events")
+    /// The names of the files follow from it.
     private static let pieceBytes = 160 * 1_024
 
-    fileprivate let folder: SealedFolder
-    /// The files that an earlier run has left.
-    fileprivate let leftovers: [Identifier]
+    fileprivate let files: FeatureStore<Piece>
+    fileprivate let retries: RetryQueue<Job>
+    /// The files of this process's own commands.
+    private let own = Mutex(Set<Identifier>())
 
     init(_ context: NodeContext) throws {
-        folder = SealedFolder(
-            "\(context.configuration.directory.path)/pack-events", context.identity)
-        leftovers = try folder.names()
+        files = try FeatureStore(PendingEvents.declaration, context)
+        retries = RetryQueue("pack-events", context.services)
+    }
+
+    fileprivate func leftovers() throws -> [Identifier] {
+        try own.withLock { own in try files.names().filter { !own.contains($0) } }
+    }
+
+    private static func name(_ attempt: String, _ index: Int) -> Identifier {
+        PackToken.hash("pending", "\(attempt) \(index * pieceBytes)")
     }
 
     /// The files of an event; none for one that a client sent, and can send again.
     private func names(of event: EPCISEvent) -> [Identifier] {
         guard let id = event.eventID, id.hasPrefix(EventPlan.ownEventPrefix) else { return [] }
-        return stride(from: 0, to: event.json.rawBytes.count, by: PendingEvents.pieceBytes).map {
-            PackToken.hash("pending", "\(id) \(event.eventTimeMs) \($0)")
-        }
+        let count = (event.json.rawBytes.count - 1) / PendingEvents.pieceBytes + 1
+        return (0..<count).map { PendingEvents.name("\(id) \(event.eventTimeMs)", $0) }
     }
 
     func keep(_ event: EPCISEvent, step: Identifier, by caller: Caller) throws {
         let (names, size) = (names(of: event), PendingEvents.pieceBytes)
+        own.withLock { $0.formUnion(names) }
         for (index, name) in names.enumerated() {
             let piece = Piece(
                 attempt: "\(event.eventID ?? "") \(event.eventTimeMs)", index: index,
@@ -57,13 +76,15 @@ struct PendingEvents: Sendable {
                 step: step.bytes,
                 person: caller.person.bytes, evidence: caller.evidence.bytes,
                 roles: caller.roles.map(\.rawValue), tier: caller.tier.rawValue)
-            try folder.write(try PackJSON.encode(piece), as: name)
+            try files.write(piece, as: name)
         }
     }
 
     /// A file that cannot be removed is found needless at the next start.
     func drop(_ event: EPCISEvent) {
-        for name in names(of: event) { try? folder.remove(name) }
+        let names = names(of: event)
+        for name in names { try? files.remove(name) }
+        own.withLock { $0.subtract(names) }
     }
 }
 
@@ -71,26 +92,21 @@ extension SupplyChain: PrimaryWorker {
     /// How long a transaction of the last run may still be ordered: the window of a node's own.
     private static let orderingTime = Duration.seconds(180)
 
-    /// Stores the events that the last run has left and whose steps the ledger has, then ends.
+    /// Stores the events that the last run or the former primary has left, and whose steps the
+    /// ledger has.
     package func run(_ environment: WorkerEnvironment) async {
-        let end = ContinuousClock.now + SupplyChain.orderingTime
-        var open: [String: [(name: Identifier, piece: PendingEvents.Piece)]] = [:]
-        for name in pending.leftovers {
-            guard let bytes = pending.folder.read(name),
-                let piece = try? JSONDecoder().decode(PendingEvents.Piece.self, from: Data(bytes))
-            else { continue }
-            open[piece.attempt, default: []].append((name, piece))
-        }
-        while !open.isEmpty {
-            let isLate = ContinuousClock.now > end
-            for (id, files) in open where environment.servesRecords() {
-                let pieces = files.map(\.piece).sorted { $0.index < $1.index }
-                guard let isDone = try? await store(pieces), isDone || isLate else { continue }
-                for file in files { try? pending.folder.remove(file.name) }
-                open[id] = nil
+        let (end, retries) = (ContinuousClock.now + SupplyChain.orderingTime, pending.retries)
+        await retries.run(startingWith: [.findLeftovers]) { job in
+            guard case .finish(let name) = job else {
+                for name in try pending.leftovers() { retries.add(.finish(name)) }
+                return
             }
-            // What still fails by then is tried again at the next start.
-            guard !isLate, (try? await Task.sleep(for: .seconds(1))) != nil else { return }
+            guard let names = try pending.files.read(name)?.namesOfEvent else { return }
+            let isLate = ContinuousClock.now > end
+            guard environment.servesRecords(),
+                try await store(names.compactMap(pending.files.read)) || isLate
+            else { return retries.add(job, after: .seconds(1)) }
+            for name in names { try pending.files.remove(name) }
         }
     }
 

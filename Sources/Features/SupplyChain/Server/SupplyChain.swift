@@ -28,7 +28,7 @@ package final class SupplyChain: Sendable {
 
     init(_ context: NodeContext) throws {
         (records, member, services) = (context.records, context.identity.member, context.services)
-        catalogue = Catalogue(context)
+        catalogue = try Catalogue(context)
         pending = try PendingEvents(context)
     }
 
