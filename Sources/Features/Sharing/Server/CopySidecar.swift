@@ -1,3 +1,4 @@
+import AccessPolicy
 import Contracts
 import FHIR
 import LedgerCore
@@ -37,7 +38,7 @@ struct CopySidecar {
     ) throws -> (sidecar: Sidecar, files: [Identifier]) {
         guard let form = Sidecar.Form(rawValue: Int(beside.form)),
             let sensitivity = Choice<Sensitivity>(codes: beside.sensitivity),
-            FHIRDefinitions.shared.isResourceType(beside.type),
+            try FHIRDefinitions.shared.isResourceType(beside.type) || isDisclosed(beside.type),
             !form.isFile || beside.type == "Binary"
         else { throw refusal }
         // Under one type and id there is one record, which keeps its type.
@@ -70,6 +71,14 @@ struct CopySidecar {
         sidecar.patient = try patient(
             of: JSONDocument(parsing: try sidecar.served(content)).root, sidecar)
         return (sidecar, files)
+    }
+
+    /// Whether it is a feature's own type of record, which only a `Disclosure` brings.
+    private func isDisclosed(_ type: String) throws -> Bool {
+        guard ReferenceTarget.isID(type), let share = receiver.table.share(origin.share) else {
+            return false
+        }
+        return try receiver.vault.keystore.shareTerms(share.terms)?.disclosureGround != nil
     }
 
     /// Files of the custodian that a resource names.

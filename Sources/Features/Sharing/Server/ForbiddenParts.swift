@@ -75,7 +75,8 @@ extension ShareSender.Given {
 
     /// False for what is decided before objections, and for a patient's own reading.
     var yieldsToObjections: Bool {
-        ![.emergency, .duty, .order].contains(rule.kind) && terms.portalToken == nil
+        if rule.kind == .order, let ground = terms.disclosureGround { return ground != .required }
+        return ![.emergency, .duty, .order].contains(rule.kind) && terms.portalToken == nil
     }
 
     /// Whether it matters when what the data say was so.

@@ -47,24 +47,26 @@ final class RecordBases: Sendable {
     ///   - untilMs: 0: until it is ended.
     ///   - cause: from which it follows that it is to be opened.
     ///   - mayFollow: whether it is opened once more after one that was there.
+    /// - Returns: its id; `nil` if nothing was opened now.
+    @discardableResult
     func open(
         _ terms: WireShareTerms, as kind: AccessRule.Kind, to grantee: Identifier,
-        untilMs: UInt64 = 0, since cause: String,
-        after mayFollow: (WireBasisState) throws -> Bool = { _ in false }
-    ) async throws {
+        for purposes: Choice<PurposeOfUse> = RecordBases.purposes, untilMs: UInt64 = 0,
+        since cause: String, after mayFollow: (WireBasisState) throws -> Bool = { _ in false }
+    ) async throws -> Digest? {
         var meant = terms
         meant.speaker = node.bytes.field
         meant.provision.operations = [AccessOperation.read.rawValue]
         // Nobody opens anything to a member that was struck.
         guard try ledger.member(grantee)?.isStruck == false,
             let terms = try fresh(meant, cause, mayFollow)
-        else { return }
+        else { return nil }
         var command = WireBasisCommand()
         command.open.kind = kind.rawValue
         command.open.capacity = Capacity.node.rawValue
         command.open.grantee = grantee.bytes.field
         command.open.operations = terms.provision.operations
-        command.open.purposes = RecordBases.purposes.codes
+        command.open.purposes = purposes.codes
         command.open.untilMs = untilMs
         do {
             let kept = try records.vault.keystore.keep(terms, madeMs: clock())
@@ -78,12 +80,13 @@ final class RecordBases: Sendable {
                     opened?.orders[record, default: []].append(id)
                 }
             }
+            return id
         } catch {
             throw VaultProblem.error(error)
         }
     }
 
-    /// What all of it is for.
+    /// What orders and relationships are for.
     static let purposes = Choice<PurposeOfUse>([.treat, .etreat])
 
     /// The terms with their secret, where nothing was opened under them: it follows from the cause,

@@ -149,27 +149,11 @@ final class Relationships: Sendable {
             // All who work there have it already, or get it now.
             let all = Party(member: party.member, who: .anybody)
             guard let patient, party == all || permitted[all] == nil else { continue }
-            try requireAllObjections(atMs: now)
+            try access.requireAllObjections(for: "relationship-based", atMs: now)
             try await open(patient.record, to: party, since: ground.records)
         }
         guard let endMs = treating.values.map(\.untilMs).min() else { return nil }
         return min(endMs + 1, now + Relationships.dayMs)
-    }
-
-    /// An objection that was lost with a backup may be any patient's.
-    ///
-    /// - Throws: `NodeError.unavailable` while one is in force.
-    private func requireAllObjections(atMs now: UInt64) throws {
-        for id in access.shares.lost {
-            guard let basis = try ledger.basis(id), !basis.isOver(atMs: now),
-                basis.opened.kind == AccessRule.Kind.objection.rawValue
-            else { continue }
-            throw NodeError(
-                .unavailable,
-                "relationship-based sharing is suspended because an objection was lost in a "
-                    + "restore; have the patient repeat it, then end the lost one: \(id)"
-            )
-        }
     }
 
     private func open(

@@ -23,6 +23,7 @@ package final class ShareExchange: Sendable {
     package let sender: ShareSender
     package let receiver: ShareReceiver
     package let access: AccessControl
+    package let disclosures: Disclosures
     let eraser: Eraser
     let table: ShareTable
     let bases: RecordBases
@@ -37,7 +38,7 @@ package final class ShareExchange: Sendable {
         case settling
         case member(Identifier)
         case partner(Int)
-        case orders, labels, relationships
+        case orders, labels, relationships, disclosures
     }
 
     /// How often the others are asked at most, and at least: that bounds how soon a change arrives
@@ -62,6 +63,7 @@ package final class ShareExchange: Sendable {
         bases = RecordBases(records, eraser, clock: clock)
         orders = Orders(access, eraser, bases, clock: clock)
         relationships = Relationships(access, eraser, bases, clock: clock)
+        disclosures = Disclosures(access, eraser, bases)
         receipts = try OthersReceipts(
             state: records.state, member: identity.member, folder: eraser.receipts)
         let reads = AuditEventForwarder(access)
@@ -78,6 +80,7 @@ package final class ShareExchange: Sendable {
     /// Takes note of published blocks.
     package func note(_ blocks: [ExecutedBlock]) throws {
         if access.consents.takeObjectionChange() { sender.lookAgain() }
+        try disclosures.note(blocks)
         try receipts.note(blocks)
         try receiver.note(blocks)
     }
@@ -109,6 +112,9 @@ package final class ShareExchange: Sendable {
                     // A restored node knows neither all visits nor who objects.
                     if mayGive() { try await relationships.carry() }
                 }
+            }
+            group.addTask { [self] in
+                await repeating(.disclosures) { if mayGive() { try await disclosures.review() } }
             }
             for (index, partner) in partners.enumerated() {
                 // Nor does what takes its time for another member.

@@ -46,6 +46,8 @@ package final class ShareReceiver: Sendable {
     /// Records of others that were replaced, and may be files of which there are copies.
     let replaced = Mutex<Set<Identifier>>([])
 
+    let awaited = AwaitedShares()
+
     /// Shares of which something was refused, and until when they are left alone: others go on.
     private let refused = Mutex<[Digest: ContinuousClock.Instant]>([:])
     private static let refusedFor = Duration.seconds(10)
@@ -87,7 +89,8 @@ package final class ShareReceiver: Sendable {
         // Neither an emergency nor what is under way waits for its turn.
         let urgent = emergencies.asking().map(\.id)
         let first = urgent + arriving.shares.filter { !urgent.contains($0) }
-        for (id, share) in table.had(from: custodian, first: first, atMs: clock())
+        let wanted = urgent.isEmpty ? awaited.turn(of: custodian, in: table) : nil
+        for (id, share) in wanted ?? table.had(from: custodian, first: first, atMs: clock())
         where !share.isOver(atMs: clock())
             && refused.withLock({ $0[id].map { $0 <= .now } ?? true })
         {
@@ -198,6 +201,7 @@ package final class ShareReceiver: Sendable {
             kept.progress.files, try arrivals.files.filter { try isMissing($0.record) })
         try vault.keystore.keep(kept, of: id)
         emergencies.arrivals.step()
+        awaited.noteBatch()
     }
 
     private func isMissing(_ record: Data) throws -> Bool {

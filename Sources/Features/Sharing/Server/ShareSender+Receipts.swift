@@ -31,8 +31,9 @@ extension ShareSender {
         receipt.evidence = Domain.accessReceipt.digest(given.termsBytes).bytes.field
         receipt.purpose = share.purpose
         receipt.kind = AccessNote.Kind.export.rawValue
-        receipt.rule = given.rule.kind.rawValue
-        receipt.basis = given.id.bytes.field
+        let duty = given.terms.disclosureDuty
+        receipt.rule = (duty == nil ? given.rule.kind : .duty).rawValue
+        receipt.basis = (duty ?? given.id).bytes.field
         if let patient = given.patient, let subject = try records.index.subject(of: patient) {
             receipt.subject = subject.bytes.field
         }

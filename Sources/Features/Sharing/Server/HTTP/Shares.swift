@@ -7,6 +7,9 @@ import Hummingbird
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import RecordStore
+import Vault
+import VaultSharing
 
 /// Records that members share with each other.
 extension Handlers {
@@ -37,10 +40,12 @@ extension Handlers {
         writer.member("standing", !share.receipt.isEmpty ? "purged" : isOver ? "over" : "open")
         writer.member("purpose", share.purpose)
         let basis = try node.engine.state.basis(id)?.opened.kind
-        let isDuty = basis == AccessRule.Kind.duty.rawValue
+        let duty =
+            try basis == AccessRule.Kind.duty.rawValue
+            ? id : node.records.vault.keystore.shareTerms(share.terms)?.disclosureDuty
         // The grantee sees for itself whom a share is about.
         if let subject = try node.sharing.sender.reference(of: share),
-            try (isDuty ? reader.demanded(by: id) : reader).knows(subject)
+            try (duty.map { reader.demanded(by: $0) } ?? reader).knows(subject)
         {
             writer.member("subject", subject)
         }
