@@ -46,7 +46,8 @@ package enum LedgerContract {
     /// acts wait for stamps, where anybody may ask for an erasure, where members share, where
     /// patients permit, where officers review emergencies, where those whom a policy names agree.
     package static let byAuthors: Set<String> = [
-        approvals, "basis", "claims", emergency, "erasure", "release", "sharing", "studies",
+        approvals, "basis", "claims", emergency, "erasure", "release", "settings", "sharing",
+        "studies",
     ]
     /// Those of them for which a node looks up whether records are the author's, before anybody has
     /// checked the stamps: whoever hands them in has to be the author.

@@ -1,5 +1,6 @@
 import CLIKit
 import CairnClient
+import Contracts
 import FHIR
 import Identity
 import LedgerCore
@@ -95,6 +96,8 @@ enum CohortBench {
             _ = try await client.submit(
                 grant.bytes, to: "people", version: grant.version, wallet, channel: "main")
             _ = try await submit(.vote(isOptOut: true))
+            let cap = LedgerSetting.yearlyResearchBudget(StudyContract.budgetMax)
+            _ = try await client.submit(cap.bytes, to: "settings", wallet, channel: "main")
             var terms = WireStudyTerms()
             (terms.title, terms.purpose) = ("Benchmark", "To measure cohort queries")
             (terms.untilMs, terms.budget) = (StudyContract.timeMsMax, StudyContract.budgetMax)

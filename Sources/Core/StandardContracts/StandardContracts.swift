@@ -14,6 +14,7 @@ extension ContractRegistry {
         Basis.self,
         Emergencies.self,
         AccessRoots.self,
+        LedgerSettings.self,
         ReleaseContract.self,
         Packs.self,
         PrescriptionContract.self,

@@ -32,7 +32,7 @@ extension AccessControl {
         let isHeld = hold(on: caller.person) != nil
         let mayHide =
             house.needsRelationship || !house.restricted.isEmpty || rules.mayForbid
-            || !request.unseen.isEmpty
+            || !request.unseen.isEmpty || house.limitsRoles && RoleLimits.apply(to: caller)
         let seesAll =
             caller.member == member && caller.isStaff && request.caller.scope == nil && !mayHide
             && !hasCopies && !isHeld

@@ -6,6 +6,7 @@ package import LedgerRuntime
 package import NodeSupport
 package import RecordStore
 import Replication
+import SearchIndex
 package import Synchronization
 
 /// Decides about records at this node, by what the ledger and the terms say at that moment.
@@ -88,6 +89,7 @@ package final class AccessControl: Sendable {
         found.house.model =
             PolicyEnvironment.Model(rawValue: try state.parameters().sharing) ?? .relationship
         found.house.needsRelationship = policy.needsRelationship
+        found.house.limitsRoles = try state.overlay.hasLeastPrivilege(member, in: identity.genesis)
         found.house.restricted = Choice(bits: policy.restricted)
         known.withLock { [found] in $0 = found }
         return found
@@ -135,6 +137,13 @@ package final class AccessControl: Sendable {
         question.isOwn = request.isOwn(data)
         question.sensitivity = data.sensitivity
         question.dataMs = data.dataMs
+        if house.limitsRoles, RoleLimits.apply(to: caller),
+            !data.sensitivity.isEmpty || !house.unlimitedTypes.contains(data.type)
+        {
+            question.roleFit = try RoleLimits.fit(data, caller) {
+                try data.entries ?? records.index.ask { try $0.entries(data.record) }
+            }
+        }
         var rules = try rules(about: data.subject, for: caller, since: moment, granted: granted)
         if let id = data.share {
             guard let share = shares.share(id), let custodian = Identifier(share.custodian) else {

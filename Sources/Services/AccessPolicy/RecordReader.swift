@@ -192,6 +192,10 @@ package struct RecordReader: Sendable {
                 data.dataMs = try IndexedVersion.dataMs(of: stored)
             }
         }
+        // It may state a diagnosis that was taken out since, or be somebody else's.
+        if isLimitedByRole, stored.row.version < found.row.version {
+            data.entries = try RoleMark.entries(of: stored)
+        }
         guard found.row.type != "Binary", data != found.data else { return true }
         return try doing(interaction).note(
             operation == .export ? .export : .opening, FoundRecord(row: stored.row, data: data),

@@ -1,5 +1,6 @@
 package import Contracts
 package import LedgerCore
+package import SearchIndex
 
 /// What the decision has to know of a record: a row of the index.
 package struct AccessedData: Hashable, Sendable {
@@ -16,6 +17,8 @@ package struct AccessedData: Hashable, Sendable {
     package var dataMs: Int64
     /// `AccessQuestion.contexts` of an earlier version; `nil`: as the index has the newest.
     package var contexts: [Identifier]?
+    /// The index entries that an earlier version had; `nil`: as the index has the newest.
+    package var entries: [SearchEntry]?
 
     package init(record: Identifier, type: String, subject: Identifier?, dataMs: Int64) {
         self.record = record

@@ -3,6 +3,9 @@ import FHIR
 import FeatureKit
 import LedgerCore
 @testable import NodeTestSupport
+import RecordStore
+import Studies
+import TestSupport
 import Testing
 
 /// Each attack runs with its protection off and on. One member adds the least noise, so it is the
@@ -21,7 +24,7 @@ import Testing
             var (byDifference, byZero) = (0, 0)
             let victims = people.subjects.filter(\.consents).prefix(addsNoise ? 36 : 10)
             for victim in victims {
-                let named = "Patient?_id=\(victim.id)"
+                let named = victim.singledOut
                 let without = try await people.count(.init(criteria: [diabetes], exclude: [named]))
                 let alone = try await people.count(.init(criteria: [diabetes, named]))
                 if (without.total != all) == victim.hasDiabetes { byDifference += 1 }
@@ -69,6 +72,73 @@ import Testing
             #expect(try await totals(small, 20) { diabetes + ",unused-\($0)" }.count == 2)
             try await network.restart(network[0])
             #expect(try await totals(small, 1) { _ in diabetes } == [repeated[0]])
+        }
+    }
+
+    /// The researcher knows enough about a patient to single her out, and spends a whole default
+    /// budget on her diagnosis. Counts and noise come from a member's code, with a seed.
+    @Test func aDefaultBudgetRevealsADiagnosisThreeTimesInFourAtMost() async throws {
+        try await TestNetwork.with(["North"]) { network in
+            let people = try await StudyPopulation(network, patients: 9)
+            let reply = try await people.researcher.post(
+                "/api/v1/studies", json: #"{"title":"Default","purpose":"To count"}"#)
+            let id = try await people.approve(
+                try required(try reply.json.at("command").flatMap { Hex.decode($0) }))
+            let node = network[0].node
+            let study = try node.studies.study(id)
+            let participants = try node.studies.participants(of: study)
+            // The first has diabetes and is homeless, and the second neither.
+            let victims = [people.subjects[8], people.subjects[1]]
+            var random = SeededGenerator(seed: 40)
+            /// How often in 100 the sign of a score, over all that the budget pays for, is right.
+            func percentRight(
+                of runs: Int, _ requests: (Subject) -> CohortRequest, _ score: ([Int64]) -> Int64
+            ) throws -> Int {
+                var right = 0
+                for victim in victims {
+                    let plan = try QueryPlan(requests(victim), budget: study.budget, day: "")
+                    // A modified node pays for the one statistic that it needs.
+                    let question = CohortQuestion(
+                        statistics: plan.question.statistics.suffix(1),
+                        milliEpsilon: plan.question.milliEpsilon)
+                    var evaluator = CohortEvaluator(node.records.index, participants)
+                    let exact = try evaluator.vector(question.statistics[0])
+                    for _ in 0..<runs / victims.count {
+                        let sum = (0..<study.budget / question.cost).reduce(Int64(0)) { sum, _ in
+                            sum
+                                + score(
+                                    question.statistics[0].noisy(
+                                        exact, milliEpsilon: question.milliEpsilon, &random))
+                        }
+                        let guess = sum == 0 ? Bool.random(using: &random) : sum > 0
+                        if guess == victim.hasDiabetes { right += 1 }
+                    }
+                }
+                return Int((100 * Double(right) / Double(runs)).rounded(.up))
+            }
+            // The best test there is: only the sign of each count says anything.
+            func vote(_ count: Int64) -> Int64 { count > 0 ? 1 : -1 }
+            for (epsilon, runs, expected) in [(nil, 1_000, 51...62), (1.0, 10_000, 71...75)] {
+                let counting = try percentRight(
+                    of: runs,
+                    { .init(criteria: [$0.singledOut, diabetes], epsilon: epsilon) },
+                    { vote($0[0]) })
+                // A diagnosis moves her from one group to another, which changes two counts.
+                let grouping = try percentRight(
+                    of: runs,
+                    { .init(criteria: [$0.singledOut], by: ["housing"], epsilon: epsilon) },
+                    { vote($0[0]) - vote($0[1]) })
+                #expect(expected.contains(counting) && expected.contains(grouping))
+            }
+
+            let named = try await people.send(
+                .init(criteria: ["Patient?family=Roe&birthdate=1980-05-17", diabetes]))
+            #expect(named.status == 400 && named.shows("name a person"))
+            for number in 1...11 {
+                let reply = try await people.send(
+                    .init(criteria: [victims[0].singledOut, diabetes + ",x\(number)"]))
+                #expect(reply.status == (number <= 10 ? 200 : 403), "\(reply.text)")
+            }
         }
     }
 

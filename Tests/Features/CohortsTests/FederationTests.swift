@@ -39,7 +39,7 @@ import Testing
             ([], [], { _ in true }), ([diabetes], [], { $0.hasDiabetes }),
             (["Condition?code=none"], [], { _ in false }),
             (["Patient?gender:not=male"], [], { $0.gender != "male" }),
-            (["Observation?patient=p1,p2"], ["Patient?_id:not=p2,p3"], { $0.number == 2 }),
+            (["Observation"], ["Patient?address-state=MA,NH"], { $0.region == "VT" }),
             ([diabetes], [diabetes], { _ in false }),
             ([diabetes], ["Condition?code=59621000"], { $0.hasDiabetes && !$0.hasHypertension }),
             (
@@ -147,6 +147,13 @@ import Testing
         let own = "\(people.network[1].node.identity.node)"
         #expect(try await ask(honest, round.filter { $0.node == own }) == nil)
         #expect(try await ask(cheap, await offers()) == nil)
+        let byID = Criterion(type: "Patient", parameters: [.init(name: "_id", value: "p1")])
+        let cohort = try JSONDecoder().decode(
+            Cohort.self,
+            from: Data(#"{"exclude":[],"include":["#.utf8) + canonicalJSON(byID) + Data("]}".utf8))
+        let naming = CohortQuestion(
+            statistics: [Statistic(kind: .count, cohort: cohort)], milliEpsilon: 500)
+        #expect(try await ask(naming.sumQuestion, await offers()) == nil)
         let swapped = zip(await offers(), round).map { new, old in
             new.node == own
                 ? new

@@ -87,13 +87,11 @@ import Testing
     }
 
     @Test(arguments: [
-        ("Patient?family=OduYA", "Patient?family=oduya"),
+        ("Patient?address-city=LeEDs", "Patient?address-city=leeds"),
         ("Condition?code:text=Gout", "Condition?code:text=gout"),
         ("Condition?code=a,urn:s|a", "Condition?code=a"),
         ("Condition?code=a Condition?code=a,b", "Condition?code=a"),
         ("Condition?code=a&code=a,b", "Condition?code=a"),
-        ("Condition?subject=Patient/p", "Condition Patient?_id=p"),
-        ("Condition?patient=p", "Condition?subject:Patient=Patient/p"),
         ("Observation?value-quantity=>7.00||", "Observation?value-quantity=gt0.7e1"),
         ("Observation?date=lt2020", "Observation?date=<2020-01-01"),
         ("Observation?date=gt2020-01-01T13:00:00+01:00", "Observation?date=gt2020-01-01T12:00:00Z"),
@@ -116,7 +114,7 @@ import Testing
     }
 
     @Test(arguments: [
-        ("Patient?family:exact=Oduya", "Patient?family:exact=oduya"),
+        ("Patient?address-city:exact=Leeds", "Patient?address-city:exact=leeds"),
         ("Condition?code=urn:s|a", "Condition?code=a"), ("Condition?code=A", "Condition?code=a"),
         ("Condition?code:not=a", "-Condition?code=a"),
         ("Condition?code:not=a&code:not=a,b", "Condition?code:not=a"),
@@ -127,6 +125,56 @@ import Testing
     ])
     func cohortsThatDataCanTellApartDiffer(one: String, other: String) throws {
         #expect(try cohort(one) != cohort(other))
+    }
+
+    @Test(arguments: [
+        "Patient?family=Roe", "Patient?given:exact=Ann", "Patient?name:contains=oe",
+        "Patient?phonetic=Row", "Patient?identifier=urn:s|1", "Patient?identifier:not=1",
+        "Patient?identifier:text=1", "Patient?identifier:of-type=urn:s|MR|1", "Patient?_id=p",
+        "-Patient?_id:not=p", "Patient?telecom=1", "Patient?phone=1", "Patient?email=a@b",
+        "Patient?address=Elm", "Patient?link=Patient/p", "Patient?_text=Roe",
+        "Condition?_content=Roe", "Condition?_id=c", "Condition?identifier=1",
+        "Condition?patient=p", "Condition?subject=Patient/p", "Condition?subject=p",
+        "Condition?subject=http://x.example/fhir/Patient/p", "Condition?patient:identifier=1",
+        "Condition?asserter=Patient/p", "Condition?encounter=e", "Condition?patient.family=Roe",
+        "Condition?subject:Patient._id=p", "Patient?_has:Condition:patient:_id=c",
+        "Observation?focus=p", "Observation?device=d", "RelatedPerson?name=Roe",
+        "RelatedPerson?birthdate=1980-05-17", "Specimen?accession=1", "ImagingStudy?series=1.2",
+        "DocumentReference?relationship=DocumentReference/d$replaces", "Device?udi-carrier=1",
+        "Patient?birthdate=1980-05-17", "Patient?birthdate=ap1980-05-17",
+        "-Patient?birthdate=ne1980-05-17", "Patient?death-date=2020-05-17",
+        "Patient?birthdate=ge1980-05-17&birthdate=le1980-05-17",
+        "Patient?birthdate=gt1980-05-16 Condition?patient.birthdate=lt1980-05-20",
+        "Patient?birthdate=ge1980-05-17 -Patient?birthdate=ge1980-05-18",
+        "-Patient?birthdate=lt1980-05-17,gt1980-05-17",
+    ])
+    func criteriaThatNameAPersonAreRefused(text: String) {
+        let error = #expect(throws: NodeError.self) { try cohort(text).types() }
+        #expect(error?.message.contains("name a person") == true, "\(error?.message ?? "")")
+    }
+
+    @Test(arguments: [
+        "Patient?birthdate=1981-02", "Patient?birthdate=le1980-05-17&birthdate=gt1979-05-17",
+        "Patient?address-state=MA&gender=male&identifier:missing=false",
+        "Patient?organization=o&general-practitioner=Practitioner/d",
+        "MedicationRequest?medication=m", "Observation?code-value-quantity=1$gt7&date=2020-05-17",
+    ])
+    func criteriaAboutGroupsAreAccepted(text: String) throws { _ = try cohort(text).types() }
+
+    @Test(arguments: [
+        "{}", #"{"by":["gender"]}"#, #"{"by":["region"]}"#,
+        #"{"by":["region"],"measure":"4548-4"}"#,
+    ])
+    func aQueryCostsATenthOfTheBudgetByDefault(json: String) throws {
+        let plan = try QueryPlan(
+            CohortRequest(json: Array(json.utf8)), budget: 1_000, day: "2026-01-01")
+        #expect((95...100).contains(plan.question.cost + (plan.regionQuestion?.cost ?? 0)))
+    }
+
+    @Test(arguments: [1, 33, 100, 1_000]) func onePatientsRegionIsNamedOnceInAMillion(milli: Int) {
+        let ratio = exp(-Double(milli) / 1_000)
+        let noise = Double(Statistic.regionThreshold(milliEpsilon: milli) - 1)
+        #expect(pow(ratio, noise) / (1 + ratio) < 1e-6)
     }
 
     @Test func tooManyValuesAreRefusedBeforeThePayment() throws {
@@ -150,6 +198,8 @@ import Testing
         // Everybody at one organisation would match, or nobody, by one patient's record.
         (#"{"criteria":["Patient?organization._has:Patient:organization:_id=p"]}"#, "references"),
         (#"{"exclude":["Patient?link:Patient.gender=male"]}"#, "references"),
+        (#"{"criteria":["Patient?_filter=name eq Roe"]}"#, "_filter"),
+        (#"{"criteria":["Patient?_list=l"]}"#, "references"),
         (#"{"criteria":"Patient"}"#, "criteria has the wrong type"),
         (#"{"noise":false}"#, "unknown field"), (#"{"epsilon":1000}"#, "epsilon"),
         (#"{"epsilon":0}"#, "epsilon"), (#"{"by":["name"]}"#, "unknown breakdown"),
@@ -159,7 +209,8 @@ import Testing
     ])
     func badQueriesAreRefusedWithTheirCause(json: String, words: String) {
         let error = #expect(throws: NodeError.self) {
-            let plan = try QueryPlan(CohortRequest(json: Array(json.utf8)), day: "2026-01-01")
+            let plan = try QueryPlan(
+                CohortRequest(json: Array(json.utf8)), budget: 1_000, day: "2026-01-01")
             for statistic in plan.question.statistics { _ = try statistic.types() }
         }
         #expect(error?.message.contains(words) == true, "\(error?.message ?? "")")

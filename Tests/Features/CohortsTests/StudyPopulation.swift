@@ -27,6 +27,9 @@ struct Subject {
     /// The latest one, in kg. The last is beyond the usual range.
     var weight: Int { number == 40 ? 250 : 50 + number }
 
+    /// A criterion that this patient alone meets, and that names nobody.
+    var singledOut: String { "Observation?value-quantity=\(1_000 * weight)" }
+
     func resources(year: Int) -> [(type: String, id: String, members: String)] {
         let about = #""subject":{"reference":"Patient/\#(id)"}"#
         func coded(_ code: String) -> String { #""code":{"coding":[{"code":"\#(code)"}]}"# }
@@ -92,12 +95,18 @@ struct StudyPopulation {
     /// Proposes a study, which every member approves.
     @discardableResult
     func study(budget: UInt64) async throws -> Identifier {
+        try await network.setYearlyResearchBudget()
         var terms = WireStudyTerms()
         (terms.title, terms.purpose) = ("Diabetes \(budget)", "To count")
         terms.types = ["Condition", "Observation", "Patient"]
         (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 1_000 * budget)
         terms.members = network.members.map(\.id).sorted().map { $0.bytes.field }
-        let proposal = try await researcher.stamp("studies", StudyAct.propose(terms).bytes)
+        return try await approve(StudyAct.propose(terms).bytes)
+    }
+
+    /// Signs a proposal, and has every member approve it.
+    func approve(_ command: [UInt8]) async throws -> Identifier {
+        let proposal = try await researcher.stamp("studies", command)
         let id = try #require(StudyContract.id(proposedIn: proposal))
         try await network.agree()
         for member in network.members {

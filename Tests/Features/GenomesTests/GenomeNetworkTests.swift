@@ -199,6 +199,7 @@ extension JSONView {
     private func study(
         _ title: String, classes: [String], of researcher: TestPerson, _ network: TestNetwork
     ) async throws {
+        try await network.setYearlyResearchBudget()
         var terms = WireStudyTerms()
         (terms.title, terms.purpose, terms.classes) = (title, "To count", classes)
         (terms.untilMs, terms.budget) = (network.nowMs + 86_400_000, 20_000)

@@ -35,7 +35,7 @@ import Testing
                 .init(
                     family: "linear", outcome: "Observation?code=4548-4",
                     covariates: ["age@30..80", Self.diabetes, "8480-6@90..437"],
-                    criteria: ["Patient?gender=male"], exclude: ["Patient?_id=p1,p2,p3"])),
+                    criteria: ["Patient?gender=male"], exclude: ["MedicationRequest?code=310490"])),
             try await people.fit(
                 .init(
                     outcome: "4548-4", covariates: ["age"], treatment: "Metformin=860975",
@@ -43,7 +43,7 @@ import Testing
         ]
         let men = people.rows {
             [
-                $0.isMale && !(1...3).contains($0.number) ? $0.level : nil,
+                $0.isMale && !$0.takesSecond ? $0.level : nil,
                 min(max($0.age, 30), 80),
                 $0.hasDiabetes.number, $0.pressure,
             ]
@@ -100,6 +100,11 @@ import Testing
             (#"{"outcome":"4548-4","covariates":["age","A=age"]}"#, 400, "twice"),
             (#"{"outcome":"4548-4","covariates":["age"],"family":"logistic"}"#, 400, "yes/no"),
             (#"{"outcome":"4548-4","covariates":["age"],"epsilon":1e300}"#, 400, "epsilon"),
+            (#"{"outcome":"Patient?family=Roe","covariates":["age"]}"#, 400, "name a person"),
+            (
+                #"{"outcome":"Patient?birthdate=le1980-05-17","covariates":["age"],"#
+                    + #""criteria":["Patient?birthdate=ge1980-05-17"]}"#, 400, "name a person"
+            ),
             (#"{"outcome":"Procedure?code=1","covariates":["age"]}"#, 403, "for Procedure"),
             (
                 #"{"outcome":"Condition?code=1","covariates":["age"],"treatment":"1","epsilon":1,"#
@@ -137,13 +142,13 @@ import Testing
         var sizes: Set<Int> = []
         for step in 1...8 {
             var request = risk
-            (request.criteria, request.epsilon) = (["Patient?_id=p1,none\(step)"], 0.001)
+            (request.criteria, request.epsilon) = (["Condition?code=none\(step)"], 0.001)
             let model = try await people.fit(request)
             model.expectFiguresOrReason()
             sizes.insert(model.patients)
         }
-        // Each is 1 without noise.
-        #expect(sizes != [1])
+        // Each is 0 without noise.
+        #expect(sizes != [0])
         people.addNoise(false)
     }
 

@@ -97,6 +97,7 @@ struct ModelPopulation {
             try #require(reply.status == 200, "\(reply.text)")
             try await record(.yes, own.filter(\.consents), at: member)
         }
+        try await network.setYearlyResearchBudget()
         var terms = WireStudyTerms()
         (terms.title, terms.purpose) = ("Diabetes", "To learn")
         terms.types = ["Condition", "MedicationRequest", "MedicationStatement", "Observation"]

@@ -147,6 +147,36 @@ struct StudyContractTests {
             ]))
     }
 
+    @Test(arguments: [1, 2] as [UInt32])
+    func aMembersBudgetsOfAYearAreCappedFromVersionTwoOn(version: UInt32) throws {
+        var (ledger, table) = (Ledger(), WireContractsState())
+        var row = WireActiveContract()
+        (row.name, row.oldest, row.newest) = ("studies", 1, version)
+        table.contracts = [row]
+        ledger.state.set(.contracts, table)
+        let over: RefusalReason? = version == 2 ? .yearlyBudgetExceeded : nil
+        func propose(_ budget: UInt64, at place: UInt8 = 1) throws -> RefusalReason? {
+            let terms = ledger.terms { ($0.budget, $0.untilMs) = (budget, StudyContract.timeMsMax) }
+            return try ledger.refusal(.propose(terms), by: Party(place: place, role: .researcher))
+        }
+        func decide(_ study: Int, at place: UInt8, _ approves: Bool = true) throws -> RefusalReason?
+        {
+            try ledger.refusal(
+                .decide(ledger.studies[study], approves: approves),
+                by: Party(place: place, role: .privacyOfficer))
+        }
+        #expect(try [propose(6_000), propose(4_001), propose(4_000)] == [nil, nil, nil])
+        // A study counts once, and a withdrawal gives nothing back.
+        #expect(
+            try [decide(0, at: 2), decide(0, at: 2, false), decide(0, at: 3)] == [nil, nil, nil])
+        #expect(try [decide(1, at: 2), decide(2, at: 2)] == [over, nil])
+        #expect(try [propose(1), propose(10_000, at: 2)] == [over, nil])
+        ledger.nowMs += 365 * 86_400_000
+        #expect(try propose(1) == over)
+        ledger.nowMs += 86_400_000
+        #expect(try [propose(10_001), propose(10_000)] == [over, nil])
+    }
+
     @Test func aStudyThatNobodyProposedIsUnknown() throws {
         var ledger = Ledger()
         let study = id(9, 9)

@@ -36,7 +36,8 @@ struct StudyFlowTests {
         func sign(_ person: TestPerson, _ path: String, _ json: String) async throws -> Digest {
             let reply = try await person.post("/api/v1/" + path, json: json)
             let command = try #require(try reply.json.at("command"), "\(reply.text)")
-            let id = try await person.stamp("studies", try required(Hex.decode(command)))
+            let id = try await person.stamp(
+                try required(try reply.json.at("contract")), try required(Hex.decode(command)))
             try await network.agree()
             return id
         }
@@ -216,6 +217,30 @@ struct StudyFlowTests {
             await expect("declined") { try await stage.query(1, 400, of: study) }
             try await stage.act("close", study, by: stage.researcher)
             await expect("is closed") { try await stage.query(1, 400, of: study) }
+        }
+    }
+
+    @Test func membersVoteOnTheYearlyCapAndEverybodyReadsWhatABudgetPermits() async throws {
+        try await with { stage in
+            let (study, officer) = (try await stage.approvedStudy(), stage.hospital.administrator)
+            for (person, path) in [
+                (officer, "/studies/\(study)"), (officer, "/api/v1/studies/\(study)"),
+                (stage.ann, "/research"), (stage.ann, "/api/v1/patients/ann/research"),
+            ] {
+                #expect(try await person.get(path).shows("at most 74 times in 100"), "\(path)")
+            }
+            #expect(PrivacyBudget.meaning(9_000).contains("almost for certain"))
+            let vote = LedgerSetting.yearlyResearchBudget(11_000).bytes
+            await expect("policy-not-met") { try await stage.researcher.stamp("settings", vote) }
+            await expect("malformed") { try await officer.stamp("settings", vote + [0]) }
+            let large = #"{"title":"Large","purpose":"Age","budget":10}"#
+            for member in stage.network.members {
+                let refused = try await stage.researcher.post("/api/v1/studies", json: large)
+                #expect(refused.status == 422 && refused.shows("Institute have 9 of 10 left"))
+                try await stage.sign(
+                    member.administrator, "research-policy", #"{"yearlyBudget":11}"#)
+            }
+            try await stage.sign(stage.researcher, "studies", large)
         }
     }
 

@@ -110,6 +110,7 @@ private struct TrialStage {
         #expect(try await publish(diabetes, Self.file + [0x20]).shows("but the ledger has"))
         #expect(try await publish(diabetes, .init(repeating: 1, count: 2_100_000)).status == 413)
         #expect(try await publish(#""criteria":[]"#).shows("at least one criterion"))
+        #expect(try await publish(#""criteria":"Patient?name=Ann""#).shows("name a person"))
         #expect(try await publish(#""criteria":"Procedure""#).shows("not approved for Procedure"))
         #expect(try await publish(diabetes + #","exlude":"Patient""#).status == 400)
         #expect(try await researcher.page("/publish-trial").contains("Walking"))

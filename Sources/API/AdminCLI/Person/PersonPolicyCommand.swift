@@ -27,6 +27,11 @@ struct PersonPolicyCommand: AsyncParsableCommand {
             """)
     var treatingOnly: Bool?
 
+    @Flag(
+        inversion: .prefixedNo,
+        help: "Limit clerks, technicians and pharmacists to the records that their roles need.")
+    var leastPrivilege: Bool?
+
     @Option(
         help: "Days that a treatment relationship lasts after the treatment ends; initially 30.")
     var days: UInt32?
@@ -86,10 +91,19 @@ struct PersonPolicyCommand: AsyncParsableCommand {
     func run() async throws {
         let (asked, channel, output) = (self, channel.channel, output)
         try await server.withClient { client, wallet in
-            var policy = try await client.ownPolicy()
+            let before = try await client.ownPolicy()
+            var policy = before
             try asked.change(&policy)
-            let id = try await ConsentAct.policy(policy).submit(
-                client, wallet, witness: nil, channel)
+            var id = Digest.zero
+            if let isOn = asked.leastPrivilege {
+                id = try await client.submit(
+                    LedgerSetting.leastPrivilege(isOn).bytes, to: Contracts.Name.settings.rawValue,
+                    wallet, channel: channel)
+            }
+            if asked.leastPrivilege == nil || policy != before {
+                id = try await ConsentAct.policy(policy).submit(
+                    client, wallet, witness: nil, channel)
+            }
             output.tell("done, transaction \(id)", [("transaction", "\(id)")])
         }
     }

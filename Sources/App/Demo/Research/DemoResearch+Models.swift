@@ -9,7 +9,7 @@ extension DemoResearch {
                 "models",
                 [
                     "outcome": "Type 2 diabetes=Condition?code=44054006",
-                    "covariates": [age, "39156-5@19..39"],
+                    "covariates": [age, "39156-5@19..39"], "epsilon": 1, "rounds": 5,
                 ])
         }
         try await layout.step("drug-comparison") {
@@ -17,7 +17,7 @@ extension DemoResearch {
                 "models",
                 [
                     "outcome": "4548-4@5..10", "treatment": "Metformin=860975",
-                    "comparator": "Glipizide=310490", "covariates": ["gender"],
+                    "comparator": "Glipizide=310490", "covariates": ["gender"], "epsilon": 1,
                 ])
         }
     }

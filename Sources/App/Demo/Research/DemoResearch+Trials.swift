@@ -63,7 +63,7 @@ extension DemoResearch {
             let proposal = try await client.post(
                 "studies",
                 [
-                    "title": Self.trial, "budget": 10, "protocol": "\(Digest.sha256(file))",
+                    "title": Self.trial, "protocol": "\(Digest.sha256(file))",
                     "purpose": "Does a daily walk improve stamina after pneumonia?",
                     "members": [DemoMember.hospital.name, DemoMember.clinic.name],
                 ])

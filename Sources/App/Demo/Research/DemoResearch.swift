@@ -76,8 +76,8 @@ struct DemoResearch: DemoSetup {
             [
                 "study", "propose", Self.study, "--purpose",
                 "Who has type 2 diabetes, how well it is controlled, and which treatments help.",
-                // Far more than members should approve for real patients, so that it lasts.
-                "--budget", "200", "--sensitive", "all",
+                // With the trial's, the network's yearly cap. Models on so few patients need it.
+                "--budget", "9", "--sensitive", "all",
             ] + Self.sites.flatMap { ["--member", $0.name] }, as: .researcher)
     }
 

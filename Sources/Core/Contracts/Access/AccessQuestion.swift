@@ -28,6 +28,14 @@ package struct AccessCaller: Hashable, Sendable {
     }
 }
 
+/// Whether a record is part of the work of the caller's roles, the best case first.
+package enum RoleFit: Comparable, Hashable, Sendable {
+    case within
+    /// Only as an order's attachment.
+    case withOrder
+    case beyond
+}
+
 /// What somebody wants to know or do, about one record.
 package struct AccessQuestion: Hashable, Sendable {
     package var caller: AccessCaller
@@ -53,6 +61,7 @@ package struct AccessQuestion: Hashable, Sendable {
     package var isTimeless = false
     /// Whether it is about no patient, so that nobody can treat whom it is about.
     package var isAboutNobody = false
+    package var roleFit = RoleFit.within
     package var timeMs: UInt64
 
     package init(
@@ -81,6 +90,10 @@ package struct PolicyEnvironment: Hashable, Sendable {
     package var model = Model.relationship
     /// Whether own staff see only whom they treat; else their roles suffice.
     package var needsRelationship = false
+    /// Whether own staff read only what their roles need: `AccessQuestion.roleFit` is then set.
+    package var limitsRoles = false
+    /// Types whose ordinary records that limit leaves out.
+    package var unlimitedTypes: Set<String> = []
     /// What own staff see by consent or emergency alone.
     package var restricted = Choice<Sensitivity>.none
     /// Whether the ledger here is recent enough to serve other members' records.

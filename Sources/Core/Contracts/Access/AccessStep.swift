@@ -6,7 +6,7 @@ import LedgerCore
 package enum AccessStep: String, Sendable, CaseIterable {
     case scope, emergency
     case currency = "stale-ledger"
-    case duty, own, order, objection, consent, restriction, relationship, share
+    case duty, own, role, order, objection, consent, restriction, relationship, share
     case ownCare = "own-care"
 }
 
@@ -71,6 +71,18 @@ extension AccessStep {
         case .currency: return isAbroad && !house.isCurrent ? .refuse([.emergency]) : .silent
         case .duty: return by(.duty)
         case .own: return question.isOwn && question.operation != .write ? .permit(nil) : .silent
+        case .role:
+            guard question.roleFit != .within else { return .silent }
+            let isExcepted = places.contains { place in
+                let isEnough =
+                    switch (rules[place].kind, rules[place].provision.whom) {
+                    case (.consent, .people), (.consent, .role), (.order, .role): true
+                    case (.order, _): question.roleFit == .withOrder
+                    default: false
+                    }
+                return isEnough && rules[place].permits(question)
+            }
+            return isExcepted ? .silent : .refuse([.consent, .emergency])
         case .order: return by(.order)
         case .objection:
             let isForbidden = places.contains {

@@ -68,7 +68,11 @@ struct CohortCommand: AsyncParsableCommand {
         @Option(help: "The histogram's number of bins. Default: 10.")
         var bins: Int?
 
-        @Option(help: "The privacy loss of each statistic, 0.001 to 1. Default: 0.5.")
+        @Option(
+            help: """
+                The privacy loss of each statistic, 0.001 to 1. By default the query costs at most \
+                a tenth of the study's budget.
+                """)
         var epsilon: Double?
 
         @OptionGroup var server: ServerOptions

@@ -55,13 +55,16 @@ package struct Cohort: Hashable, Codable, Sendable {
         }
     }
 
+    /// Those that include and those that exclude.
+    package var criteria: [Criterion] { include + exclude.joined() }
+
     /// The resource types that it looks at.
     ///
     /// - Throws: `NodeError` if it cannot be evaluated.
     package func types() throws -> Set<String> {
-        let all = include + exclude.joined()
-        try Self.check(count: max(all.count, exclude.count))
-        return Set(try all.flatMap { try $0.compiled().types })
+        try Self.check(count: max(criteria.count, exclude.count))
+        try Criterion.requireCoarseLifeDates(in: criteria)
+        return Set(try criteria.flatMap { try $0.compiled().types })
     }
 
     private static func check(count: Int) throws {

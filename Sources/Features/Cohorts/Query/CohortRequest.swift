@@ -4,8 +4,6 @@ import NodeSupport
 
 /// The body of POST /api/v1/cohorts/count.
 struct CohortRequest: Codable, Sendable {
-    /// With three members, a count is within 10 of the truth 19 times in 20.
-    static let epsilonDefault = 0.5
     /// Several long lists of codes.
     static let bytesMax = 256 * 1_024
     static let fields = [
@@ -46,8 +44,10 @@ extension CohortRequest {
         }
     }
 
-    func milliEpsilon() throws -> Int {
-        let milli = ((epsilon ?? Self.epsilonDefault) * 1_000).rounded()
+    /// Of each statistic; `nil` for the default.
+    func milliEpsilon() throws -> Int? {
+        guard let epsilon else { return nil }
+        let milli = (epsilon * 1_000).rounded()
         guard milli >= 1, milli <= Double(Statistic.milliEpsilonMax) else {
             throw NodeError(.badRequest, "epsilon must be from 0.001 to 1")
         }

@@ -70,24 +70,11 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
                 let has = name.wholeMatch(of: /_has:(\w+):(?:patient|subject):(.+)/)
             {
                 others += try split(String(has.1), [(String(has.2), value)])
-            } else if let ids = patientIDs(name, value) {
-                others += try split("Patient", [("_id", ids)])
             } else {
                 own.append(.canonical(name, value, of: type))
             }
         }
         return [Criterion(type: type, parameters: own)] + others
-    }
-
-    /// The ids in a reference parameter that names nothing but patients.
-    private static func patientIDs(_ name: String, _ value: String) -> String? {
-        guard name.wholeMatch(of: /(?:patient|subject)(?::Patient)?/) != nil else { return nil }
-        let terms = value.split(separator: ",")
-        let ids = terms.map { String($0.trimmingPrefix("Patient/")) }
-        guard ids.allSatisfy(ReferenceTarget.isID),
-            name != "subject" || terms.allSatisfy({ $0.hasPrefix("Patient/") })
-        else { return nil }
-        return ids.joined(separator: ",")
     }
 
     /// The same, with a criterion for each parameter of a Patient, since a patient has only one.
@@ -136,6 +123,7 @@ package struct Criterion: Hashable, Comparable, Codable, Sendable {
                 "a criterion can follow references only to the patient or a Medication",
                 hint: "give the other resource type a criterion of its own")
         }
+        try Self.requireImpersonal(clauses, of: type)
         return (clauses, chains.isEmpty ? [type] : [type, "Medication"])
     }
 

@@ -20,8 +20,11 @@ struct Statistic: Hashable, Codable, Sendable {
     static let regionBytesMax = 100
     /// Above this, a single answer says too much about one patient.
     static let milliEpsilonMax = 1_000
-    /// One patient's region passes it with a probability below 10^-6, at `milliEpsilonMax`.
-    static let regionThreshold: Int64 = 15
+    /// With three members, a count is then within 10 of the truth 19 times in 20.
+    static let milliEpsilonDefaultMax: UInt64 = 500
+
+    /// One patient's region passes it with a probability below 10^-6, which is e^-13.816.
+    static func regionThreshold(milliEpsilon: Int) -> Int64 { Int64(2 + 13_816 / milliEpsilon) }
 
     let kind: Kind
     var cohort = Cohort()
@@ -47,15 +50,20 @@ struct Statistic: Hashable, Codable, Sendable {
         }
     }
 
-    /// What it costs in a query with this privacy loss.
-    func cost(milliEpsilon: Int) -> Int { kind == .regions ? Self.milliEpsilonMax : milliEpsilon }
-
     /// The noise of a place in its vector. Counts and sums of a mean get half the loss each.
     func noise(at place: Int, milliEpsilon: Int) -> DiscreteLaplace {
         var sensitivity: Int64 = 1
         if case .mean = kind { sensitivity = place % 2 == 0 ? 2 : 2 * Measure.stepsMax }
-        return DiscreteLaplace(
-            sensitivity: sensitivity, milliEpsilon: cost(milliEpsilon: milliEpsilon))
+        return DiscreteLaplace(sensitivity: sensitivity, milliEpsilon: milliEpsilon)
+    }
+
+    /// Its exact vector with a member's noise.
+    func noisy(_ exact: [Int64], milliEpsilon: Int, _ random: inout some RandomNumberGenerator)
+        -> [Int64]
+    {
+        exact.enumerated().map {
+            $1 + noise(at: $0, milliEpsilon: milliEpsilon).sample(using: &random)
+        }
     }
 
     /// The resource types that it looks at.

@@ -15,7 +15,7 @@ struct CohortQuestion: Codable {
     /// Of each statistic.
     let milliEpsilon: Int
 
-    var cost: UInt64 { UInt64(statistics.reduce(0) { $0 + $1.cost(milliEpsilon: milliEpsilon) }) }
+    var cost: UInt64 { UInt64(statistics.count * milliEpsilon) }
 
     var sumQuestion: SumQuestion {
         get throws {
@@ -66,18 +66,17 @@ extension CohortService: BlockingSummandSource {
         var evaluator = CohortEvaluator(records.index, participants)
         var summand = Summand(values: [])
         for statistic in question.statistics {
-            func noise(at place: Int) -> Int64 {
-                let noise = statistic.noise(at: place, milliEpsilon: question.milliEpsilon)
-                return addsNoise ? noise.sample(using: &random) : 0
+            func noisy(_ exact: [Int64]) -> [Int64] {
+                addsNoise
+                    ? statistic.noisy(exact, milliEpsilon: question.milliEpsilon, &random) : exact
             }
-            summand.values += try evaluator.vector(statistic).enumerated().map {
-                $1 + noise(at: $0)
-            }
+            summand.values += noisy(try evaluator.vector(statistic))
             guard statistic.kind == .regions else { continue }
             // Laplace thresholding: Korolova et al., "Releasing Search Queries and Clicks
             // Privately" (2009).
-            let threshold = addsNoise ? Statistic.regionThreshold : 1
-            summand.labels = try evaluator.regions().map { (count: $1 + noise(at: 0), name: $0) }
+            let threshold =
+                addsNoise ? Statistic.regionThreshold(milliEpsilon: question.milliEpsilon) : 1
+            summand.labels = try evaluator.regions().map { (count: noisy([$1])[0], name: $0) }
                 .filter { $0.count >= threshold && !$0.name.isEmpty }
                 .sorted { $0 > $1 }.prefix(Statistic.regionsMax).map(\.name).sorted()
         }

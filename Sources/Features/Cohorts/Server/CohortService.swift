@@ -46,14 +46,13 @@ final class CohortService: Sendable {
     func count(_ request: CohortRequest, by caller: Caller) async throws -> CohortResult {
         let studies = services[StudyService.self]
         let study = try studies.study(for: caller, named: request.study)
-        var plan = try QueryPlan(request, day: FHIRTime.date(Int64(clock())))
+        var plan = try QueryPlan(
+            request, budget: study.budget, day: FHIRTime.date(Int64(clock())))
         try plan.question.check(in: study)
         let turn = await turns.take(["\(try name(of: plan.total, study.id, []))"])
         defer { turn.end() }
         var spent: UInt64 = 0
-        if plan.needsRegions {
-            let question = CohortQuestion(
-                statistics: [Statistic(kind: .regions)], milliEpsilon: Statistic.milliEpsilonMax)
+        if let question = plan.regionQuestion {
             let found = try await answers(to: question, study, &spent)
             plan.take(regions: found.estimates.first?.vector.labels ?? [])
         }

@@ -1,4 +1,5 @@
 import NodeSupport
+import Studies
 
 /// The statistics that answer a request.
 struct QueryPlan {
@@ -7,8 +8,11 @@ struct QueryPlan {
     private let measure: Measure?
     private let bins: Int
     private let milliEpsilon: Int
+    /// Finds the large regions, where the request needs them and names none.
+    let regionQuestion: CohortQuestion?
 
-    init(_ request: CohortRequest, day: String) throws {
+    /// - Parameter budget: the study's, from which the default cost follows.
+    init(_ request: CohortRequest, budget: UInt64, day: String) throws {
         let cohort = try Cohort(criteria: request.criteria ?? [], exclude: request.exclude ?? [])
         total = Statistic(kind: .count, cohort: cohort)
         groups = total
@@ -22,14 +26,23 @@ struct QueryPlan {
         }
         measure = try request.resolvedMeasure()
         bins = request.bins ?? Measure.binsDefault
-        milliEpsilon = try request.milliEpsilon()
+        let needsRegions = groups.by.contains(.region) && groups.regions.isEmpty
+        let parts =
+            Self.statistics(total, groups, measure, bins: bins).count + (needsRegions ? 1 : 0)
+        func share(atMost limit: UInt64) -> Int {
+            Int(PrivacyBudget.share(of: budget, parts: parts, atMost: limit))
+        }
+        milliEpsilon =
+            try request.milliEpsilon() ?? share(atMost: Statistic.milliEpsilonDefaultMax)
+        let ofRegions = max(milliEpsilon, share(atMost: UInt64(Statistic.milliEpsilonMax)))
+        regionQuestion =
+            needsRegions
+            ? CohortQuestion(statistics: [Statistic(kind: .regions)], milliEpsilon: ofRegions) : nil
     }
 
     private static func canonical(_ regions: [String]) -> [String] {
         Set(regions.map(Demographics.tidy)).subtracting(["", "other"]).sorted()
     }
-
-    var needsRegions: Bool { groups.by.contains(.region) && groups.regions.isEmpty }
 
     /// Takes as many of the regions that members named as the limit on groups allows.
     mutating func take(regions: [String]) {
@@ -39,12 +52,20 @@ struct QueryPlan {
     }
 
     var question: CohortQuestion {
+        CohortQuestion(
+            statistics: Self.statistics(total, groups, measure, bins: bins),
+            milliEpsilon: milliEpsilon)
+    }
+
+    private static func statistics(
+        _ total: Statistic, _ groups: Statistic, _ measure: Measure?, bins: Int
+    ) -> [Statistic] {
         var statistics = groups.by.isEmpty ? [total] : [total, groups]
         if let measure {
             statistics += statistics.map { $0.with(.mean(measure)) }
             statistics.append(total.with(.histogram(measure, bins: bins)))
         }
-        return CohortQuestion(statistics: statistics, milliEpsilon: milliEpsilon)
+        return statistics
     }
 }
 

@@ -18,7 +18,8 @@ struct BeaconRequest {
     /// `boolean`, `count` or `record`.
     let granularity: String
     let study: String?
-    let milliEpsilon: UInt64
+    /// `nil` for the default.
+    let milliEpsilon: UInt64?
 
     /// Refuses what it does not know: a condition that is ignored would be paid for all the same.
     init(_ pairs: [(name: String, value: String)]) throws {
@@ -39,11 +40,12 @@ struct BeaconRequest {
         guard values["testMode"] ?? "false" == "false" else {
             throw NodeError(.badRequest, "testMode is not supported: every query uses real data")
         }
-        guard
-            let epsilon = values["epsilon"].map(PrivacyBudget.thousandths)
-                ?? BeaconService.milliEpsilonDefault, BeaconService.milliEpsilons.contains(epsilon)
-        else { throw NodeError(.badRequest, "epsilon must be from 0.001 to 1") }
-        milliEpsilon = epsilon
+        milliEpsilon = try values["epsilon"].map { text in
+            guard let epsilon = PrivacyBudget.thousandths(text),
+                BeaconService.milliEpsilons.contains(epsilon)
+            else { throw NodeError(.badRequest, "epsilon must be from 0.001 to 1") }
+            return epsilon
+        }
     }
 
     init(json bytes: [UInt8]) throws {

@@ -61,7 +61,7 @@ final class BeaconService: Sendable {
 
     /// As for cohorts.
     static let milliEpsilons: ClosedRange<UInt64> = 1...1_000
-    static let milliEpsilonDefault: UInt64 = 500
+    private static let milliEpsilonDefaultMax: UInt64 = 500
     /// No population reaches it; a mask that did not cancel does.
     private static let magnitudeMax: UInt64 = 1 << 40
 
@@ -91,7 +91,9 @@ final class BeaconService: Sendable {
         try Self.requireGenomes(in: study)
         let question = SumQuestion(
             name: sumName, body: try request.query.jsonBytes[...].text,
-            milliEpsilon: request.milliEpsilon, length: 1)
+            milliEpsilon: request.milliEpsilon
+                ?? PrivacyBudget.share(
+                    of: study.budget, parts: 1, atMost: Self.milliEpsilonDefaultMax), length: 1)
         let turn = await turns.take(["\(study.id)"])
         defer { turn.end() }
         var (absent, spent) = (Set<Identifier>(), UInt64(0))

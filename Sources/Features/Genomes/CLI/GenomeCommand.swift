@@ -163,7 +163,7 @@ struct GenomeCommand: AsyncParsableCommand {
         @Option(help: "The study, if you have more than one.")
         var study: String?
 
-        @Option(help: "The privacy loss, 0.001 to 1. Default: 0.5.")
+        @Option(help: "The privacy loss, 0.001 to 1. Default: a tenth of the budget, up to 0.5.")
         var epsilon: String?
 
         @OptionGroup var server: ServerOptions

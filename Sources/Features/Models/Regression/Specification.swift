@@ -64,6 +64,11 @@ struct Specification: Codable, Sendable {
                 throw NodeError(.badRequest, "the model has \"\(variable.name)\" twice")
             }
         }
+        var criteria = cohort.criteria
+        for case .indicator(let cohorts) in variables.map(\.source) {
+            criteria += cohorts.flatMap(\.criteria)
+        }
+        try Criterion.requireCoarseLifeDates(in: criteria)
         guard let type = types.sorted().first(where: { !study.covers(type: $0) }) else { return }
         throw NodeError(
             .forbidden, "the study is not approved for \(type) records",

@@ -43,6 +43,7 @@ struct StudyCommand: ParsableCommand {
             ("types", study.items("types").isEmpty ? "all" : study.text("types")),
             ("sensitive", study.items("sensitive").isEmpty ? "none" : study.text("sensitive")),
             ("budget", "epsilon \(study.text("spent")) of \(study.text("budget")) spent"),
+            ("privacy", study.text("budgetMeaning")),
             ("queries", study.text("queries")), ("protocol", study.text("protocol")),
         ]
         return ["study \(study.text("id")): \(study.text("status"))"]
@@ -54,7 +55,7 @@ struct StudyCommand: ParsableCommand {
         static let configuration = CommandConfiguration.study(
             "propose", "Propose a study, as a researcher.",
             discussion: "Its terms are public to all members, and cannot be changed later.",
-            examples: #"Diabetes --purpose "Prevalence by age" --budget 10"#)
+            examples: #"Diabetes --purpose "Prevalence by age""#)
 
         /// Protocols are documents, at most with some images.
         private static let protocolBytesMax = 256 << 20
@@ -65,7 +66,7 @@ struct StudyCommand: ParsableCommand {
         @Option(help: "What the study is for, in words that patients understand.")
         var purpose: String
         @Option(name: [.long, .customLong("epsilon")], help: "The privacy budget, as epsilon.")
-        var budget = "10"
+        var budget = PrivacyBudget.standard
         @Option(
             name: [.customLong("type"), .long, .customLong("data")],
             help: "Resource types, separated by commas; all by default.")
@@ -114,6 +115,7 @@ struct StudyCommand: ParsableCommand {
     struct Approve: AsyncParsableCommand {
         static let configuration = CommandConfiguration.study(
             "approve", "Approve a study for this member, as an administrator or privacy officer.",
+            discussion: "First read what its budget permits, with `cairn study show`.",
             examples: "9c2e")
 
         @Argument(help: "The study.") var study: String
@@ -195,16 +197,22 @@ struct StudyCommand: ParsableCommand {
             discussion: """
                 Under opt-in, patients take part only if they agree; under opt-out, unless they \
                 refuse. It changes once administrators of more than half of the members have voted \
-                within 31 days. A vote for the policy in force takes a vote back.
-                """, examples: "", "opt-out")
+                within 31 days. A vote for the policy in force takes a vote back. The cap on \
+                each member's study budgets changes by the same majority.
+                """, examples: "", "opt-out", "--yearly-budget 20")
 
         @Argument(help: "opt-in or opt-out, to vote as an administrator.") var vote: String?
+        @Option(help: "Vote for this cap on one member's study budgets in 365 days, as epsilon.")
+        var yearlyBudget: String?
         @OptionGroup var options: StudyOptions
 
         func run() async throws {
             let path = "/api/v1/research-policy"
             try await options.run(Self.lines) { client in
                 if let vote { try await client.sign(path, JSONObject(["policy": vote])) }
+                if let yearlyBudget {
+                    try await client.sign(path, JSONObject(["yearlyBudget": yearlyBudget]))
+                }
                 return try await client.get(path)
             }
         }
@@ -214,7 +222,11 @@ struct StudyCommand: ParsableCommand {
             let pending =
                 "\(votes) of \(answer.text("votesNeeded")) votes to change it: "
                 + answer.text("votesToChange")
+            let cap =
+                "yearly budget: epsilon \(answer.text("yearlyBudget")) for each member's studies, "
+                + "\(answer.text("yearlyBudgetLeft")) left for ours"
             return ["research policy: \(answer.text("policy"))"] + (votes == 0 ? [] : [pending])
+                + (answer["yearlyBudget"] == nil ? [] : [cap])
         }
     }
 }

@@ -123,13 +123,17 @@ struct StudyConsentCommand: AsyncParsableCommand {
             lines.append("a consent rule refuses research: see cairn consent list")
         }
         return lines
-            + standing.items("studies").map { study in
-                [
+            + standing.items("studies").flatMap { study -> [String] in
+                let parts: [String?] = [
                     study.text("id"),
                     study["takesPart"]?.bool == true ? "taking part" : "not taking part",
                     "choice: \(choice(study))", study["enrolled"]?.bool == true ? "enrolled" : nil,
                     "uses: \(study.items("uses").count)", study.text("title"),
-                ].compactMap { $0 }.joined(separator: "  ")
+                ]
+                return [
+                    parts.compactMap { $0 }.joined(separator: "  "),
+                    "  " + study.text("budgetMeaning"),
+                ]
             }
     }
 }

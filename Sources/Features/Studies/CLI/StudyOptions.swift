@@ -1,7 +1,6 @@
 package import ArgumentParser
 package import CLIKit
 import CairnClient
-import Contracts
 import FHIR
 import FHIRAPI
 import Identity
@@ -80,9 +79,10 @@ struct StudyClient {
     /// Has the node prepare a command, then signs and submits it.
     @discardableResult
     func sign(_ path: String, _ body: JSONObject) async throws -> Digest {
-        try await client.submit(
-            Hex.decode(try await post(path, body).text("command")) ?? [],
-            to: Contracts.Name.studies.rawValue, wallet, channel: channel)
+        let prepared = try await post(path, body)
+        return try await client.submit(
+            Hex.decode(prepared.text("command")) ?? [], to: prepared.text("contract"), wallet,
+            channel: channel)
     }
 
     func study(_ name: String) async throws -> JSONView {

@@ -6,6 +6,8 @@ import SwiftProtobuf
 package enum StudyContract: LedgerContract {
     package static let name = Contracts.Name.studies
     package static let admitsNodes = true
+    /// Version 2 has the same commands, and caps a member's budgets in a year.
+    package static let versions: ClosedRange<UInt32> = 1...YearlyBudget.version
 
     /// One line of a list.
     package static let titleBytesMax = 200
@@ -80,6 +82,7 @@ package enum StudyContract: LedgerContract {
         }
         try authority.requireAuthor(isAnyOf: [.researcher])
         guard try state.study(id) == nil else { throw Refusal(.alreadyExists) }
+        try YearlyBudget.require(terms.budget, of: authority.member, nowMs, state)
         var study = WireStudyState()
         (study.terms, study.proposedMs) = (terms, nowMs)
         study.researcher = authority.author.bytes.field
@@ -131,6 +134,10 @@ package enum StudyContract: LedgerContract {
         case (true, _): decision.verdict = .approved
         case (false, .approved): decision.verdict = .withdrawn
         case (false, _): decision.verdict = .declined
+        }
+        if decision.verdict == .approved, !study.wasApproved {
+            let sponsor = try Identifier(field: study.sponsor, of: "sponsor")
+            try YearlyBudget.charge(study.terms.budget, to: sponsor, nowMs, &state)
         }
         (decision.person, decision.atMs) = (authority.author.bytes.field, nowMs)
         study.decisions[place] = decision

@@ -12,6 +12,7 @@ extension RefusalReason {
     package static let studyNotActive = RefusalReason("study-not-active")
     package static let notParticipant = RefusalReason("not-participant")
     package static let budgetExceeded = RefusalReason("budget-exceeded")
+    package static let yearlyBudgetExceeded = RefusalReason("yearly-budget-exceeded")
     package static let spendDiffers = RefusalReason("spend-differs")
     package static let noProtocol = RefusalReason("no-protocol")
     package static let notEnrolled = RefusalReason("not-enrolled")
@@ -51,6 +52,11 @@ extension StateKey {
         studies("r", member.bytes)
     }
 
+    /// The budgets of a member's studies that were first approved on a day since 1970.
+    static func approvedBudgets(of member: Identifier, day: UInt64) -> StateKey {
+        studies("y", member.bytes + withUnsafeBytes(of: day.bigEndian) { [UInt8]($0) })
+    }
+
     private static func studies(_ kind: Unicode.Scalar, _ id: [UInt8]) -> StateKey {
         StateKey(contract: .studies, [UInt8(ascii: kind)] + id)
     }
@@ -76,6 +82,11 @@ extension WireStudyState {
     /// Those of them whose approval stands.
     package var approvers: [Identifier] {
         zip(members, decisions).filter { $1.verdict == .approved }.map(\.0)
+    }
+
+    /// Whether any member has ever approved it.
+    package var wasApproved: Bool {
+        decisions.contains { $0.verdict == .approved || $0.verdict == .withdrawn }
     }
 
     /// The budget that is left, in thousandths of epsilon.

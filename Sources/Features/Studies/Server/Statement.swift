@@ -9,9 +9,16 @@ import StudiesContract
 
 /// A command for somebody's own key, with the sentence that they sign.
 struct Statement {
-    let act: StudyAct
+    let contract: Contracts.Name
+    let command: [UInt8]
     let sentence: String
     let detail: String
+}
+
+extension Statement {
+    init(act: StudyAct, sentence: String, detail: String) {
+        self.init(contract: .studies, command: act.bytes, sentence: sentence, detail: detail)
+    }
 }
 
 /// What somebody can do with a study. `decline` also withdraws an approval.
@@ -39,6 +46,8 @@ struct PolicyStanding {
     let policy: ResearchPolicy
     let voters: [(id: Identifier, name: String)]
     let votesNeeded: Int
+    /// The cap on each member's study budgets, and what is left of this member's.
+    let yearlyBudget: (cap: UInt64, left: UInt64)?
 }
 
 extension StudyService {
@@ -52,7 +61,7 @@ extension StudyService {
             sentence: "I propose the study “\(terms.title)” to \(names), "
                 + "\(terms.period), with a privacy budget of \(PrivacyBudget.text(terms.budget)).",
             detail: "It uses \(terms.data). Its terms stay on the ledger for all members to read, "
-                + "and cannot be changed.")
+                + "and cannot be changed. " + PrivacyBudget.meaning(terms.budget))
     }
 
     /// Why a caller cannot do something; `nil` if they can.
@@ -89,12 +98,17 @@ extension StudyService {
         let terms = study.entry.terms
         switch action {
         case .approve:
+            if !study.entry.wasApproved,
+                let problem = try yearlyBudgetProblem(study.budget, of: study.sponsor)
+            {
+                throw NodeError(.conflict, problem, hint: "`cairn study policy` shows the cap")
+            }
             return Statement(
                 act: .decide(study.id, approves: true),
                 sentence: "\(own) takes part in \(title) of \(try name(of: study.sponsor)), "
                     + "\(terms.period).",
-                detail: "It uses \(terms.data), with a privacy budget of "
-                    + "\(PrivacyBudget.text(study.budget)). Patients' choices apply.")
+                detail: "It uses \(terms.data). Patients' choices apply. "
+                    + PrivacyBudget.meaning(study.budget))
         case .decline:
             let verb = study.verdict(of: member) == .approved ? "withdraws from" : "declines"
             return Statement(
@@ -118,7 +132,12 @@ extension StudyService {
         let what = study.map { "the study “\($0.title)”" } ?? "approved studies"
         let (sentence, detail) =
             switch answer {
-            case .yes: ("I allow \(what) to use these health records.", "You can stop at any time.")
+            case .yes:
+                (
+                    "I allow \(what) to use these health records.",
+                    "You can stop at any time."
+                        + (study.map { " " + PrivacyBudget.meaning($0.budget) } ?? "")
+                )
             case .no:
                 (
                     "I do not allow \(what) to use these health records.",
@@ -148,9 +167,41 @@ extension StudyService {
         let (roll, research) = (try roll(), try state.overlay.research())
         let voters = research.votes.filter { $0.atMs + Approvals.windowMaxMs >= nowMs }
             .map { Identifier($0.member) }
+        let cap = try state.overlay.yearlyResearchBudget()
+        let left = try YearlyBudget.remaining(of: member, atMs: nowMs, state.overlay)
         return PolicyStanding(
             policy: ResearchPolicy(isOptOut: research.isOptOut),
-            voters: roll.filter { voters.contains($0.id) }, votesNeeded: roll.count / 2 + 1)
+            voters: roll.filter { voters.contains($0.id) }, votesNeeded: roll.count / 2 + 1,
+            yearlyBudget: left.map { (cap, $0) })
+    }
+
+    /// Why a budget does not fit into a member's yearly cap; `nil` if it does.
+    func yearlyBudgetProblem(_ budget: UInt64, of sponsor: Identifier) throws -> String? {
+        guard let left = try YearlyBudget.remaining(of: sponsor, atMs: nowMs, state.overlay),
+            budget > left
+        else { return nil }
+        return "the budget \(PrivacyBudget.text(budget)) exceeds the network's yearly cap: the "
+            + "studies of \(try name(of: sponsor)) have \(PrivacyBudget.text(left)) of "
+            + "\(PrivacyBudget.text(try state.overlay.yearlyResearchBudget())) left"
+    }
+
+    func statement(votingForYearlyBudget text: String) throws -> Statement {
+        guard let budget = PrivacyBudget.thousandths(text),
+            budget <= LedgerSetting.yearlyResearchBudgetMax
+        else {
+            let most = PrivacyBudget.text(LedgerSetting.yearlyResearchBudgetMax)
+            throw NodeError(.unprocessable, "the yearly budget must be from 0 to \(most)")
+        }
+        guard try policy().yearlyBudget != nil else {
+            throw NodeError(
+                .conflict, "this network has not activated the cap on study budgets",
+                hint: "upgrade all members' nodes, then run `cairn network activate`")
+        }
+        return Statement(
+            contract: .settings, command: LedgerSetting.yearlyResearchBudget(budget).bytes,
+            sentence: "\(try name(of: member)) votes to cap each member's study budgets at "
+                + "\(PrivacyBudget.text(budget)) in 365 days.",
+            detail: "The cap changes once more than half of the members vote so within 31 days.")
     }
 
     func statement(voting policy: ResearchPolicy) throws -> Statement {

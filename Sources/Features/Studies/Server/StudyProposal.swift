@@ -49,7 +49,7 @@ package struct StudyProposal: Sendable {
         else {
             let most = PrivacyBudget.text(StudyContract.budgetMax)
             throw Problem(
-                "budget", "the budget must be an epsilon from 0.001 to \(most), such as 10 or 2.5")
+                "budget", "the budget must be an epsilon from 0.001 to \(most), such as 1 or 0.5")
         }
         terms.budget = budget
         terms.types = Set(Self.words(types)).sorted()
@@ -127,15 +127,18 @@ package struct StudyProposal: Sendable {
 extension StudyService {
     /// The terms that a researcher signs with `StudyAct.propose`.
     package func terms(of proposal: StudyProposal) throws -> WireStudyTerms {
-        let roll = try roll()
-        do { return try proposal.terms(roll, nowMs: nowMs) } catch {
-            throw NodeError(.unprocessable, error.message)
+        do { return try terms(ofForm: proposal) } catch let problem as StudyProposal.Problem {
+            throw NodeError(.unprocessable, problem.message)
         }
     }
 
     /// The same for a form, which shows a problem at its field.
     func terms(ofForm proposal: StudyProposal) throws -> WireStudyTerms {
-        try proposal.terms(try roll(), nowMs: nowMs)
+        let terms = try proposal.terms(try roll(), nowMs: nowMs)
+        if let problem = try yearlyBudgetProblem(terms.budget, of: member) {
+            throw StudyProposal.Problem("budget", problem)
+        }
+        return terms
     }
 
     /// The network's members, by name.

@@ -166,9 +166,9 @@ struct IndexCheck {
         return nil
     }
 
-    /// Digest of search entries, whatever their order.
+    /// Digest of search entries, whatever their order. Cairn 0.5.0 indexed no `RoleMark`.
     static func digest(_ entries: [SearchEntry]) -> Digest {
-        let lines = entries.map { entry -> String in
+        let lines = entries.filter { !RoleMark.isMark($0) }.map { entry -> String in
             let value =
                 switch entry.value {
                 case .token(let system, let code): "t\(system ?? "\u{0}")\u{1}\(code)"

@@ -47,6 +47,10 @@ struct AccessSpace {
                 question.isOwn = bits & 8 != 0
                 question.sensitivity = Choice(bits & 16 != 0 ? [.sud] : [])
                 questions.append(question)
+                if caller == AccessSpace.nurse, bits & 0b10111 == 0b00111 {
+                    question.roleFit = .beyond
+                    questions.append(question)
+                }
             }
         }
         let rules = AccessRule.Kind.allCases.flatMap { kind in
@@ -106,6 +110,7 @@ struct RandomAccess {
         question.dataMs = pick([1, 2, 3])
         question.caller.teams = pick([[], [identifier(10)]])
         question.isTreating = pick([true, false])
+        question.roleFit = pick([.within, .within, .within, .withOrder, .beyond])
         question.contexts = pick([[], [identifier(12)], [identifier(12), identifier(13)]])
         return question
     }

@@ -22,6 +22,11 @@ struct PlainDecision {
         if isOthers, !house.isCurrent { return no("stale-ledger", [.emergency]) }
         if permits(.duty) { return yes("duty") }
         if question.isOwn, question.operation != .write { return yes("own") }
+        if question.roleFit != .within, !isNamed,
+            question.roleFit != .withOrder || !permits(.order)
+        {
+            return no("role", [.consent, .emergency])
+        }
         if permits(.order) { return yes("order") }
         for rule in rules where isForbidden(by: rule) { return no("objection", [.emergency]) }
         if permits(.consent) { return yes("consent") }
@@ -55,6 +60,17 @@ struct PlainDecision {
     }
 
     // MARK: What a basis says
+
+    /// In a consent, in person or by a role; in an order, by a role.
+    private var isNamed: Bool {
+        let naming = rules.filter { rule in
+            if case .people = rule.provision.whom { return rule.kind == .consent }
+            if case .role = rule.provision.whom { return true }
+            return false
+        }
+        let named = PlainDecision(question: question, house: house, rules: naming)
+        return named.permits(.consent) || named.permits(.order)
+    }
 
     private func permits(_ kind: AccessRule.Kind) -> Bool {
         for rule in rules where rule.kind == kind {

@@ -22,7 +22,9 @@ extension AuditReportsFeature: PageContributor {
             caller.member == handlers.node.identity.member,
             caller.roles.contains(where: Permissions.tracers.contains)
         else { return nil }
+        let advice = try handlers.leastPrivilegeAdvice(for: caller)
         return { html in
+            advice?(&html)
             html.section("Insider report", id: "insider-report") { html in
                 html.element(
                     "p", [("class", "quiet")],

@@ -15,7 +15,16 @@ extension InsurancePages {
     private static let recentMax = 20
 
     func read(_ type: String, _ id: String) async throws -> JSONView {
-        try JSONDocument(parsing: try await reader.read(type: type, id: id).served()).root
+        try billed(try await reader.forBilling().read(type: type, id: id))
+    }
+
+    /// A record without its diagnoses, which a clerk may not read.
+    private func billed(_ stored: StoredVersion) throws -> JSONView {
+        let record = try JSONDocument(parsing: try stored.served()).root
+        let isCoded = record.items("reasonCode").contains { $0["coding"] != nil }
+        return try record.changed(
+            JSONObject([:]),
+            removing: ["diagnosis", "reasonReference"] + (isCoded ? ["reasonCode"] : []))
     }
 
     /// This member's own records: a provider bills only what it did itself.
@@ -23,9 +32,9 @@ extension InsurancePages {
         -> [JSONView]
     {
         let paging = [("_count", "\(Self.recentMax)"), ("_total", "none")]
-        return try await reader.search(try SearchQuery(type: type, parameters: parameters + paging))
-            .versions.filter { $0.sidecar.origin == nil }
-            .map { try JSONDocument(parsing: try $0.served()).root }
+        let query = try SearchQuery(type: type, parameters: parameters + paging)
+        return try await reader.forBilling().search(query)
+            .versions.filter { $0.sidecar.origin == nil }.map(billed)
     }
 
     func dispenses(_ parameters: [(name: String, value: String)]) async throws -> [WorkItem] {

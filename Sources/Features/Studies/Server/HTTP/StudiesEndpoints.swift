@@ -3,6 +3,7 @@ package import HTTPKit
 import HTTPTypes
 import Hummingbird
 import LedgerCore
+import NodeSupport
 import StudiesContract
 
 extension StudiesFeature: EndpointProvider {
@@ -43,8 +44,17 @@ extension StudiesFeature: EndpointProvider {
         },
         route(
             .post, "research-policy", "prepareResearchVote", .roles([.administrator]),
-            "Prepares this member's vote for opt-in or opt-out." + toSign, fields: ["policy"]
-        ) { try $0.service.statement(voting: try $0.word("policy")).json },
+            "Prepares this member's vote for opt-in or opt-out, or for a yearly budget." + toSign,
+            fields: ["policy", "yearlyBudget"]
+        ) {
+            guard let budget = try $0.text("yearlyBudget") else {
+                return try $0.service.statement(voting: try $0.word("policy")).json
+            }
+            guard try $0.text("policy") == nil else {
+                throw NodeError(.badRequest, "a vote is on policy or on yearlyBudget, not on both")
+            }
+            return try $0.service.statement(votingForYearlyBudget: budget).json
+        },
     ]
 
     private static let patientRoutes = [

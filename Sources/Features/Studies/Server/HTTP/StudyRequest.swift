@@ -66,7 +66,7 @@ struct StudyRequest: Sendable {
         get throws {
             var proposal = StudyProposal(
                 title: try text("title") ?? "", purpose: try text("purpose") ?? "",
-                budget: try text("budget") ?? "")
+                budget: try text("budget") ?? PrivacyBudget.standard)
             (proposal.types, proposal.sensitive) = (try list("types"), try list("sensitive"))
             (proposal.start, proposal.end) = (try text("start"), try text("end"))
             proposal.members = try list("members")
@@ -101,9 +101,6 @@ struct StudyRequest: Sendable {
     }
 
     func json(_ study: Study) throws -> JSONObject {
-        func epsilon(_ thousandths: UInt64) -> DecimalText? {
-            DecimalText(typed: PrivacyBudget.text(thousandths))
-        }
         let terms = study.entry.terms
         let members = try zip(study.members, study.entry.decisions).map { member, decision in
             JSONObject([
@@ -121,12 +118,17 @@ struct StudyRequest: Sendable {
             "sponsor": try service.name(of: study.sponsor), "types": JSONList(study.types),
             "sensitive": JSONList(terms.classes), "start": FHIRTime.date(Int64(terms.fromMs)),
             "end": FHIRTime.date(Int64(terms.untilMs) - 1), "budget": epsilon(study.budget),
+            "budgetMeaning": PrivacyBudget.meaning(study.budget),
             "spent": epsilon(study.spent), "remaining": epsilon(study.remaining),
             "queries": Int(study.entry.queries), "protocol": Hex.encode(terms.protocolDigest),
             "proposed": Instant.format(Int64(study.entry.proposedMs)), "members": members,
             "actions": JSONList(actions.map(\.rawValue)),
         ])
     }
+}
+
+private func epsilon(_ thousandths: UInt64) -> DecimalText? {
+    DecimalText(typed: PrivacyBudget.text(thousandths))
 }
 
 extension Call {
@@ -158,8 +160,8 @@ extension RawRepresentable<String> where Self: CaseIterable {
 extension Statement {
     var json: JSONObject {
         JSONObject([
-            "contract": Contracts.Name.studies.rawValue, "command": Hex.encode(act.bytes),
-            "sentence": sentence,
+            "contract": contract.rawValue, "command": Hex.encode(command), "sentence": sentence,
+            "detail": detail,
         ])
     }
 }
@@ -168,7 +170,8 @@ extension PolicyStanding {
     var json: JSONObject {
         JSONObject([
             "policy": policy.rawValue, "votesToChange": JSONList(voters.map(\.name)),
-            "votesNeeded": votesNeeded,
+            "votesNeeded": votesNeeded, "yearlyBudget": yearlyBudget.flatMap { epsilon($0.cap) },
+            "yearlyBudgetLeft": yearlyBudget.flatMap { epsilon($0.left) },
         ])
     }
 }
@@ -189,6 +192,7 @@ extension ResearchStanding {
             var json = JSONObject([
                 "id": "\(line.study.id)", "title": line.study.title,
                 "status": line.study.status.rawValue, "takesPart": line.takesPart,
+                "budgetMeaning": PrivacyBudget.meaning(line.study.budget),
                 "enrolled": line.study.isTrial ? line.isEnrolled : nil,
                 "uses": JSONList(line.usesMs.map { Instant.format(Int64($0)) }),
             ])

@@ -147,7 +147,7 @@ private struct ResearchView {
         }
         html.element(
             "p", [("class", "quiet study-text")],
-            "Researchers never see who a patient is. They get statistics or, if this provider "
+            "Researchers get no names. They get statistics with noise or, if this provider "
                 + "allows it, records without names, addresses, notes or real dates. The choice "
                 + "does not affect anybody's care, and a choice about one study comes first.")
         html.element("div", [("class", "buttons")]) { html in
@@ -175,6 +175,7 @@ private struct ResearchView {
             "p", [("class", "quiet study-text")],
             "\(sponsors[study.id] ?? ""), \(terms.period). It uses \(terms.data). "
                 + (source(line.answer) ?? ""))
+        html.element("p", [("class", "study-text")], PrivacyBudget.meaning(study.budget))
         guard !patient.signsFor.isEmpty else { return }
         html.element("div", [("class", "buttons")]) { html in
             if line.takesPart {

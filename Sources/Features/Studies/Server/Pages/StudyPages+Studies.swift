@@ -68,6 +68,12 @@ extension StudyPages {
     private func policy(_ standing: PolicyStanding, _ html: inout HTML) {
         let (now, other) = (standing.policy, standing.policy.other)
         html.element("p", "The network's policy is \(now.rawValue): \(now.meaning).")
+        if let (cap, left) = standing.yearlyBudget {
+            html.element(
+                "p",
+                "The budgets of each member's studies may add up to \(PrivacyBudget.text(cap)) in "
+                    + "365 days. Ours have \(PrivacyBudget.text(left)) left.")
+        }
         if !standing.voters.isEmpty {
             html.element(
                 "p", [("class", "quiet")],
@@ -157,10 +163,10 @@ extension StudyPages {
                 ("class", "study-budget"), ("value", "\(study.spent)"), ("max", "\(study.budget)"),
                 ("aria-label", "Budget spent"),
             ], "")
+        html.element("p", [("class", "study-text")], PrivacyBudget.meaning(study.budget))
         html.element(
             "p", [("class", "quiet study-text")],
-            "The budget limits what all results together can reveal about any one patient. "
-                + "A smaller budget protects more. The ledger refuses queries beyond it.")
+            "A smaller budget protects more. The ledger refuses queries beyond it.")
     }
 
     func act() async throws -> Response {
@@ -191,7 +197,8 @@ extension StudyPages {
                 Field("end", "Last day", .date, hint: "Leave empty for one year."),
                 Field(
                     "budget", "Privacy budget", .number(0.001...1_000_000, unit: "epsilon"),
-                    isRequired: true, hint: "Each query spends a part of it.", initial: "10"),
+                    isRequired: true, hint: "By default, a query spends a tenth of it.",
+                    initial: PrivacyBudget.standard),
                 Field(
                     "members", "Members to ask",
                     .checkboxes(members), isRequired: true),

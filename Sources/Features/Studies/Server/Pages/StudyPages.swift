@@ -39,7 +39,7 @@ struct StudyPages {
             call,
             SignatureRequest(
                 title: title, sentence: statement.sentence, detail: statement.detail,
-                commands: [.init(Contracts.Name.studies.rawValue, statement.act.bytes)], next: next)
+                commands: [.init(statement.contract.rawValue, statement.command)], next: next)
         )
     }
 
