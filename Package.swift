@@ -75,6 +75,9 @@ func tests(_ folder: String, _ name: String, _ dependencies: [Target.Dependency]
         swiftSettings: unoptimised)
 }
 
+/// For tests, and for code that runs at a person's pace: it compiles in a quarter of the time. Not
+/// for what runs for each request, block or record, or has a benchmark.
+///
 /// A separate job for the module would expand every `@Test` twice.
 let unoptimised = strict + [.unsafeFlags(["-Onone", "-no-emit-module-separately-wmo"])]
 
@@ -96,9 +99,14 @@ struct Feature {
     /// The features that it imports. Its contract and its parser may import those of their kind.
     let uses: [String]
     let parts: Set<Part>
+    /// Of its main target. Contracts and parsers are always optimised.
+    let settings: [SwiftSetting]
 
-    init(_ name: String, uses: [String] = [], _ parts: Set<Part> = []) {
-        (self.name, self.uses, self.parts) = (name, uses, parts)
+    init(
+        _ name: String, uses: [String] = [], _ parts: Set<Part> = [],
+        settings: [SwiftSetting] = strict
+    ) {
+        (self.name, self.uses, self.parts, self.settings) = (name, uses, parts, settings)
     }
 
     var contract: String? { parts.contains(.contract) ? name + "Contract" : nil }
@@ -113,7 +121,7 @@ struct Feature {
                 name: name, dependencies: imports.map { .target(name: $0) }, path: path,
                 exclude: (contract == nil ? [] : ["Contract"]) + (parser == nil ? [] : ["Parser"]),
                 resources: parts.contains(.assets) ? [.embedInCode("Assets")] : nil,
-                swiftSettings: strict)
+                swiftSettings: settings)
         ]
         if let contract {
             let below = ["Contracts"] + uses.filter { $0.hasSuffix("Contract") }
@@ -139,31 +147,33 @@ struct Feature {
 let features = [
     Feature("Backup", [.tests]),
     Feature("BulkExport"),
-    Feature("Directory", [.tests]),
+    Feature("Directory", [.tests], settings: unoptimised),
     Feature("EPCIS", [.tests]),
     Feature("Erasure", uses: ["MemberCalls"], [.tests]),
     Feature("FHIROperations", uses: ["FHIRPath"], [.tests]),
-    Feature("NetworkStatus", [.tests]),
-    Feature("Governance", [.assets]),
+    Feature("NetworkStatus", [.tests], settings: unoptimised),
+    Feature("Governance", [.assets], settings: unoptimised),
     Feature("MemberCalls"),
-    Feature("Reindexing"),
+    Feature("Reindexing", settings: unoptimised),
     Feature("Releases", [.contract, .assets, .tests]),
     Feature("Replicas", uses: ["Erasure"]),
     Feature("Terminology"),
-    Feature("SampleLogin", [.assets]),
+    Feature("SampleLogin", [.assets], settings: unoptimised),
     Feature("BreakGlass", [.assets, .tests]),
     Feature("Consent", uses: ["Directory"], [.assets, .tests]),
     Feature("AuditReports", uses: ["Consent", "Directory"], [.tests]),
     Feature("Notifications", uses: ["BreakGlass", "Consent", "Erasure"], [.tests]),
     Feature("PatientIdentity", uses: ["Consent", "MemberCalls"], [.assets, .tests]),
-    Feature("Orders", uses: ["Directory", "Notifications"], [.assets, .tests]),
+    Feature(
+        "Orders", uses: ["Directory", "Notifications"], [.assets, .tests], settings: unoptimised),
     Feature("Corrections", uses: ["MemberCalls", "Orders"]),
     Feature("Sharing", uses: ["BreakGlass", "Consent", "Directory", "Erasure"], [.tests]),
     Feature(
         "Portal", uses: ["AuditReports", "FHIROperations", "MemberCalls", "Notifications"],
         [.assets]),
     Feature("KeyEscrow", uses: ["Backup", "BreakGlass", "Sharing"], [.tests]),
-    Feature("Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests]),
+    Feature(
+        "Care", uses: ["Directory", "PatientIdentity"], [.assets, .tests], settings: unoptimised),
     Feature("SupplyChain", uses: ["EPCIS", "MemberCalls"], [.contract, .assets, .tests]),
     Feature(
         "Prescriptions",
@@ -179,8 +189,11 @@ let features = [
     Feature("Cohorts", uses: ["MemberCalls", "Studies"], [.assets, .tests]),
     Feature("Models", uses: ["Cohorts"], [.assets, .tests]),
     Feature("Extracts", uses: ["MemberCalls", "Studies", "Views"], [.tests]),
-    Feature("Trials", uses: ["Cohorts", "Notifications"], [.assets, .tests]),
-    Feature("PeerSupport", uses: ["MemberCalls", "Notifications"], [.assets, .tests]),
+    Feature(
+        "Trials", uses: ["Cohorts", "Notifications"], [.assets, .tests], settings: unoptimised),
+    Feature(
+        "PeerSupport", uses: ["MemberCalls", "Notifications"], [.assets, .tests],
+        settings: unoptimised),
     Feature("Genomes", uses: ["ChildProcess", "Cohorts", "Intake"], [.assets, .tests]),
     Feature("PublicHealth", uses: ["MemberCalls", "Notifications", "Sharing"], [.assets, .tests]),
     Feature("Intake", uses: ["PatientIdentity"], [.tests]),
@@ -191,7 +204,7 @@ let features = [
     Feature(
         "DocumentExchange",
         uses: ["ClinicalDocuments", "ClinicalDocumentsParser", "ImagingParser", "Intake"],
-        [.parser, .tests]),
+        [.parser, .tests], settings: unoptimised),
     Feature("Signals", uses: ["Intake"], [.parser, .assets, .tests]),
     Feature("Devices", uses: ["Notifications"], [.parser, .assets, .tests]),
 ]
@@ -270,17 +283,18 @@ let api: [Target] = [
     target(.api, "LedgerAPI", ["HTTPKit"]),
     target(.api, "PeerAPI", ["HTTPKit", hummingbirdTLS, lifecycle, nioSSL]),
     target(.api, "RecordsCLI", ["CLIKit", "FHIRPath", "FHIRXML"]),
-    target(.api, "AdminCLI", ["CQREncode", "RecordsCLI"]),
-    target(.api, "SignIn", ["ConsoleKit"]),
+    target(.api, "AdminCLI", ["CQREncode", "RecordsCLI"], settings: unoptimised),
+    target(.api, "SignIn", ["ConsoleKit"], settings: unoptimised),
     target(.api, "Console", ["LedgerAPI", "SignIn"]),
     target(.api, "Gateway", ["Console", lifecycle]),
 ]
 
 let app: [Target] = [
-    target(.app, "LocalEtcd", ["Identity"]),
+    target(.app, "LocalEtcd", ["Identity"], settings: unoptimised),
     target(
         .app, "Demo",
-        ["CLIKit", "Devices", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin", signals]),
+        ["CLIKit", "Devices", "ImagingParser", "LocalEtcd", "SampleData", "SampleLogin", signals],
+        settings: unoptimised),
     target(
         .app, "CairnServer",
         ["CMalloc", "Gateway", signals] + features.map { .target(name: $0.name) }),
