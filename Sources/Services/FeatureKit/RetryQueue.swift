@@ -1,9 +1,9 @@
 package import NodeSupport
 import Ordering
 
-/// Work that depends on another member or system, tried with exponential back-off until it succeeds.
+/// Work that depends on another member or system, retried with exponential back-off.
 ///
-/// Failures appear in the node's log, in the `cairn_retry_` metrics and, if they last, at `/readyz`.
+/// Failures appear in the log, in the `cairn_retry_` metrics and, if they last, at `/readyz`.
 /// Jobs are kept in memory only, so a worker must find its unfinished work again when it starts.
 package final class RetryQueue<Job: Hashable & Sendable>: RetryStatusSource {
     private struct Failure {
