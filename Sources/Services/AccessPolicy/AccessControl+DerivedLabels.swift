@@ -17,7 +17,9 @@ extension AccessControl {
         while !Task.isCancelled, let (patient, record) = grown.next() {
             do {
                 guard let caller = try author(ofNewest: record) else { continue }
-                _ = try await Relabelling(access: self, patient: patient, caller: caller).run()
+                _ = try await Relabelling(
+                    access: self, patient: patient, caller: caller, mayLower: false
+                ).run()
             } catch let error as NodeError where error.code == .forbidden {
                 // They may write no more, or by their own key alone: `cairn label renew` is left.
             } catch {

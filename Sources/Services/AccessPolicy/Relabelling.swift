@@ -19,6 +19,8 @@ struct Relabelling {
     let caller: Caller
     /// What somebody says of one of the records.
     var said: (record: Identifier, classes: Choice<Sensitivity>)?
+    /// Whether a privacy officer asked for it. Otherwise labels only rise.
+    var mayLower = true
 
     /// What a record is derived from.
     private struct Source {
@@ -93,7 +95,14 @@ struct Relabelling {
                 continue
             }
             // What its author added to what was said by hand was judged when it was written.
-            if label.isFixed { classes.bits |= one.data.sensitivity.bits }
+            if label.isFixed || !mayLower { classes.bits |= one.data.sensitivity.bits }
+            // Up to 0.5.0, a later write could drop what an officer had said.
+            if (1..<one.row.version).contains(one.data.judgedIn),
+                let row = try records.index.version(record: one.row.record, one.data.judgedIn)
+            {
+                classes.bits |= try await records.open(row, isDecided: true).sidecar.sensitivity
+                    .bits
+            }
             var next = Judged(found: one, classes: classes)
             if !label.isKnown { next.classes.bits |= unknown }
             let names = label.sources.map { "\($0.type)/\($0.id)" }
@@ -169,7 +178,7 @@ struct Relabelling {
         var write = planner.write(target, resource: resource, references: [])
         // Whose order it is, and whose finding, does not change.
         write.sidecar.author = stored.sidecar.author
-        try await records.finish(&write, planner)
+        try await records.finish(&write, planner, keepsLabel: false)
         // Nor whose it is, though the id of an erased Patient may be somebody else's by now.
         if let patient { write.sidecar.patient = patient }
         write.sidecar.sensitivity = one.classes

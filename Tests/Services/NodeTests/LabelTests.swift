@@ -76,9 +76,9 @@ struct LabelTests {
                 _ = try await stage.records.update(
                     type: "Observation", id: "o", body: Array(body.utf8), stage.node.request())
             }
-            // An author speaks of the new version, an officer of all.
+            // An author's mark lowers nothing; an officer speaks of all versions.
             try await update(Self.hiv)
-            #expect(try await nurse.refusal("Observation/o") == nil)
+            #expect(try await nurse.refusal("Observation/o")?.code == .notFound)
             #expect(try await nurse.refusal("Observation/o", version: "1")?.code == .notFound)
             #expect(try keyClass() == Choice([Sensitivity.hiv]).bits)
             _ = try await stage.node.node.access.relabel(

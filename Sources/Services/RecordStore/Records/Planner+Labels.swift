@@ -48,7 +48,11 @@ extension Planner {
 
 extension Records {
     /// Finishes a write with what is kept beside the version that it follows.
-    package func finish(_ write: inout PlannedWrite, _ planner: Planner) async throws {
+    ///
+    /// - Parameter keepsLabel: `false` for a relabelling, which sets the label itself.
+    package func finish(
+        _ write: inout PlannedWrite, _ planner: Planner, keepsLabel: Bool = true
+    ) async throws {
         let follows = write.satisfiedBy == nil && write.previous > 0
         let before = follows ? try await newestSidecar(write.record) : nil
         try planner.finish(&write, before: before)
@@ -56,6 +60,7 @@ extension Records {
         if let judged = write.judged, before?.form == .fhirJSON {
             write.sidecar.sensitivity.bits |= try await added(judged, to: write.record).bits
         }
+        if keepsLabel, let before { try await keepLabel(of: before, in: &write) }
     }
 
     /// The classes that a version belongs to, by the rules, though a mark declassifies it: the mark
