@@ -150,8 +150,13 @@ import Testing
             }
             #expect(try await nurse.put(device.path + "/policy", json: "{}").status == 409)
         }
+        let moved = try await TestDevice("bo", by: nurse, "{}")
+        let path = "/fhir/Device/\(moved.id)"
+        let adas = try await nurse.get(path).text.replacing("Patient/bo", with: "Patient/ada")
+        #expect(try await nurse.put(path, json: adas).status == 200)
+        #expect(try await moved.post(try moved.signed(pulses([33: 61]))).status == 401)
         let listed = try await nurse.get("/api/v1/devices?patient=ada").json
-        #expect(listed.items("devices").map { $0.at("status") } == ["revoked"])
+        #expect(listed.items("devices").map { $0.at("status") } == ["revoked", "revoked"])
     }
 
     private func noticesSilence(_ network: TestNetwork, _ nurse: TestPerson) async throws {

@@ -4,11 +4,11 @@ import RecordStore
 import Synchronization
 
 /// Makes a revocation final. A Device can be edited through FHIR, but its history cannot: a key is
-/// revoked once any version was deleted or not active.
+/// revoked once any version was deleted, not active, or another patient's.
 final class Revocations: Sendable {
     private let records: Records
-    /// For each Device, the version up to which all are known to be active.
-    private let activeThrough = Mutex([Identifier: UInt32]())
+    /// For each Device, the version up to which all are known to be active for one patient.
+    private let activeThrough = Mutex([Identifier: (version: UInt32, patient: String)]())
 
     init(_ records: Records) { self.records = records }
 
@@ -16,21 +16,23 @@ final class Revocations: Sendable {
     func applied(to device: EnrolledDevice) async throws -> EnrolledDevice {
         var device = device
         let (record, version) = (device.row.record, device.row.version)
-        let known = activeThrough.withLock { $0[record] } ?? 0
+        let cached = activeThrough.withLock { $0[record] }
+        let known = cached.flatMap { $0.patient == device.patient ? $0.version : nil } ?? 0
         guard device.isActive, known + 1 < version else { return device }
         for row in try records.index.history(record: record)
         where row.version > known && row.version < version {
-            guard try await isActive(row) else {
+            guard try await isActive(row, for: device.patient) else {
                 device.wasRevoked = true
                 return device
             }
         }
-        activeThrough.withLock { $0[record] = version }
+        activeThrough.withLock { $0[record] = (version, device.patient) }
         return device
     }
 
-    private func isActive(_ row: VersionRow) async throws -> Bool {
+    private func isActive(_ row: VersionRow, for patient: String) async throws -> Bool {
         guard !row.deleted else { return false }
-        return try JSONDocument(parsing: try await records.open(row).served()).root.hasActiveStatus
+        let device = try JSONDocument(parsing: try await records.open(row).served()).root
+        return device.hasActiveStatus && device["patient"]?["reference"]?.string == patient
     }
 }
