@@ -1,4 +1,5 @@
 package import AccessPolicy
+package import FHIR
 package import FHIRAPI
 package import RecordStore
 
@@ -18,10 +19,15 @@ package protocol Importer: Sendable {
 
     /// Parses one input. It writes nothing.
     func read(_ input: ImportInput) async throws -> ImportItem
+
+    /// The file of a moved document with its header rewritten for this Patient; `nil` if the format
+    /// does not allow that.
+    func rewriting(_ input: ImportInput, for patient: JSONView) async throws -> ImportInput?
 }
 
 extension Importer {
     package func parts(of file: ImportInput) throws -> [ImportInput] { [file] }
+    package func rewriting(_ input: ImportInput, for patient: JSONView) -> ImportInput? { nil }
 }
 
 /// What the intake has to know of a format.
@@ -75,6 +81,25 @@ package struct ImportInput: Sendable {
     package var options: [String: String]
 
     package var sizeBytes: Int { large?.sizeBytes ?? bytes.count }
+
+    /// The same with other bytes at an offset.
+    package func overwriting(at offset: Int, with new: [UInt8]) -> ImportInput {
+        @Sendable func overwritten(_ bytes: [UInt8], _ range: Range<Int>) -> [UInt8] {
+            var bytes = bytes
+            for place in (offset..<offset + new.count).clamped(to: range) {
+                bytes[place - range.lowerBound] = new[place - offset]
+            }
+            return bytes
+        }
+        var input = self
+        input.bytes = overwritten(bytes, bytes.indices)
+        input.large = large.map { file in
+            LargeFile(sizeBytes: file.sizeBytes, key: file.key) {
+                overwritten(try await file.read($0), $0)
+            }
+        }
+        return input
+    }
 
     package init(
         _ bytes: [UInt8], source: String, place: String? = nil, patient: String? = nil,
@@ -146,6 +171,10 @@ package struct ImportContext: Sendable {
 package struct Unmappable: Error, Sendable {
     /// One sentence for staff: what is wrong, and where.
     package let reason: String
+
+    /// Part of the reason of an input that may be about either of two patients. It is filed under
+    /// neither, because each could then read it.
+    package static let contested = "belongs to another patient"
 
     package init(_ reason: String) { self.reason = reason }
 }

@@ -2,7 +2,7 @@ import Contracts
 import FHIR
 package import LedgerCore
 import SearchIndex
-import Synchronization
+package import Synchronization
 
 /// Patients of whom a record became more sensitive, or came after what is derived from it: the
 /// labels of their other records have yet to follow.
@@ -11,6 +11,11 @@ package final class GrownLabels: Sendable {
     private let waiting = Mutex<[Identifier: Identifier]>([:])
     /// Medications that came after the prescriptions that name them.
     private let medicines = Mutex<Set<Identifier>>([])
+
+    /// Records that got another patient, until somebody has looked at their files.
+    package let moved = Mutex<Set<Identifier>>([])
+    /// Set when a Patient or a Task is written: a queued import may then have a patient.
+    package let mayMatchQueue = Atomic(false)
 
     package func note(_ patient: Identifier, by record: Identifier) {
         waiting.withLock { $0[patient] = record }
@@ -55,6 +60,9 @@ extension Indexer {
     /// that is derived itself from what came at the same time.
     func noteLate(_ version: IndexedVersion) throws {
         let (row, label) = (version.row, version.access.sensitivity)
+        if row.type == "Patient" || row.type == "Task" {
+            grown.mayMatchQueue.store(true, ordering: .releasing)
+        }
         if row.version == 1, row.type == "Medication", try !index.found(awaiting: row).isEmpty {
             grown.note(medicine: row.record)
         }

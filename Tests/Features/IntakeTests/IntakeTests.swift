@@ -100,6 +100,7 @@ private struct Confidential: Importer {
             try await waitingItemsGoWithTheirPatient(member, nurse)
             #expect(try await nurse.get("/api/v1/intake/\(stale)").status >= 404)
             try await anItemOfNobodyIsErasedAlone(member, nurse)
+            try await itemsFindTheirPatientLater(network, nurse)
             try await theQueueFollowsThePolicy(member, nurse)
         }
     }
@@ -304,6 +305,34 @@ private struct Confidential: Importer {
         #expect(try await nurse.queue(row).id == id)
     }
 
+    private func itemsFindTheirPatientLater(_ network: TestNetwork, _ nurse: TestPerson)
+        async throws
+    {
+        let member = nurse.member
+        let rows = ["waits", "discarded", "interrupted"].map { "L-1,,,2024-03-20,\($0)" }
+        let (waiting, discarded) = (try await nurse.queue(rows[0]), try await nurse.queue(rows[1]))
+        try await nurse.save("/intake/\(discarded.id)/discard", ["reason": "Unknown"])
+        // What an import leaves that ends between its file and its transaction.
+        let file = Array("mrn,name,dob,date,weight_kg\nurn:mrn|\(rows[2])\n".utf8)
+        try await Original(name: "cut", mediaType: "text/csv", sizeBytes: file.count).upload(
+            ImportInput(file, source: ""), member.node.records, WriteRequest(caller: nurse.caller))
+        try await network.restart(member)
+        try await nurse.wait("/api/v1/intake/cut", for: "interrupted")
+        try await member.put("Patient", "l", #","identifier":[{"system":"urn:mrn","value":"L-1"}]"#)
+        for id in [waiting.id, discarded.id, "cut"] {
+            try await nurse.wait("/api/v1/intake/\(id)", for: #""patient":"l""#)
+        }
+        #expect(try await Self.stored(rows, at: member) == rows)
+        try await member.erase(patient: "l")
+        #expect(try await Self.stored(rows, at: member).isEmpty)
+
+        // An erasure does not wait for the background.
+        let id = try await nurse.queue("M-2,,,2024-03-21,x").id
+        try await member.put("Patient", "m", #","identifier":[{"system":"urn:mrn","value":"M-2"}]"#)
+        let scope = try await member.administrator.get("/api/v1/erasures/scope?subject=m")
+        #expect(scope.shows("Task/intake-\(id)", "Binary/import-"), "\(scope.text)")
+    }
+
     private func theQueueFollowsThePolicy(_ member: TestMember, _ nurse: TestPerson) async throws {
         let officer = try await member.enrol(.privacyOfficer)
         var policy = WireAccessPolicy()
@@ -318,6 +347,13 @@ private struct Confidential: Importer {
         _ = try await officer.stamp("basis", ConsentAct.policy(policy).bytes)
         let visible = try await nurse.queue("C-3,,,2024-03-19,x").id
         #expect(try await nurse.waiting().contains(visible))
+        #expect(try await nurse.get("/api/v1/intake/\(visible)").json.at("patient") == "c")
+        #expect(try await nurse.get("/api/v1/intake/\(visible)/content").shows("C-3"))
+        #expect(try await nurse.get("/fhir/Task/intake-\(visible)").status == 404)
+        let corrected = Base64.encode(Array("mrn,date,weight_kg\nC-3,2024-03-19,72\n".utf8))
+        let replay = try await nurse.post(
+            "/api/v1/intake/\(visible)/replay", json: #"{"content":"\#(corrected)"}"#)
+        #expect(try replay.json.at("status") == "stored", "\(replay.text)")
     }
 
     /// Those of the texts that some Binary holds, whoever may read it.

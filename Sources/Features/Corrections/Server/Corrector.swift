@@ -135,7 +135,12 @@ struct Corrector {
         for request in settled { try requests.remove(request.id) }
         // Fixes the moment after which a read is one of the new version.
         try? await node.access.corrections.discover()
-        if correction == .move { try await endResultShares(of: records) }
+        if correction == .move {
+            try await endResultShares(of: records)
+            for follower in node.services.all((any ImportFollower).self) {
+                try await follower.refile(stored.row.record, by: reader.request.caller)
+            }
+        }
         return written.first?.reference ?? ""
     }
 
@@ -166,12 +171,14 @@ struct Corrector {
                     .unprocessable, "this patient is registered only at another member",
                     hint: "register them here first")
             }
-            var all = try await withResults()
+            var all = try await withResults() + reader.entries(importedFrom: stored)
             // Earlier reasons are about the right patient's data, too.
             all += try await reader.provenances(of: all.map(\.row))
+            var words = Reassignment.words(of: try await node.records.open(patient).parsed())
+            words.subtract(Reassignment.words(of: try await node.records.open(target).parsed()))
             let move = Reassignment(
                 index: node.records.index, wrong: wrong, patient: target,
-                moving: Set(all.map(\.row.reference)))
+                moving: Set(all.map(\.row.reference)), words: words.sorted())
             return (.move, try all.map { ($0.row, try move.moved(try $0.parsed())) }, target)
         }
     }

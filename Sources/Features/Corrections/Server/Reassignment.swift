@@ -1,11 +1,14 @@
+import AccessPolicy
+import ConsoleKit
+import Contracts
 import FHIR
 import FHIRAPI
 import LedgerCore
 import NodeSupport
 import RecordStore
 
-/// Rewrites records that were filed under the wrong patient, so that they point to nothing of that
-/// patient's: neither the Patient, nor a visit, nor an order.
+/// Rewrites records that were filed under the wrong patient, so that they show nothing of that
+/// patient's: no reference to the Patient, a visit or an order, no number of these, and no name.
 struct Reassignment {
     let index: RecordIndex
     /// The wrong patient, as `Sidecar.patient` has them.
@@ -13,16 +16,51 @@ struct Reassignment {
     let patient: VersionRow
     /// `Type/id` of the records that move together.
     let moving: Set<String>
+    /// The wrong patient's names and numbers, as `words(of:)` gives them.
+    let words: [String]
+
+    /// HL7 table 0203: numbers of a patient, an account, a visit, an order or an accession.
+    private static let numberTypes: Set = ["ACSN", "AN", "FILL", "MR", "PI", "PLAC", "VN"]
+    /// The keys that the HL7 v2 import makes of such numbers.
+    private static let keySystem = "urn:cairn:hl7v2:key"
+    private static let numbers: Set = ["accessionIdentifier", "requisition", "groupIdentifier"]
+    /// Without a literal reference, these name a visit or an order by its number.
+    private static let links: Set = [
+        "basedOn", "context", "encounter", "episodeOfCare", "partOf", "sourcePatientInfo",
+        "specimen",
+    ]
+    private static let texts: Set = [
+        "comment", "conclusion", "description", "display", "text", "title", "valueString",
+    ]
+    /// A shorter number in a text may be a dose or a result.
+    private static let numberLengthMin = 6
+
+    /// How a text may name a Patient: by the full name, or by a number.
+    static func words(of patient: JSONView) -> Set<String> {
+        let names = patient.items("name").flatMap { name -> [String] in
+            guard let family = name["family"]?.string, let given = name.items("given").first?.string
+            else { return [] }
+            return ["\(given) \(family)"] + [" ", ", ", "^"].map { family + $0 + given }
+        }
+        let numbers = patient.items("identifier").compactMap { $0["value"]?.string }
+        return Set(
+            names + names.map { $0.uppercased() } + numbers.filter { $0.count >= numberLengthMin })
+    }
+
+    /// Whether a resource names its patient in a way that can be rewritten.
+    static func isMovable(_ resource: JSONView) -> Bool {
+        guard !resource.items("contained").contains(where: PatientCompartment.isPatient),
+            let subject = PatientCompartment.subject(of: resource),
+            case .relative("Patient", _, _) = ReferenceTarget(subject)
+        else { return false }
+        return true
+    }
 
     /// A resource as the right patient's.
     ///
     /// - Throws: `NodeError.unprocessable` if it names its patient other than by a reference.
     func moved(_ resource: JSONView) throws -> JSONObject {
-        let hasPatientInside = resource.items("contained").contains(
-            where: PatientCompartment.isPatient)
-        guard !hasPatientInside, let subject = PatientCompartment.subject(of: resource),
-            case .relative("Patient", _, _) = ReferenceTarget(subject)
-        else {
+        guard Self.isMovable(resource) else {
             throw NodeError(
                 .unprocessable, "this record does not name its patient by a reference",
                 hint: "mark it as entered in error, and enter it again for the right patient")
@@ -35,21 +73,37 @@ struct Reassignment {
     private func members(of view: JSONView) throws -> (object: JSONObject, hasLost: Bool) {
         var (result, hasLost) = (JSONObject([:]), false)
         for (key, value) in view.members {
-            guard let name = key.string else { continue }
+            guard let name = key.string, !Self.numbers.contains(name) else { continue }
             if value.kind == .object {
+                if isNumber(value, in: name) { continue }
                 let kept = try object(value)
                 hasLost = hasLost || kept == nil
                 result.add(name, kept?.object)
             } else if value.kind == .array, value.elements.allSatisfy({ $0.kind == .object }) {
                 // An extension or a diagnosis says nothing without its reference; a note does.
-                let kept = try value.elements.compactMap(object)
+                let kept = try value.elements.filter { !isNumber($0, in: name) }.compactMap(object)
                     .filter { !$0.object.isEmptyJSON && (!$0.hasLost || name == "note") }
                 result.add(name, kept.map(\.object))
+            } else if Self.texts.contains(name), let text = value.string,
+                view["url"]?.string?.hasPrefix("urn:cairn:") != true
+            {
+                result.add(name, words.reduce(text) { $0.replacing($1, with: "[removed]") })
             } else {
                 result.add(name, value)
             }
         }
         return (result, hasLost)
+    }
+
+    /// Whether an element's value is a number that was given out for the wrong patient.
+    private func isNumber(_ value: JSONView, in element: String) -> Bool {
+        guard element == "identifier" else {
+            return Self.links.contains(element) && value["identifier"] != nil
+                && value["reference"] == nil
+        }
+        return value["type"]?.hasCode(Self.numberTypes) == true
+            || value["system"]?.string == Self.keySystem
+            || value["value"]?.string.map(words.contains) == true
     }
 
     /// `nil` for a reference to a record that stays with the wrong patient.
@@ -61,5 +115,40 @@ struct Reassignment {
             try subject != index.subject(of: patient.record)
         else { return try members(of: view) }
         return type == "Patient" && subject == wrong ? (.reference(patient.reference), false) : nil
+    }
+}
+
+extension RecordReader {
+    /// The records that move with a document: those that were read or computed from it, and that no
+    /// other import repeats.
+    func entries(importedFrom document: StoredVersion) async throws -> [StoredVersion] {
+        guard document.row.type == "DocumentReference" else { return [] }
+        func isDocument(_ reference: (type: String, id: String)) -> Bool {
+            reference == (document.row.type, document.row.fhirID)
+        }
+        let own = Set(
+            try records.provenances("target", document.row).map(\.row).filter(\.isImportNote)
+                + records.provenances("entity", document.row).map(\.row))
+        let targets = try own.flatMap { try records.references("target", of: $0.record) }
+            .filter { !isDocument($0) }
+            .compactMap { try referenced(type: $0.type, id: $0.id) }
+            .filter { $0.data.subject == document.sidecar.patient && $0.data.share == nil }
+        var entries: [StoredVersion] = []
+        for row in Set(targets.map(\.row)).sorted(by: { $0.record < $1.record }) where !row.deleted
+        {
+            let isEntry =
+                try row.fhirID.hasPrefix(Records.entryPrefix)
+                || records.references("derived-from", of: row.record).contains(where: isDocument)
+            let isRepeated = try records.provenances("target", row).map(\.row).contains { other in
+                try !own.contains(other)
+                    && records.references("entity", of: other.record).contains {
+                        ["Binary", "DocumentReference"].contains($0.type)
+                    }
+            }
+            guard isEntry, !isRepeated else { continue }
+            let entry = try await read(type: row.type, id: row.fhirID)
+            if Reassignment.isMovable(try entry.parsed()) { entries.append(entry) }
+        }
+        return entries
     }
 }

@@ -36,7 +36,7 @@ extension Filing {
             ? .unknown : try reader.identify(described, mayCorrect: item.authority == .registers)
         switch (found, chosen) {
         case (.known(let other), let chosen?) where other.row.record != chosen.row.record:
-            throw Unmappable("The identifier belongs to another patient than the chosen one.")
+            throw Unmappable("The identifier \(Unmappable.contested) than the chosen one.")
         case (_, let patient?), (.known(let patient), nil): return patient
         case (.unclear(let reason), nil): throw Unmappable(reason)
         case (.unknown, nil):

@@ -38,7 +38,9 @@ struct Filing {
     init(
         _ input: ImportInput, _ importer: any Importer, _ reader: RecordReader, _ turns: KeyedMutex
     ) {
-        (self.input, self.importer, self.reader, self.turns) = (input, importer, reader, turns)
+        (self.input, self.importer, self.reader, self.turns) = (
+            input, importer, reader.forQueue, turns
+        )
     }
 
     mutating func run() async throws -> ImportOutcome {
@@ -186,7 +188,7 @@ struct Filing {
         guard !isDryRun else { return outcome }
         let original =
             file ?? Original(input, importer.format, by: author, waits: true)
-        try await keep(original)
+        if input.large != nil { try await keep(original) }
         var next =
             waiting
             ?? QueueItem(
@@ -194,11 +196,17 @@ struct Filing {
                 receivedMs: Int64(clamping: records.clock()))
         next.title = [importer.format.title, item?.title].compactMap { $0 }.joined(separator: ": ")
         next.corrected = original == next.original ? nil : original
-        next.wait(because: reason, patient: try QueueItem.mayHavePatient(reader) ? owner : nil)
+        next.wait(because: reason, patient: owner)
         next.options = input.options
         // A step after the commit may have failed, and that commit completed the item.
         next.version = try QueueItem.version(of: next.id, records)
-        if next != waiting { _ = try await reader.commit([next.entry]) }
+        // Together, so that an interruption leaves no file that is nobody's.
+        let entries =
+            try (original.isStored(in: records) ? [] : [original.entry])
+            + (next == waiting ? [] : [next.entry])
+        if !entries.isEmpty {
+            _ = try await reader.commit(entries, files: [original.fullURL: input.bytes])
+        }
         return outcome
     }
 

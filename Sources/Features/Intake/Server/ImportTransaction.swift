@@ -14,7 +14,7 @@ struct ImportTransaction {
     /// The importer's resources of the `surroundings` types.
     private var surrounding: [JSONView] = []
 
-    private static let activities = "urn:cairn:import"
+    static let activities = "urn:cairn:import"
     private static let originalExtension = "urn:cairn:extension:original"
     /// Their labels are stated: those of records that are hidden from the sender are not inherited.
     private static let surroundings: Set<String?> = [
@@ -110,10 +110,16 @@ struct ImportTransaction {
     }
 
     private static func entity(_ original: Original, _ display: String) -> JSONObject {
-        let file = JSONObject(["url": originalExtension, "valueAttachment": original.attachment])
+        entity(original.reference, original.attachment, display: display)
+    }
+
+    static func entity(_ reference: String, _ attachment: JSONObject, display: String? = nil)
+        -> JSONObject
+    {
+        let file = JSONObject(["url": originalExtension, "valueAttachment": attachment])
         return JSONObject([
             "extension": [file], "role": "source",
-            "what": JSONObject.reference(original.reference, display: display),
+            "what": JSONObject.reference(reference, display: display),
         ])
     }
 

@@ -19,11 +19,9 @@ struct Correction: Sendable {
 extension IntakeService {
     /// Those of the waiting items that the caller may see, the oldest first. Not audited.
     func waiting(for reader: RecordReader, atMost limit: Int) throws -> [FoundRecord] {
-        let code = TokenMatch.exact(system: QueueItem.system, code: QueueItem.code)
         let status = TokenMatch.anySystem(code: QueueItem.State.waiting.rawValue)
         let clauses: [IndexClause] = [
-            .token(parameter: "code", anyOf: [code]), .token(parameter: "status", anyOf: [status]),
-            CopyMark.absent,
+            QueueItem.isItem, .token(parameter: "status", anyOf: [status]), CopyMark.absent,
         ]
         return try reader.records.index.rows(
             IndexQuery(type: "Task", clauses: clauses, limit: limit), in: reader.scope)
@@ -104,13 +102,20 @@ extension IntakeService {
 
     /// The Patient whom an item is plainly about.
     private func match(_ item: QueueItem, _ reader: RecordReader) async throws -> FoundRecord? {
-        guard let importer = importer(named: item.format) else { return nil }
-        let input = try await input(of: item, reader)
-        guard let read = try? await importer.read(input) else { return nil }
+        guard !item.isContested, let importer = importer(named: item.format),
+            let read = try await importer.readable(try await input(of: item, reader))
+        else { return nil }
+        return try await patient(in: read, importer, reader)
+    }
+
+    /// The same of what an importer has read.
+    func patient(in read: ImportItem, _ importer: any Importer, _ reader: RecordReader)
+        async throws -> FoundRecord?
+    {
         let described = try JSONDocument(parsing: read.patient).root
         guard case .known(let found) = try reader.identify(described) else { return nil }
         do {
-            try await Filing(input, importer, reader, turns)
+            try await Filing(ImportInput([], source: ""), importer, reader, turns)
                 .requireFit(described, read, found, isChosen: false)
         } catch is Unmappable { return nil }
         return found
@@ -120,6 +125,12 @@ extension IntakeService {
 }
 
 extension RecordReader {
+    var forQueue: RecordReader {
+        var reader = self
+        reader.isForQueue = true
+        return reader
+    }
+
     var writeRequest: WriteRequest { WriteRequest(caller: request.caller, reader: self) }
 
     /// Writes the entries of a transaction as the caller.

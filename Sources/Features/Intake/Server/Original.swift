@@ -7,7 +7,7 @@ import Vault
 
 /// The Binary that holds an input's bytes.
 struct Original: Equatable, Sendable {
-    /// `Binary/id` if it has a commit of its own, else its `fullUrl` in the transaction.
+    /// `Binary/id` if it has an id of its own, else its `fullUrl` in the transaction.
     let reference: String
     let mediaType: String
     let sizeBytes: Int
@@ -29,6 +29,12 @@ struct Original: Equatable, Sendable {
         (mediaType, sizeBytes) = (format.mediaType, input.sizeBytes)
     }
 
+    /// One with an id of its own.
+    init(name: String, mediaType: String, sizeBytes: Int) {
+        reference = Self.prefix + Records.importPrefix + name
+        (self.mediaType, self.sizeBytes) = (mediaType, sizeBytes)
+    }
+
     init?(attachment: JSONView?) {
         guard let url = attachment?["url"]?.string, url.hasPrefix(Self.prefix) else { return nil }
         reference = url
@@ -41,14 +47,23 @@ struct Original: Equatable, Sendable {
         JSONObject(["contentType": mediaType, "url": reference, "size": sizeBytes])
     }
 
+    /// Under which a transaction with `entry` takes its bytes.
+    var fullURL: String { ImportTransaction.fullURL(0) }
+
     var entry: JSONObject {
-        .creating("Binary", JSONObject(["contentType": mediaType]), fullURL: reference)
+        let members = JSONObject(["contentType": mediaType])
+        guard isSeparate else { return .creating("Binary", members, fullURL: fullURL) }
+        var entry = JSONObject(["fullUrl": fullURL])
+        entry.add(contentsOf: .putting("Binary", id: id, members))
+        return entry
+    }
+
+    func isStored(in records: Records) throws -> Bool {
+        try records.index.current(type: "Binary", fhirID: id)?.deleted == false
     }
 
     func upload(_ input: ImportInput, _ records: Records, _ request: WriteRequest) async throws {
-        guard try records.index.current(type: "Binary", fhirID: id)?.deleted != false else {
-            return
-        }
+        guard try !isStored(in: records) else { return }
         let upload = try await records.beginFile(id: id, mediaType: mediaType, request)
         do {
             if let large = input.large {

@@ -8,6 +8,7 @@ import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
+import SearchIndex
 
 /// An input that waits for staff, stored as a Task. From when its patient is known, it is one of
 /// their records, and is erased with them.
@@ -39,13 +40,16 @@ struct QueueItem: Equatable, Sendable {
 
     static let system = "urn:cairn:task"
     static let code = "intake"
-    private static let prefix = "intake-"
+    static let isItem = IndexClause.token(
+        parameter: "code", anyOf: [.exact(system: system, code: code)])
+    private static let prefix = Records.queuePrefix
     private static let confidentiality = "http://terminology.hl7.org/CodeSystem/v3-Confidentiality"
     private static let optionPrefix = "option "
 
     /// What a replay reads.
     var content: Original { corrected ?? original }
     var reference: String { "Task/\(Self.prefix)\(id)" }
+    var isContested: Bool { reason.contains(Unmappable.contested) }
     var origin: String { [source, place].compactMap { $0 }.joined(separator: ", ") }
 
     init(id: String, _ input: ImportInput, format: String, original: Original, receivedMs: Int64) {
@@ -107,13 +111,6 @@ struct QueueItem: Equatable, Sendable {
         }
     }
 
-    /// Whether a waiting item may have a patient. It is restricted then, so a member that restricts
-    /// that class would have nobody to resolve it.
-    static func mayHavePatient(_ reader: RecordReader) throws -> Bool {
-        let policy = try reader.records.state.accessPolicy(of: reader.request.caller.member)
-        return policy.restricted & Sensitivity.restricted.bit == 0
-    }
-
     func isHidden(from reader: RecordReader) throws -> Bool {
         try reader.records.index.found(type: "Task", fhirID: Self.prefix + id).map(reader.knows)
             == false
@@ -122,18 +119,21 @@ struct QueueItem: Equatable, Sendable {
     /// A correction that names nobody leaves the item with the patient whom its original names.
     mutating func wait(because reason: String, patient: String?) {
         (state, self.reason, provenance) = (.waiting, reason, nil)
-        self.patient = patient ?? self.patient
+        self.patient = (isContested ? nil : patient) ?? self.patient
     }
 
+    mutating func file(under patient: String) { self.patient = patient }
+
     mutating func discard(because reason: String, patient: String?) {
-        (state, self.reason, self.patient) = (.discarded, reason, patient)
+        let doubt = isContested && patient == nil ? " (Part of it \(Unmappable.contested).)" : ""
+        (state, self.reason, self.patient) = (.discarded, reason + doubt, patient)
     }
 
     mutating func complete(patient: String, provenance: String) {
         (state, reason, self.patient, self.provenance) = (.stored, "", patient, provenance)
     }
 
-    /// The transaction entry that writes it. Through `focus` it is as sensitive as what it became.
+    /// The transaction entry that writes it. Once it is restricted, it stays so.
     var entry: JSONObject {
         let texts =
             [("format", format), ("source", source), ("place", place ?? "")]

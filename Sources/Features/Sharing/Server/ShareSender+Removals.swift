@@ -6,11 +6,14 @@ import RecordStore
 extension ShareSender {
     /// The records that a Provenance says were removed from a patient, as far as the grantee may
     /// have them. They are another patient's now, so no version of theirs passes by to withdraw
-    /// them.
+    /// them. Their files and originals go too, although the patient's Provenance names them.
     func removed(by found: Found, _ given: Given, from patient: Identifier) async throws -> [Data] {
         guard found.row.type == "Provenance", !found.row.deleted else { return [] }
         let provenance = try JSONDocument(parsing: try await records.open(found.row).served()).root
         var removed: [Data] = []
+        // For a study or document that was moved by an update, this is the only sign.
+        var files =
+            found.row.isImportNote ? try await records.files(of: [found.row], all: true) : []
         for entity in provenance["entity"]?.elements.map({ $0 }) ?? [] {
             guard entity["role"]?.string == "removal",
                 case .relative(let type, let id, _) = ReferenceTarget(
@@ -21,7 +24,10 @@ extension ShareSender {
                 }), try await isWithdrawn(moved, given, of: patient)
             else { continue }
             removed.append(record.bytes.field)
+            files += try await records.files(of: [moved.row], all: true)
         }
-        return removed
+        return try removed
+            + Set(files).filter { try !records.mayAccompany($0, found.row.record) }
+            .map(\.record).sorted().map(\.bytes.field)
     }
 }

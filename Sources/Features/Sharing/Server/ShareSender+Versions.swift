@@ -147,6 +147,7 @@ extension ShareSender {
         guard let record = Identifier(wanted.record), let namedBy = Identifier(wanted.namedBy),
             try isOwn(record), try isOwn(namedBy), try covers(given, namedBy),
             let row = try records.index.current(record: record), try await names(namedBy, row),
+            try records.mayAccompany(row, namedBy),
             let place = try records.index.places(of: record).first(where: { $0.row == row })
         else { return batch }
         guard place.place.height <= height else { return nil }
@@ -197,7 +198,8 @@ extension ShareSender {
         if row.type == "Linkage", row.fhirID.hasPrefix("patient-link-") { return false }
         // What was filed wrongly goes to nobody once that is mended.
         guard let newest = try records.index.found(record: row.record),
-            newest.data.subject == stored.sidecar.patient, try reaches(given, newest)
+            newest.data.subject == stored.sidecar.patient, try reaches(given, newest),
+            try records.formerPatient(shownIn: stored) == nil
         else { return false }
         return try mayReach(given, row, stored, as: newest.data.sensitivity(of: stored.sidecar))
     }

@@ -1,3 +1,4 @@
+import FHIR
 import FHIRAPI
 import Intake
 import SignalsParser
@@ -16,6 +17,12 @@ struct EDFImporter: Importer {
 
     func read(_ input: ImportInput) async throws -> ImportItem {
         try await Recording.refusingMalformed { try await item(input) }
+    }
+
+    /// The patient field becomes EDF+'s "unknown". The record says whose the recording is.
+    func rewriting(_ input: ImportInput, for patient: JSONView) -> ImportInput? {
+        let field = Array("X X X X".utf8)
+        return input.overwriting(at: 8, with: field + repeatElement(0x20, count: 80 - field.count))
     }
 
     private func item(_ input: ImportInput) async throws -> ImportItem {

@@ -1,5 +1,6 @@
 import Contracts
 import LedgerCore
+import Synchronization
 import Vault
 
 extension Indexer {
@@ -9,6 +10,9 @@ extension Indexer {
         let (row, label) = (version.row, version.access)
         guard row.version > 1, let former = try index.found(record: row.record)?.data else {
             return
+        }
+        if former.subject != nil, former.subject != version.patient {
+            grown.moved.withLock { _ = $0.insert(row.record) }
         }
         if let patient = version.patient, !label.sensitivity.isCovered(by: former.sensitivity) {
             grown.note(patient, by: row.record)

@@ -119,8 +119,9 @@ extension Correction {
             case .move:
                 [
                     "This patient, and members with a copy, lose the record. Its links to this "
-                        + "patient's visits and orders are removed. Free text and files move "
-                        + "unchanged, so check them for this patient's details."
+                        + "patient's visits and orders are removed, with their numbers and the "
+                        + "patient's name. An imported original is withheld or rewritten. Check "
+                        + "free text and other files for this patient's details."
                 ]
             }
         if self != .amend, type == "DiagnosticReport" {

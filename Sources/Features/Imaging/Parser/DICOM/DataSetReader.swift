@@ -4,6 +4,8 @@ package struct DICOMElement: Sendable {
     package var type: ValueRepresentation
     var isBigEndian: Bool
     var range: Range<Int>
+    /// With its tag and length, and the delimiters of its items.
+    var extent = 0..<0
     /// Of a sequence.
     package var items: [DataSet] = []
     /// Of encapsulated pixel data: the offset table, then the fragments.
@@ -75,12 +77,14 @@ struct DataSetReader {
                 if bytes[position...].allSatisfy({ $0 == 0 }) { break }
                 mayBePadding = false
             }
+            let start = position
             let tag = try tag(encoding, end: end)
             if tag == .itemEnd, isDelimited {
                 _ = try number(4, encoding, end: end)
                 break
             }
             elements.append(try element(tag, encoding, end: end, depth: depth))
+            elements[elements.count - 1].extent = start..<position
         }
         return DataSet(elements)
     }

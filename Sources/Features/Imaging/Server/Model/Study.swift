@@ -94,7 +94,7 @@ struct InstanceFile: Sendable {
 }
 
 extension InstanceFile {
-    fileprivate init?(_ json: JSONView) {
+    init?(_ json: JSONView) {
         let parts = json.items("extension")
         func part(_ name: StaticString) -> JSONView? {
             parts.first { $0["url"]?.isString(name) == true }

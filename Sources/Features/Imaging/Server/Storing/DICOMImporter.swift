@@ -42,9 +42,16 @@ struct DICOMImporter: Importer {
                     throw Unmappable("The study with this UID is marked as entered in error.")
                 }
                 // After a merge, the study still names the Patient that was replaced.
-                guard
+                let fits =
                     study.patient == context.patient || !isChosen && study.hasPatient(of: instance)
-                else { throw Unmappable("The study with this UID belongs to another patient.") }
+                guard fits else {
+                    throw Unmappable("The study with this UID \(Unmappable.contested).")
+                }
+                if isChosen, try await namesFormerPatient(instance, of: study) {
+                    throw Unmappable(
+                        "The study was moved, and this file's header \(Unmappable.contested). "
+                            + "Correct it at its source, and send it again.")
+                }
             }
             return try StudyUpdate(study, adding: [(instance, context.original)])?
                 .entries(patient: context.patient) ?? study.map { [.unchanged($0.row.reference)] }
@@ -52,6 +59,16 @@ struct DICOMImporter: Importer {
         }
         (item.key, item.locks) = (instance.digest, ["study \(instance.study)"])
         return item
+    }
+
+    private func namesFormerPatient(_ instance: IncomingInstance, of study: Study) async throws
+        -> Bool
+    {
+        guard !study.hasPatient(of: instance),
+            try records.index.found(record: study.row.record).map(records.wasMoved) == true,
+            let first = try records.index.version(record: study.row.record, 1)
+        else { return false }
+        return try Study(try await records.open(first)).hasPatient(of: instance)
     }
 
     /// The Patient with whom the study is filed, so that staff choose once for all its instances.

@@ -22,8 +22,10 @@ extension IntakeFeature: PageContributor {
             caller.roles.contains(where: Permissions.authors.contains)
         else { return nil }
         let limit = Handlers.intakeItemsUsual
-        let count = try handlers.node.intake.waiting(for: handlers.reader(call), atMost: limit)
-            .count
+        let count = try handlers.node.intake.waiting(
+            for: handlers.reader(call).forQueue, atMost: limit
+        )
+        .count
         guard count > 0 else { return nil }
         let title =
             count == 1
@@ -36,7 +38,7 @@ extension IntakeFeature: PageContributor {
 
 extension Handlers {
     func intakeQueuePage(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+        let reader = try reader(call).forQueue
         let found = try node.intake.waiting(for: reader, atMost: Self.intakeItemsUsual + 1)
         let items = try await node.intake.open(found.prefix(Self.intakeItemsUsual), reader).map {
             WorkItem(
@@ -57,7 +59,7 @@ extension Handlers {
     }
 
     func intakeDiscardPage(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+        let reader = try reader(call).forQueue
         let item = try await QueueItem.read(call.argument(0), reader)
         let form = Form(
             "Discard this import", action: "/intake/\(item.id)/discard",

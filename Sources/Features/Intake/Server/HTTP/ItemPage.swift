@@ -14,7 +14,7 @@ extension Handlers {
     private static let (matchAgain, registerNew) = ("*match", "*new")
 
     func intakeItemPage(_ call: Call) async throws -> Response {
-        let reader = try reader(call)
+        let reader = try reader(call).forQueue
         let item = try await QueueItem.read(call.argument(0), reader)
         if let patient = item.patient, item.state == .stored {
             return await page(call, title: item.title) { html in

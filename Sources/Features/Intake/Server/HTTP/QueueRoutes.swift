@@ -22,7 +22,7 @@ extension Handlers {
         guard let count = Int(parameters.value("count") ?? "\(Self.intakeItemsUsual)"),
             (1...Self.intakeItemsMax).contains(count)
         else { throw NodeError(.badRequest, "count must be from 1 to \(Self.intakeItemsMax)") }
-        let reader = try reader(call)
+        let reader = try reader(call).forQueue
         let found = try node.intake.waiting(for: reader, atMost: count + 1)
         var writer = JSONWriter()
         writer.beginObject()
@@ -36,13 +36,13 @@ extension Handlers {
 
     func intakeItem(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
-        let item = try await QueueItem.read(call.argument(0), try reader(call))
+        let item = try await QueueItem.read(call.argument(0), try reader(call).forQueue)
         return Response.json(item.json.bytes, isFHIR: false)
     }
 
     func intakeContent(_ call: Call) async throws -> Response {
         try requireNoQuery(call)
-        let reader = try reader(call)
+        let reader = try reader(call).forQueue
         let content = try await QueueItem.read(call.argument(0), reader).content
         let body: ResponseBody
         if content.sizeBytes > IntakeService.fileBytesMax {
@@ -63,8 +63,10 @@ extension Handlers {
             guard body["content"] == nil || correction.content?.isEmpty == false else {
                 throw NodeError(.unprocessable, "content must be base64, and not empty")
             }
-            return try await node.intake.replay(call.argument(0), correction, as: try reader(call))
-                .json
+            return try await node.intake.replay(
+                call.argument(0), correction, as: try reader(call).forQueue
+            )
+            .json
         }
     }
 
@@ -75,7 +77,7 @@ extension Handlers {
             }
             return try await node.intake.discard(
                 call.argument(0), because: reason, patient: body["patient"]?.string,
-                as: try reader(call)
+                as: try reader(call).forQueue
             ).json
         }
     }

@@ -1,0 +1,137 @@
+import FHIR
+import FHIRAPI
+import ImagingParser
+import Intake
+import NodeSupport
+import RecordStore
+
+/// Rewrites the files of a study that was moved, so that their headers name its new patient.
+extension DICOMImporter: Refiler {
+    var refiledType: String { Study.type }
+
+    /// Stands in the place of a file that cannot be rewritten.
+    private static let withheldURL = "urn:cairn:dicom-file-withheld"
+    private static let withheldNote =
+        "Some instances were left out when this study was moved, because their content may show "
+        + "another patient's details. Correct them at their source, and send them again."
+
+    /// One of a study's files, with the extension that names it.
+    private typealias Named = (json: JSONView, file: InstanceFile)
+
+    func refile(_ refiling: inout Refiling) async throws {
+        let turn = await turns.take([try Study(refiling.stored).uid])
+        defer { turn.end() }
+        let former = refiling.files
+        while true {
+            let study = try Study(refiling.stored)
+            let pending = study.json.items("series").flatMap { $0.items("instance") }
+                .flatMap { $0.extensions(InstanceFile.url) }
+                .compactMap { json in InstanceFile(json).map { (json: json, file: $0) } }
+                .filter {
+                    !former.isDisjoint(with: [$0.file.content, $0.file.metadata].map(Self.id))
+                }
+            guard !pending.isEmpty else { return }
+            try await refileBatch(of: pending, in: study, &refiling)
+        }
+    }
+
+    private func refileBatch(of pending: [Named], in study: Study, _ refiling: inout Refiling)
+        async throws
+    {
+        let patient = Self.attributes(of: refiling.patient)
+        let metadata = RandomUUID.urn()
+        var parts: [(old: JSONView, new: JSONObject)] = []
+        var added: [(instance: IncomingInstance, url: String)] = []
+        var (dropped, sizeBytes) = (Set<String>(), 0)
+        for (json, old) in pending.prefix(MetadataFile.instancesMax)
+        where sizeBytes < InstanceStore.batchBytesMax {
+            dropped.formUnion(
+                [old.content, old.metadata].filter { refiling.files.contains(Self.id($0)) })
+            guard let instance = try await rewritten(old, for: patient) else {
+                parts.append((json, JSONObject(["url": Self.withheldURL, "valueBoolean": true])))
+                continue
+            }
+            let file = InstanceFile(
+                content: RandomUUID.urn(), metadata: metadata, syntax: instance.syntax,
+                digest: instance.digest)
+            parts.append((json, file.asExtension))
+            added.append((instance, file.content))
+            sizeBytes += instance.sizeBytes
+        }
+        let isWhole = added.count == parts.count
+        parts += study.json.extensions(Attributes.url).map {
+            ($0, study.attributes.refiled(for: patient).asExtension)
+        }
+        let replaced = try study.json.replacing(parts)
+        var next = replaced.dropping("identifier", "note", "text")
+        let accession = study.attributes.line(.accessionNumber)
+        next.add(
+            "identifier", replaced.items("identifier").filter { $0["value"]?.string != accession })
+        var notes = replaced.items("note").map { $0.dropping() }
+        if !isWhole,
+            !replaced.items("note").contains(where: { $0["text"]?.string == Self.withheldNote })
+        {
+            notes.append(JSONObject(["text": Self.withheldNote]))
+        }
+        next.add("note", notes)
+        let binary = JSONObject(["contentType": InstanceFile.mediaType])
+        var entries = added.map { JSONObject.creating("Binary", binary, fullURL: $0.url) }
+        if !added.isEmpty {
+            entries.append(MetadataFile.entry(added.map(\.instance), fullURL: metadata))
+        }
+        try await refiling.commit(
+            next, dropping: dropped.sorted(), adding: entries,
+            contents: Dictionary(uniqueKeysWithValues: added.map { ($0.url, $0.instance.bytes) }))
+    }
+
+    /// `nil` if the file is gone, is no DICOM file, or cannot be rewritten.
+    private func rewritten(_ old: InstanceFile, for patient: [DICOMTag: String]) async throws
+        -> IncomingInstance?
+    {
+        do {
+            let file = try await records.file(id: Self.id(old.content))
+            guard file.sizeBytes <= DICOMLimits.instanceBytesMax else { return nil }
+            let bytes = try await records.head(of: file, bytes: file.sizeBytes)
+            return try DICOMFile(checking: bytes).refiled(for: patient).map(IncomingInstance.init)
+        } catch let error as NodeError
+            where [.gone, .notFound, .unprocessable].contains(error.code)
+        {
+            return nil
+        }
+    }
+
+    private static func id(_ url: String) -> String { Attachments.file(at: url)?.id ?? "" }
+
+    /// A FHIR Patient in DICOM's terms.
+    private static func attributes(of patient: JSONView) -> [DICOMTag: String] {
+        let name = patient.items("name").first
+        let given = name?.items("given").compactMap(\.string) ?? []
+        let parts = [(name?["family"] ?? name?["text"])?.string ?? ""] + given.prefix(2)
+        let number = patient.items("identifier").first {
+            $0["value"] != nil && $0["system"]?.string != Records.personSystem
+        }
+        let birth = patient["birthDate"]?.string?.filter(\.isNumber)
+        let values: [DICOMTag: String?] = [
+            .patientName: parts.joined(separator: "^"),
+            .patientID: (number?["value"] ?? patient["id"])?.string,
+            .issuerOfPatientID: number?["system"]?.string,
+            .birthDate: birth?.count == 8 ? birth : nil,
+            .sex: ["male": "M", "female": "F", "other": "O"][patient["gender"]?.string ?? ""],
+        ]
+        // A backslash separates values, and none may be longer.
+        return values.compactMapValues { $0.map { String($0.filter { $0 != "\\" }.prefix(64)) } }
+    }
+}
+
+extension Attributes {
+    /// Those of a study, for another patient.
+    fileprivate func refiled(for patient: [DICOMTag: String]) -> Attributes {
+        var next = keeping(Set(byTag.keys.filter { !DICOMFile.isIdentifying($0) }))
+        next.set(.patientName, .pn, [JSONObject(["Alphabetic": patient[.patientName]])])
+        let others: [(DICOMTag, ValueRepresentation)] = [
+            (.patientID, .lo), (.issuerOfPatientID, .lo), (.birthDate, .da), (.sex, .cs),
+        ]
+        for (tag, type) in others { next.set(tag, type, patient[tag].map { [$0] } ?? []) }
+        return next
+    }
+}

@@ -1,0 +1,96 @@
+import AccessAudit
+import AccessPolicy
+import FHIR
+import FHIRAPI
+import LedgerCore
+import NodeSupport
+import RecordStore
+import SearchIndex
+import Synchronization
+
+/// Queue items and files that belong to no patient yet.
+extension ImportWorker {
+    /// Files each waiting or discarded item under the patient whom it plainly describes.
+    func matchQueue() async throws {
+        let open = [QueueItem.State.waiting, .discarded].map {
+            TokenMatch.anySystem(code: $0.rawValue)
+        }
+        let items = try await all(
+            "Task", [QueueItem.isItem, .token(parameter: "status", anyOf: open)]
+        ) { $0.data.subject == nil }
+        var problem: (any Error)?
+        for found in items {
+            do { try await match(found.row) } catch { problem = problem ?? error }
+        }
+        let versions = Set(items.map(\.row.locator))
+        described.withLock { $0 = $0.filter { versions.contains($0.key) } }
+        if let problem { throw problem }
+    }
+
+    private func match(_ row: VersionRow) async throws {
+        let known = described.withLock { $0[row.locator] }
+        let description = if let known { known } else { try await describe(row) }
+        described.withLock { $0[row.locator] = .some(description) }
+        guard let (importer, read) = description else { return }
+        let reader = try access.reader(try author(of: row.record), access.trail(), records)
+        guard let patient = try await intake.patient(in: read, importer, reader) else { return }
+        let id = String(row.fhirID.dropFirst(Records.queuePrefix.count))
+        // In the order in which a replay takes them.
+        let itemTurn = await intake.turns.take(["item \(id)"])
+        defer { itemTurn.end() }
+        let inputTurn = await intake.turns.take(["input \(id)"])
+        defer { inputTurn.end() }
+        guard var item = try await QueueItem.find(id, reader), item.version == row.etag else {
+            return
+        }
+        item.file(under: patient.row.fhirID)
+        try await write(item, as: reader.request)
+    }
+
+    private func describe(_ row: VersionRow) async throws -> Description? {
+        guard let item = try QueueItem(try await records.open(row)), !item.isContested,
+            let importer = intake.importer(named: item.format),
+            try records.index.current(type: "Binary", fhirID: item.content.id)?.deleted == false
+        else { return nil }
+        let file = try await records.file(id: item.content.id)
+        var input = try await ImportInput(file, key: item.id, records)
+        (input.source, input.options) = (item.source, item.options)
+        // Its entries would keep the whole input in memory.
+        return try await importer.readable(input).map {
+            (importer, ImportItem(patient: $0.patient, title: $0.title) { _ in [] })
+        }
+    }
+
+    /// Gives each file of an interrupted import a discarded item, by which it finds its patient.
+    ///
+    /// - Parameter files: that no record names.
+    func adopt(_ files: [FoundRecord]) async throws {
+        guard !files.isEmpty else { return }
+        // Only an earlier version of its item names a correction that was corrected again.
+        let items = try await all("Task", [QueueItem.isItem]) { $0.row.version > 1 }
+        let superseded = Set(try await records.files(of: items.map(\.row), all: true))
+        for row in files.map(\.row) where !superseded.contains(row) {
+            let file = try await records.file(id: row.fhirID)
+            let head = try await records.head(of: file, bytes: ImportFormat.headBytes)
+            let name = String(row.fhirID.dropFirst(Records.importPrefix.count))
+            let importer =
+                intake.importer(recognising: head)
+                ?? intake.importers.first { $0.format.mediaType == file.sidecar.mediaType }
+            var item = QueueItem(
+                id: name, ImportInput([], source: ""), format: importer?.format.name ?? "unknown",
+                original: Original(
+                    name: name, mediaType: file.sidecar.mediaType, sizeBytes: file.sizeBytes),
+                receivedMs: row.lastUpdatedMs)
+            item.title = importer?.format.title ?? "File"
+            item.discard(because: "The import was interrupted.", patient: nil)
+            try await write(item, as: try author(of: row.record))
+        }
+    }
+
+    private func write(_ item: QueueItem, as author: AccessRequest) async throws {
+        let bundle = JSONObject([
+            "resourceType": "Bundle", "type": "transaction", "entry": [item.entry],
+        ])
+        _ = try await records.bundle(bundle.bytes, WriteRequest(caller: author.caller))
+    }
+}

@@ -1,0 +1,11 @@
+package import Identity
+package import LedgerCore
+
+/// A service that keeps imported data with the right patient. It does so in the background, too;
+/// these calls are for acts that must not be ahead of it.
+package protocol ImportFollower: Sendable {
+    /// Gives a record that was just moved files that do not name its former patient.
+    func refile(_ record: Identifier, by caller: Caller) async throws
+    /// Files the queued imports whose patient has become known, so that an erasure finds them.
+    func fileQueue() async throws
+}

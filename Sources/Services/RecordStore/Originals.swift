@@ -1,0 +1,228 @@
+import FHIR
+package import LedgerCore
+import SearchIndex
+import Vault
+
+/// An imported file follows the records that were made from it.
+///
+/// It holds what they say and names their patient. Once one of them is erased or filed under
+/// another patient, nobody may read it. All of this follows from the index at the time of a read.
+extension Records {
+    /// The start of the ids of an import's Provenance, of its queue item, and of the resources that
+    /// were read from a clinical document.
+    package static let (importPrefix, queuePrefix, entryPrefix) = ("import-", "intake-", "doc-")
+
+    /// Media types of files that may name their patient in a header.
+    private static let typesWithPatient = [
+        "application/bdf", "application/cda+xml", "application/dicom", "application/edf",
+        "application/fhir+", "application/x-bdf", "application/x-edf", "application/xml",
+        "text/xml", "x-application/hl7-v2",
+    ]
+    /// More merges than lie between two registrations of one person.
+    private static let mergesMax = 16
+
+    /// The records through which a file is read; `nil` if it is withheld from everybody.
+    ///
+    /// A file that is the content of a study or a document is not read through its Provenance.
+    package func readers(of file: VersionRow) throws -> [FoundRecord]? {
+        let naming = try index.found(naming: file)
+        let own = naming.filter { $0.data.share == nil }
+        for record in own where try formerPatient(in: file, of: record) != nil { return nil }
+        for (type, id) in try contents(of: file, own) {
+            guard let record = try index.found(type: type, fhirID: id),
+                try formerPatient(of: record, whenStored: file) == nil
+            else { return nil }
+        }
+        let holders = naming.filter { !$0.row.isImportNote }
+        return holders.isEmpty ? naming : holders
+    }
+
+    /// Whether a file may go to another member along with a record that refers to it.
+    package func mayAccompany(_ file: VersionRow, _ record: Identifier) throws -> Bool {
+        guard let readers = try readers(of: file) else { return false }
+        let subject = try index.subject(of: record)
+        return readers.isEmpty || readers.contains { [nil, subject].contains($0.data.subject) }
+    }
+
+    /// The patient whom a file may name, if its study or document was moved after it was stored.
+    package func formerPatient(in file: VersionRow, of holder: FoundRecord) throws -> Identifier? {
+        guard holder.row.version > 1,
+            ["DocumentReference", "ImagingStudy"].contains(holder.row.type),
+            let former = try formerPatient(of: holder, whenStored: file)
+        else { return nil }
+        guard holder.row.type == "DocumentReference" else { return former }
+        let hasHeader = try index.ask { try $0.entries(holder.row.record) }.contains { entry in
+            guard entry.parameter == "contenttype", case .token(_, let code) = entry.value else {
+                return false
+            }
+            return Self.typesWithPatient.contains(where: code.lowercased().hasPrefix)
+        }
+        return hasHeader ? former : nil
+    }
+
+    /// The former patient whose attributes a version of a moved ImagingStudy still has, because it
+    /// was written before its files were rewritten.
+    package func formerPatient(shownIn stored: StoredVersion) throws -> Identifier? {
+        guard stored.row.type == "ImagingStudy", stored.sidecar.form == .fhirJSON,
+            let study = try index.found(record: stored.row.record), try wasMoved(study)
+        else { return nil }
+        for id in Attachments.ids(in: try JSONDocument(parsing: try stored.served()).root) {
+            guard let file = try index.current(type: "Binary", fhirID: id) else { continue }
+            if let former = try formerPatient(in: file, of: study) { return former }
+        }
+        return nil
+    }
+
+    /// Whether any version of one of this member's records was another patient's.
+    package func wasMoved(_ record: FoundRecord) throws -> Bool {
+        guard record.row.version > 1, record.data.share == nil else { return false }
+        return try index.history(record: record.row.record).contains {
+            try formerPatient(of: record, in: $0.locator) != nil
+        }
+    }
+
+    /// The imported files that contain any of some records, and are not just their attachments.
+    package func originals(of rows: [VersionRow]) throws -> [VersionRow] {
+        var provenances: [Identifier: FoundRecord] = [:]
+        for row in rows where try index.subject(of: row.record) != nil {
+            for found in try self.provenances("target", row) {
+                provenances[found.row.record] = found
+            }
+        }
+        var ids = Set<String>()
+        for record in provenances.keys {
+            let documents = try references("entity", of: record).filter {
+                $0.type == "DocumentReference"
+            }.compactMap { try index.current(type: $0.type, fhirID: $0.id)?.record }
+            for naming in [record] + documents { ids.formUnion(try index.files(namedBy: naming)) }
+        }
+        let references = Set(rows.map(\.reference))
+        return try ids.sorted().compactMap { try index.current(type: "Binary", fhirID: $0) }
+            .filter { file in
+                let own = try index.found(naming: file).filter { $0.data.share == nil }
+                return try contents(of: file, own).contains {
+                    references.contains("\($0.type)/\($0.id)")
+                }
+            }
+    }
+
+    /// What an erasure takes along with imported files: their queue items, and the Provenances of
+    /// which no record remains.
+    func importNotes(goingWith rows: [VersionRow]) throws -> [VersionRow] {
+        let going = Set(rows.map(\.record))
+        let notes = try rows.filter { $0.type == "Binary" }.flatMap(index.found(naming:))
+            .filter { $0.data.share == nil && $0.row.isImportNote }
+        return try Set(notes.map(\.row)).filter { note in
+            try references("target", of: note.record).allSatisfy { type, id in
+                guard !["Binary", "Patient"].contains(type),
+                    let found = try index.found(type: type, fhirID: id)
+                else { return true }
+                return found.data.subject == nil || going.contains(found.row.record)
+            }
+        }.sorted { $0.record < $1.record }
+    }
+
+    /// This member's Provenances that refer to a record by a search parameter.
+    package func provenances(_ parameter: String, _ row: VersionRow) throws -> [FoundRecord] {
+        try index.ask { try $0.resources(naming: row.fhirID, type: row.type, parameter: parameter) }
+            .map(index.found).filter { $0.row.type == "Provenance" && $0.data.share == nil }
+    }
+
+    /// What a record refers to by a search parameter.
+    package func references(_ parameter: String, of record: Identifier) throws
+        -> [(type: String, id: String)]
+    {
+        try index.ask { try $0.entries(record) }.compactMap { entry in
+            guard entry.parameter == parameter, case .reference(let type?, let id) = entry.value
+            else { return nil }
+            return (type, id)
+        }
+    }
+
+    /// The records that a file contains, as the Provenances of its import list them.
+    ///
+    /// - Parameter naming: this member's records that name the file.
+    private func contents(of file: VersionRow, _ naming: [FoundRecord]) throws
+        -> [(type: String, id: String)]
+    {
+        let holders = naming.map(\.row).filter { !$0.isImportNote }
+        // A recording does not contain the heart rate that was computed from it.
+        let containsAll = holders.allSatisfy { $0.fhirID.hasPrefix(Self.entryPrefix) }
+        var targets = try naming.filter(\.row.isImportNote)
+            .flatMap { try references("target", of: $0.row.record) }
+            .filter { containsAll || $0.id.hasPrefix(Self.entryPrefix) }
+        // The entries of a submitted document are stored after it, with a Provenance of their own.
+        for document in holders where document.type == "DocumentReference" {
+            for record in try provenances("entity", document).map(\.row.record)
+            where try height(of: record, 1) >= height(of: file.record, file.version) {
+                targets += try references("target", of: record)
+                    .filter { $0.id.hasPrefix(Self.entryPrefix) }
+            }
+        }
+        // Practitioners, places and medicines are in the documents of many patients.
+        return targets.filter {
+            RecordContext.isPatients($0.type)
+                && !["Binary", "Location", "Medication"].contains($0.type)
+        }
+    }
+
+    /// Whose a record was when a file was stored, or else at first, if that is not whose it is now.
+    private func formerPatient(of record: FoundRecord, whenStored file: VersionRow) throws
+        -> Identifier?
+    {
+        guard record.row.version > 1 else { return nil }
+        let height = try height(of: file.record, file.version)
+        var (low, high) = (UInt32(1), record.row.version)
+        while low < high {
+            let middle = high - (high - low) / 2
+            let isEarlier = try self.height(of: record.row.record, middle) <= height
+            (low, high) = isEarlier ? (middle, high) : (low, middle - 1)
+        }
+        guard low < record.row.version, record.data.share == nil,
+            let then = try index.version(record: record.row.record, low)
+        else { return nil }
+        return try formerPatient(of: record, in: then.locator)
+    }
+
+    /// The key of a version stays with the patient under whom it was filed.
+    private func formerPatient(of record: FoundRecord, in locator: Identifier) throws -> Identifier?
+    {
+        let former: Identifier?
+        do { former = try vault.keystore.slot(locator)?.compartment.patient } catch {
+            throw VaultProblem.error(error)
+        }
+        guard let former, former != record.data.subject else { return nil }
+        let isMerged = try record.data.subject.map { try survivor($0) == survivor(former) } ?? false
+        return isMerged ? nil : former
+    }
+
+    /// The patient who goes on in the place of one who was registered twice.
+    private func survivor(_ subject: Identifier) throws -> Identifier {
+        var seen = [subject]
+        while seen.count < Self.mergesMax,
+            let patient = try index.records(ofSubject: seen[seen.count - 1], type: "Patient").first,
+            try index.isReplaced(patient)
+        {
+            let linked = try references("link", of: patient.record)
+                .compactMap { try index.found(type: $0.type, fhirID: $0.id) }
+                .filter { $0.data.subject.map(seen.contains) == false }
+            let next = try linked.first { try !index.isReplaced($0.row) } ?? linked.last
+            guard let next = next?.data.subject else { break }
+            seen.append(next)
+        }
+        return seen[seen.count - 1]
+    }
+
+    /// Of the block that wrote a version; 0 if that version is lost.
+    private func height(of record: Identifier, _ version: UInt32) throws -> UInt64 {
+        try index.ask { try $0.version(record, UInt64(version)) }?.height ?? 0
+    }
+}
+
+extension VersionRow {
+    /// Whether it is the Provenance or the queue item of an import.
+    package var isImportNote: Bool {
+        type == "Provenance" && fhirID.hasPrefix(Records.importPrefix)
+            || type == "Task" && fhirID.hasPrefix(Records.queuePrefix)
+    }
+}

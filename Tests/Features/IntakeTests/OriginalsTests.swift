@@ -1,0 +1,184 @@
+import AccessPolicy
+import Contracts
+import FHIR
+import FHIRAPI
+import FeatureKit
+import Intake
+import LedgerCore
+@testable import NodeTestSupport
+import RecordStore
+import Testing
+
+/// Imported records are moved, erased and labelled. The steps share one network.
+@Suite struct OriginalsTests {
+    @Test func originalsAndLabelsFollowTheirRecords() async throws {
+        try await TestNetwork.with(["Hospital", "Clinic"]) { network in
+            let stage = try await Misfiling(network[0])
+            try await network[0].share(patient: "ada", with: network[1])
+            try await noWriteLowersALabel(stage)
+            try await oneOfTwoReportsMoves(stage, copiesAt: network[1])
+            try await oneOfTwoReportsIsErased(stage)
+            try await aRowGoesWithItsResult(stage)
+            try await documentsMove(stage)
+            try await aRecordingGetsAnotherHeader(stage)
+            try await aGenomeMovesAsItIs(stage)
+            let gained = try await stage.ben.get("/fhir/_history?_count=200").text
+            #expect(gained.contains("Potassium") && gained.contains("Drawn from [removed]"))
+            for secret in ["Okafor", "A-470011", "Patient/ada", "ACC-", "VISIT-9", "Encounter/"] {
+                #expect(!gained.contains(secret), "\(secret)")
+            }
+        }
+    }
+
+    private func noWriteLowersALabel(_ stage: Misfiling) async throws {
+        let (doctor, access) = (stage.doctor, stage.member.node.access)
+        let result = try await stage.load(Misfiling.results("ACC-0").utf8).records.first(
+            "Observation")
+        let (id, path) = (String(result.dropFirst("Observation/".count)), "/fhir/\(result)")
+        let plain = try await doctor.get(path).json.dropping("meta")
+        _ = try await access.relabel(
+            type: "Observation", id: id, as: Choice(names: ["r"]), by: doctor.caller)
+        func body(_ meta: String) -> String {
+            "{" + meta + String(decoding: plain.bytes.dropFirst(), as: UTF8.self)
+        }
+        func expectKept(_ reply: TestReply, _ write: Comment) async throws {
+            #expect(reply.status < 300, "\(write): \(reply.text)")
+            let read = try await doctor.get(path)
+            #expect(read.header("cairn-sensitivity") == "r" && read.shows(#""code":"R""#), write)
+        }
+        let lower =
+            #""meta":{"security":[{"code":"DECLASSIFYLABEL","#
+            + #""system":"http://terminology.hl7.org/CodeSystem/v3-ActCode"}]},"#
+        for meta in ["", #""meta":{"source":"urn:x"},"#, #""meta":{"versionId":"1"},"#, lower] {
+            try await expectKept(doctor.put(path, json: body(meta)), "PUT \(meta)")
+        }
+        try await expectKept(doctor.put("/fhir/Observation?_id=\(id)", json: body("")), "by search")
+        let patch = Array(#"[{"op":"remove","path":"/meta/security"}]"#.utf8)
+        try await expectKept(
+            doctor.send("PATCH", path, body: patch, type: "application/json-patch+json"), "PATCH")
+        for type in ["transaction", "batch"] {
+            let entry = #"{"resource":\#(body("")),"request":{"method":"PUT","url":"\#(result)"}}"#
+            let bundle = #"{"resourceType":"Bundle","type":"\#(type)","entry":[\#(entry)]}"#
+            try await expectKept(doctor.post("/fhir", json: bundle), "\(type)")
+        }
+        let later = Array(Misfiling.results("ACC-0", status: "C").utf8)
+        try await expectKept(doctor.send("POST", "/api/v1/imports", body: later), "HL7")
+        #expect(try await doctor.get(path).json.at("status") == "corrected")
+        #expect(try await doctor.send("DELETE", path).status < 300)
+        try await expectKept(doctor.put(path, json: body("")), "after a deletion")
+        let parameters = #"{"resourceType":"Parameters"}"#
+        #expect(try await doctor.post(path + "/$meta-delete", json: parameters).status >= 400)
+        _ = try await access.relabel(after: nil, by: doctor.caller)
+        try await expectKept(doctor.get(path), "renew")
+
+        _ = try await access.relabel(type: "Observation", id: id, as: .none, by: doctor.caller)
+        #expect(try await doctor.put(path, json: body("")).status == 200)
+        #expect(try await doctor.get(path).header("cairn-sensitivity") ?? "" == "")
+    }
+
+    private func oneOfTwoReportsMoves(_ stage: Misfiling, copiesAt clinic: TestMember) async throws
+    {
+        let message = try await stage.load(Misfiling.results("ACC-1", "ACC-2").utf8)
+        let report = try message.records.first("DiagnosticReport")
+        let file = try stage.member.node.records.row(named: message.file, type: nil).record
+        func waitForCopy(isThere: Bool) async throws {
+            _ = try await TestNetwork.value("the clinic has the message: \(isThere)") {
+                try (clinic.node.records.index.current(record: file) != nil) == isThere ? true : nil
+            }
+        }
+        try await waitForCopy(isThere: true)
+        try await stage.move(report)
+        #expect(try await stage.status(of: message.file) == [404, 404, 404])
+        try await waitForCopy(isThere: false)
+        let scope = try await stage.member.node.records.erasureScope(.subject("ben"))
+        #expect(scope.map(\.reference).contains(message.file))
+        try await stage.move(report, to: "ada")
+        #expect(try await stage.status(of: message.file) == [200, 200, 404])
+        try await stage.move(report)
+    }
+
+    private func oneOfTwoReportsIsErased(_ stage: Misfiling) async throws {
+        let message = try await stage.load(Misfiling.results("ACC-3", "ACC-4").utf8)
+        let result = try message.records.first("Observation")
+        #expect(try await stage.erase(result) == [result, message.file])
+        #expect(try await stage.doctor.get("/fhir/\(message.file)").status == 410)
+
+        // 0.5.0 erased the record alone.
+        let older = try await stage.load(Misfiling.results("ACC-5").utf8)
+        try await stage.erase(try older.records.first("Observation"), alone: true)
+        #expect(try await stage.status(of: older.file) == [404, 404, 404])
+    }
+
+    private func aRowGoesWithItsResult(_ stage: Misfiling) async throws {
+        let row = try await stage.load(
+            "mrn,date,weight_kg\nurn:oid:1.2.3|A-470011,2024-03-01,61\n".utf8)
+        let result = try row.records.first("Observation")
+        #expect(try await stage.erase(result) == [result, row.file, row.provenance])
+    }
+
+    private static func document(_ patient: String, problem: String) -> String {
+        """
+        <ClinicalDocument xmlns="urn:hl7-org:v3" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance">
+        <title>Note</title><effectiveTime value="202403011430+0100"/>
+        <recordTarget><patientRole>\(patient)</patientRole></recordTarget>
+        <component><structuredBody><component><section><title>Problems</title><text/><entry>
+        <observation><templateId root="2.16.840.1.113883.10.20.22.4.4"/>
+        <value xsi:type="CD" code="\(problem)" codeSystem="2.16.840.1.113883.6.96"/></observation>
+        </entry></section></component></structuredBody></component></ClinicalDocument>
+        """
+    }
+
+    /// The file that a DocumentReference names now.
+    private func file(of document: String, _ stage: Misfiling) async throws -> String {
+        try #require(try await stage.ben.get("/fhir/\(document)").json.at("content.attachment.url"))
+    }
+
+    private func documentsMove(_ stage: Misfiling) async throws {
+        let ada = #"<id root="1.2.3" extension="A-470011"/>"#
+        let named = try await stage.load(Self.document(ada, problem: "38341003").utf8)
+        try await stage.move(try named.records.first("DocumentReference"))
+        #expect(try await stage.status(of: named.file) == [404, 404, 404])
+        #expect(try await stage.status(of: named.records.first("Condition")) == [200, 404, 200])
+
+        // Staff chose the wrong patient for a document that does not name her.
+        let text = Self.document(#"<id root="1.2.9" extension="77"/>"#, problem: "195967001")
+        let chosen = try await stage.load(text.utf8, query: "?patient=ada")
+        let document = try chosen.records.first("DocumentReference")
+        try await stage.move(document)
+        let copy = try await file(of: document, stage)
+        #expect(try await stage.status(of: chosen.file) == [404, 404, 404])
+        #expect(try await stage.status(of: copy) == [200, 404, 200])
+        #expect(try await stage.ben.get("/fhir/\(copy)", headers: ["Accept": "*/*"]).text == text)
+        let gone = try await stage.erase(try chosen.records.first("Condition"))
+        #expect(gone.isSuperset(of: [chosen.file, copy]))
+    }
+
+    private func aRecordingGetsAnotherHeader(_ stage: Misfiling) async throws {
+        let fields = [
+            ("0", 8), ("A-470011 F 03-FEB-1980 Ada_Okafor", 80), ("Startdate X X X X", 80),
+            ("03.03.24", 8), ("14.02.00", 8), ("512", 8), ("", 44), ("1", 8), ("1", 8), ("1", 4),
+            ("EEG", 16), ("", 80), ("uV", 8), ("-100", 8), ("100", 8), ("-32768", 8), ("32767", 8),
+            ("", 80), ("4", 8), ("", 32), ("SAMPLES!", 8),
+        ]
+        let text = fields.map { $0 + String(repeating: " ", count: $1 - $0.count) }.joined()
+        let recording = try await stage.load(text.utf8, query: "?patient=ada")
+        let document = try recording.records.first("DocumentReference")
+        try await stage.move(document)
+        #expect(try await stage.status(of: recording.file) == [404, 404, 404])
+        let copy = try await file(of: document, stage)
+        #expect(try await stage.status(of: copy) == [200, 404, 200])
+        let served = try await stage.ben.get("/fhir/\(copy)", headers: ["Accept": "*/*"]).text
+        #expect(served.hasPrefix("0       X X X X  ") && served.dropFirst(88) == text.dropFirst(88))
+    }
+
+    private func aGenomeMovesAsItIs(_ stage: Misfiling) async throws {
+        let text =
+            "##fileformat=VCFv4.2\n#CHROM\tPOS\tID\tREF\tALT\tQUAL\tFILTER\tINFO\tFORMAT\tS1\n"
+            + "1\t100\t.\tA\tG\t.\tPASS\t.\tGT\t0/1\n"
+        let genome = try await stage.load(text.utf8, query: "?patient=ada")
+        let document = try genome.records.first("DocumentReference")
+        try await stage.move(document)
+        #expect(try await stage.status(of: genome.file) == [200, 404, 200])
+        #expect(try await stage.erase(document).isSuperset(of: [genome.file, genome.provenance]))
+    }
+}
