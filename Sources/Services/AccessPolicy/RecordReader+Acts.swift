@@ -72,7 +72,11 @@ extension RecordReader {
     ) async throws -> [VersionRow] {
         switch target {
         case .record(let text): try named(text)
-        case .subject(let text): try named(text, type: "Patient")
+        case .subject(let text):
+            try named(text, type: "Patient")
+            for follower in access.services.all((any ImportFollower).self) {
+                try await follower.fileQueue()
+            }
         }
         // Each note makes a receipt, and receipts can be counted: what is hidden leaves none.
         let known = { (row: VersionRow) in try isThere(row) && self.known(row) }

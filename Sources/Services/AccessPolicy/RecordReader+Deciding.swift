@@ -45,7 +45,12 @@ extension RecordReader {
         let own = try decide(found.data, operation)
         // A credential that reaches no files reaches none through a record.
         if own.step == .scope { return (own, nil) }
-        var naming = try records.index.found(naming: found.row)
+        guard var naming = try records.readers(of: found.row) else {
+            // It is withheld, and no basis opens it.
+            var reader = self
+            reader.steps = []
+            return (try reader.decide(found.data, operation), nil)
+        }
         if let share = found.data.share {
             // What came under one consent may be reached by another one, as the record is.
             guard own.isPermitted || access.isShared(share) else { return (own, nil) }
@@ -82,6 +87,9 @@ extension RecordReader {
         // Consents to sensitive data are the ones that must not be read by after their end.
         if sensitiveSilence != nil, data.share != nil, !data.sensitivity.isEmpty {
             house.isCurrent = false
+        }
+        if isForQueue, data.type == "Task", data.judgedIn == 0 {
+            house.restricted.bits &= ~Sensitivity.restricted.bit
         }
         // A guardian who works here sees no more of what is kept from them by that.
         if let classes = data.subject.flatMap({ request.unseen[$0] }) {

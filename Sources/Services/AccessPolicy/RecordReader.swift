@@ -30,6 +30,9 @@ package struct RecordReader: Sendable {
     var sensitiveSilence: NodeError?
     /// What holds for this request alone, beside what holds anyway.
     package var granted: [AccessRule] = []
+    /// Whether it serves the intake queue. Its items are `r` only because nothing has classified
+    /// them yet, so a member that restricts `r` must not hide them from those who resolve them.
+    package var isForQueue = false
     /// Those of the decision that count for the caller.
     var steps = AccessStep.allCases
     /// What officers leave who look by their office, whatever the decision says.
@@ -195,6 +198,11 @@ package struct RecordReader: Sendable {
         // It may state a diagnosis that was taken out since, or be somebody else's.
         if isLimitedByRole, stored.row.version < found.row.version {
             data.entries = try RoleMark.entries(of: stored)
+        }
+        if !seesAll, let former = try records.formerPatient(shownIn: stored) {
+            var theirs = data
+            theirs.subject = former
+            guard try decide(theirs, operation).isPermitted else { return false }
         }
         guard found.row.type != "Binary", data != found.data else { return true }
         return try doing(interaction).note(

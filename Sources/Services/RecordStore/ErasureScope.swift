@@ -4,7 +4,7 @@ package import LedgerCore
 import LedgerRuntime
 import NodeSupport
 
-/// Which records an erasure takes: one with the files that it names, or everything of a patient.
+/// Which records an erasure takes: one with its files and originals, or everything of a patient.
 extension Records {
     /// What somebody wants erased.
     package enum ErasureTarget: Hashable, Sendable {
@@ -33,22 +33,29 @@ extension Records {
             let own = try index.records(ofSubject: subject).filter(isOwn)
             rows = own.isEmpty ? [patient] : own
         }
-        let attached = try await files(of: rows, all: all)
+        var attached = try await files(of: rows, all: all)
+        attached += try importNotes(goingWith: rows + attached)
         let found = Dictionary(
             (rows + attached).map { ($0.record, $0) }, uniquingKeysWith: { first, _ in first })
         return found.values.sorted { $0.record < $1.record }
     }
 
-    /// The files of this node that any version of some records names.
+    /// The files of this node that any version of some records names, and the originals from which
+    /// they were imported.
     ///
     /// - Parameter all: also those that other records name, too.
     package func files(of rows: [VersionRow], all: Bool = false) async throws -> [VersionRow] {
         let naming = Set(rows.map(\.record))
         var files: [VersionRow] = []
         for row in rows { files += try await self.files(of: row) }
-        return try files.filter { file in
-            try all || index.found(naming: file).allSatisfy { naming.contains($0.row.record) }
+        let attached = try files.filter { file in
+            guard !all else { return true }
+            let others = try index.found(naming: file).map(\.row)
+            // A study's or document's file does not stay for the sake of its Provenance.
+            let holders = others.filter { !$0.isImportNote }
+            return (holders.isEmpty ? others : holders).allSatisfy { naming.contains($0.record) }
         }
+        return try attached + originals(of: rows).filter(isOwn)
     }
 
     /// Refuses to approve where what was asked for means something else by now: it would take what
