@@ -43,7 +43,11 @@ struct FitCommand: AsyncParsableCommand {
     @Option(
         name: [.long, .customLong("model")], help: "linear or logistic. Default: by the outcome.")
     var family: String?
-    @Option(help: "The privacy loss of each round, 0.001 to 1. Default: 1.")
+    @Option(
+        help: """
+            The privacy loss of each round, 0.001 to 1. By default the fit costs at most a tenth \
+            of the study's budget.
+            """)
     var epsilon: Double?
     @Option(help: "The most rounds of a logistic regression, 1 to 12. Default: 6.")
     var rounds: Int?

@@ -1,5 +1,6 @@
 import Cohorts
 import NodeSupport
+import Studies
 
 /// The body of POST /api/v1/models.
 struct FitRequest: Codable, Sendable {
@@ -7,8 +8,7 @@ struct FitRequest: Codable, Sendable {
         "study", "family", "outcome", "covariates", "criteria", "exclude", "treatment",
         "comparator", "epsilon", "rounds",
     ]
-    /// Of each round, the most allowed: with less, a thousand patients are often too few.
-    static let epsilonDefault = 1.0
+    /// Of each round. With less, a thousand patients are often too few.
     static let milliEpsilonMax: UInt64 = 1_000
     /// Newton's method needs about five rounds for all digits, and fewer to reach the noise.
     static let roundsDefault = 6
@@ -27,11 +27,12 @@ struct FitRequest: Codable, Sendable {
 struct FitPlan: Sendable {
     let specification: Specification
     /// Of each round.
-    let milliEpsilon: UInt64
+    private(set) var milliEpsilon: UInt64
     /// For each regression, at most.
     let rounds: Int
 
-    init(_ request: FitRequest, day: String) throws {
+    /// - Parameter budget: the study's, from which the default cost follows.
+    init(_ request: FitRequest, budget: UInt64, day: String) throws {
         guard var text = request.outcome else {
             throw NodeError(.badRequest, "a model needs an outcome")
         }
@@ -63,7 +64,7 @@ struct FitPlan: Sendable {
         if specification.variables.contains(where: \.isAge) { specification.day = day }
         self.specification = specification
 
-        let milli = ((request.epsilon ?? FitRequest.epsilonDefault) * 1_000).rounded()
+        let milli = ((request.epsilon ?? 1) * 1_000).rounded()
         guard milli >= 1, milli <= Double(FitRequest.milliEpsilonMax) else {
             throw NodeError(.badRequest, "epsilon must be from 0.001 to 1")
         }
@@ -73,6 +74,9 @@ struct FitPlan: Sendable {
             throw NodeError(.badRequest, "rounds must be from 1 to \(FitRequest.roundsMax)")
         }
         self.rounds = family == .linear ? 1 : rounds
+        guard request.epsilon == nil else { return }
+        milliEpsilon = PrivacyBudget.share(
+            of: budget, parts: self.rounds * regressions.count, atMost: FitRequest.milliEpsilonMax)
     }
 
     /// How many covariates each regression has: the crude one of a comparison, and the full one.

@@ -32,7 +32,7 @@ final class FitService: Sendable {
 
     func fit(_ request: FitRequest, by caller: Caller) async throws -> FittedModel {
         let study = try studies.study(for: caller, named: request.study)
-        let plan = try FitPlan(request, day: FHIRTime.date(Int64(clock())))
+        let plan = try FitPlan(request, budget: study.budget, day: FHIRTime.date(Int64(clock())))
         try plan.specification.check(in: study)
         let turn = await turns.take(["\(study.id)"])
         defer { turn.end() }

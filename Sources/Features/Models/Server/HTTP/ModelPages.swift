@@ -124,8 +124,8 @@ extension Handlers {
             Field(
                 "epsilon", "Epsilon for each round", .number(0.001...1),
                 hint:
-                    "A logistic fit takes up to \(FitRequest.roundsDefault) rounds.",
-                initial: FitRequest.epsilonDefault.exact),
+                    "A logistic fit takes up to \(FitRequest.roundsDefault) rounds. "
+                    + "If empty, the whole fit costs at most a tenth of the budget."),
         ]
         let form = Form(
             title, action: "/new-model", fields: fields, button: "Fit", cancel: "/models")
