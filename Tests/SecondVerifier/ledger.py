@@ -352,6 +352,7 @@ class Ledger:
         written = set()
         for write, attachment in zip(writes, attached):
             demand(write.record not in written, "record")
+            demand(not (self.versions.nodes_write() and write.record.endswith(b"-node-")), "record")
             written.add(write.record)
             if attachment.satisfied_by:
                 demand(write.conditional and write.previous == 0, "condition")

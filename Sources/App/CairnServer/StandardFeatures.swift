@@ -54,6 +54,7 @@ package enum StandardFeatures {
     package static let all: [any Feature.Type] = [
         ReindexingFeature.self,
         ErasureFeature.self,
+        PrivateRecordsFeature.self,
         ReplicasFeature.self,
         MemberCallsFeature.self,
         DirectoryFeature.self,

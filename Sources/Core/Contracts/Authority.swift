@@ -34,7 +34,10 @@ package struct Authority {
             try state.takesPart(nodeMember)
         else { throw Refusal(.unknownNode) }
         let author = transaction.intent.author
-        if author == node, state.contracts[contract]?.admitsNodes == true {
+        if author == node,
+            try state.contracts[contract]?.admitsNodes == true
+                || contract == .records && NodeRecords.areActive(state)
+        {
             self = try Authority(
                 itself: node, submitter, of: nodeMember, transaction.stamps, state)
             return

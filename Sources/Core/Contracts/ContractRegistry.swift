@@ -38,9 +38,9 @@ package final class ContractRegistry: Sendable {
     /// - people: 2 adds attributes and binds passkeys to a site, 3 adds leaving and key recovery, 4
     ///   records who vouches for attributes.
     /// - records: 2 adds hand-overs and commitments by element, 3 lets insurer and supply chain
-    ///   officers and administrators write.
+    ///   officers and administrators write, 4 lets nodes write and erase records of their own.
     private static let builtIn: [Contracts.Name: ClosedRange<UInt32>] = [
-        .members: 1...5, .people: 1...4, .records: 1...3, .approvals: 1...1,
+        .members: 1...5, .people: 1...4, .records: 1...4, .approvals: 1...1,
     ]
 
     private let byName: [Contracts.Name: any LedgerContract.Type]

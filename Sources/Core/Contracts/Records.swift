@@ -15,9 +15,9 @@ enum Records {
         guard (1...WireLimit.writesPerIntent).contains(command.writes.count),
             attachment.writes.count == command.writes.count
         else { throw Refusal(.malformed) }
-        guard try state.memo.mayWriteRecords(authority) || isOfficer(authority, state) else {
-            throw Refusal(.policyNotMet)
-        }
+        let isNode = authority.author == authority.node
+        guard try isNode || state.memo.mayWriteRecords(authority) || isOfficer(authority, state)
+        else { throw Refusal(.policyNotMet) }
         var written = Set<Identifier>()
         // What is the same in each entry.
         var entry = WireRecordState()
@@ -29,6 +29,10 @@ enum Records {
                 takes(write.commitment.scheme, transaction),
                 write.commitment.value.count == Digest.size
             else { throw Refusal(.malformed) }
+            // Nodes write their own records, and nobody else does.
+            if isNode != NodeRecords.contains(record), try NodeRecords.areActive(state) {
+                throw Refusal(.policyNotMet)
+            }
             if let existing = attachment.writes[index].satisfiedBy {
                 try checkSatisfied(write, by: existing, authority, state)
                 continue

@@ -107,7 +107,7 @@ extension Index {
     ) throws -> [IndexRow] {
         guard let writer else { return [] }
         return try writer.read { db in
-            var condition = "WHERE r.subject = ?"
+            var condition = "WHERE r.subject = ? AND \(try isListed(db))"
             var arguments: StatementArguments = [Data(subject.bytes)]
             if let type {
                 guard let number = try names.number(.type, type, db) else { return [] }
@@ -157,7 +157,8 @@ extension Index {
         guard let writer else { return 0 }
         return try writer.read { db in
             try Int.fetchOne(
-                db, sql: "SELECT COUNT(*) FROM resources WHERE subject = ?",
+                db,
+                sql: "SELECT COUNT(*) FROM resources r WHERE subject = ? AND \(try isListed(db))",
                 arguments: [Data(subject.bytes)]) ?? 0
         }
     }

@@ -50,7 +50,7 @@ extension Index {
                 seen += 1
                 end = end ?? ContinuousClock.now + planning.judgesFor * (scope.isWhole ? 10 : 1)
                 let type = try names.text(.type, row[IndexVersionRow.typeColumn], db) ?? ""
-                if query.type ?? type == type {
+                if query.type ?? type == type, type != Index.unlistedType {
                     let version = try IndexVersionRow(row, type: type)
                     if let newest = try resource(record: version.record), try scope.admits(newest) {
                         guard page.versions.count < max(query.limit, 1) else {

@@ -33,8 +33,8 @@ extension Index {
             let records = try Row.fetchCursor(
                 db,
                 sql: """
-                    SELECT subject, locator FROM resources
-                    WHERE subject IS NOT NULL AND deleted = 0
+                    SELECT subject, locator FROM resources r
+                    WHERE subject IS NOT NULL AND deleted = 0 AND \(try isListed(db))
                     """)
             while let row = try records.next() {
                 guard let patient = row.identifier(0), let locator = row.identifier(1) else {

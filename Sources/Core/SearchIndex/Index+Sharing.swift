@@ -22,7 +22,9 @@ extension Index {
         limit: Int
     ) throws -> [IndexVersionRow] {
         let places = Array(repeating: "?", count: records.count).joined(separator: ", ")
-        let whose = records.isEmpty ? "r.subject = ?" : "r.record IN (\(places))"
+        let whose =
+            records.isEmpty
+            ? "r.subject = ? AND \(try look(isListed))" : "r.record IN (\(places))"
         var arguments: StatementArguments =
             records.isEmpty
             ? [Data(subject.bytes)] : StatementArguments(records.map { Data($0.bytes) })

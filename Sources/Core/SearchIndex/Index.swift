@@ -178,7 +178,9 @@ package final class Index: Sendable {
     /// The newest version of a resource, also a deleted one.
     package func resource(type: String, fhirId: String) throws -> IndexRow? {
         try look { db in
-            guard let number = try names.number(.type, type, db) else { return nil }
+            guard type != Index.unlistedType, let number = try names.number(.type, type, db) else {
+                return nil
+            }
             let statement = try db.cachedStatement(
                 sql: IndexRow.select + "WHERE r.type = ? AND r.fhir_id = ?")
             // A cursor's row reads its columns in place, where `fetchOne` would box each.

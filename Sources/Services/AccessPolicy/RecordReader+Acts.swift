@@ -81,7 +81,15 @@ extension RecordReader {
         // Each note makes a receipt, and receipts can be counted: what is hidden leaves none.
         let known = { (row: VersionRow) in try isThere(row) && self.known(row) }
         let rows = try await records.erasureScope(target, all: all)
-        return try rows.filter(known)
+        return try rows.filter { row in
+            guard row.isPrivate, !isOfficer else { return try known(row) }
+            // Where somebody else asks, these follow in an erasure of the node's own.
+            return isPatient(try records.index.subject(of: row.record))
+        }
+    }
+
+    private func isPatient(_ subject: Identifier?) -> Bool {
+        !caller.roles.contains(.guardian) && subject.map(request.own.contains) == true
     }
 
     /// Has a receipt kept, for the patients, that the caller has records erased for good.

@@ -39,6 +39,8 @@ extension RecordReader {
     package func judge(
         _ found: FoundRecord, _ operation: AccessOperation
     ) throws -> (decision: AccessDecision, subject: Identifier?) {
+        // Only its feature gives it to anybody.
+        if found.row.isPrivate { return (.shareOver, nil) }
         guard found.row.type == "Binary" else {
             return (try decide(found.data, operation), found.data.subject)
         }

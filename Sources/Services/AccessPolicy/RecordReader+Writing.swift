@@ -36,6 +36,7 @@ extension RecordReader: WriteAuthorizer {
     /// - Parameter interaction: `update` or `delete`.
     /// - Throws: `forbidden` where they may read it, and not change it.
     package func hides(_ row: VersionRow, for interaction: TokenScope.Interactions) throws -> Bool {
+        if row.isPrivate { return true }
         guard !seesAll, let found = try records.index.found(record: row.record),
             try !doing(interaction).judge(found, .write).decision.isPermitted
         else { return false }

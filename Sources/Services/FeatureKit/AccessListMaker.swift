@@ -18,9 +18,9 @@ extension CairnNode {
         return subject
     }
 
-    /// A record as FHIR names it, `Type/id`; `nil` where it is not here any more.
+    /// A record as FHIR names it, `Type/id`; `nil` where it is private, or not here any more.
     package func reference(of record: Identifier) throws -> String? {
-        try records.index.current(record: record)?.reference
+        try records.index.current(record: record).flatMap { $0.isPrivate ? nil : $0.reference }
     }
 
     /// A patient whom receipts name, as `Patient/id`; `nil` where they are not here any more.

@@ -48,7 +48,7 @@ package struct ProofMaker: Sendable {
         of record: Identifier, version: UInt32?, opening: Bool, state: Bool = false,
         since: UInt64? = nil
     ) async throws -> [UInt8] {
-        guard let current = try records.index.current(record: record) else {
+        guard let current = try records.index.current(record: record), !current.isPrivate else {
             throw try reader.state.missing("record", "\(record)")
         }
         guard let row = try records.index.version(record: record, version ?? current.version),

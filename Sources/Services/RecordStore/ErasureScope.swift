@@ -35,8 +35,11 @@ extension Records {
         }
         var attached = try await files(of: rows, all: all)
         attached += try importNotes(goingWith: rows + attached)
+        let following = try index.privateRecords(following: (rows + attached).map(\.record))
+            .map(\.row).filter { try state.erasure(of: $0.record) == nil }
         let found = Dictionary(
-            (rows + attached).map { ($0.record, $0) }, uniquingKeysWith: { first, _ in first })
+            (rows + attached + following).map { ($0.record, $0) },
+            uniquingKeysWith: { first, _ in first })
         return found.values.sorted { $0.record < $1.record }
     }
 
@@ -124,7 +127,7 @@ extension Records {
         // Many clients give ids of their own that look like a record's.
         if let type, let row = try index.current(type: type, fhirID: text) { return row }
         if let record = Identifier(hex: text) {
-            guard let row = try index.current(record: record) else {
+            guard let row = try index.current(record: record), !row.isPrivate else {
                 throw try state.missing(type ?? "record", text)
             }
             return row

@@ -154,7 +154,7 @@ struct NetworkVersionTests {
         let listed = try await hospital.run(["network", "proposals"])
         #expect(listed.stdout.contains("also needs \(text)"), "\(listed)")
         try await network.approve(proposal)
-        #expect(try await Self.contracts(hospital).contains("records 1 to 3, paused"))
+        #expect(try await Self.contracts(hospital).contains("records 1 to 4, paused"))
 
         // An attribute that the clinic's administrator has, and one that nobody has.
         let clinic = try network.second()

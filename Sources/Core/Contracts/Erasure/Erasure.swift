@@ -28,7 +28,12 @@ package enum Erasure: LedgerContract {
         if case .report(let report) = command.command {
             return try ErasureReport.apply(report, authority, context, &state)
         }
-        // A node speaks of what it destroyed, and decides nothing.
+        if authority.author == authority.node, case .request(let request) = command.command,
+            try NodeRecords.areActive(state)
+        {
+            return try ErasureRequests.ask(request, transaction.id, authority, context, &state)
+        }
+        // About other records than its own a node says what it destroyed, and decides nothing.
         guard authority.author != authority.node else { throw Refusal(.policyNotMet) }
         // Holds and schedules are looked at by who the author is: no officer hides behind another.
         let isAlone = transaction.stamps.allSatisfy { $0.purpose == .author }

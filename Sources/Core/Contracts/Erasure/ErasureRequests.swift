@@ -2,7 +2,8 @@ import LedgerCore
 
 /// Asking that records go, deciding about it, and appealing.
 enum ErasureRequests {
-    /// Anybody of the member asks. A privacy officer who gives a reason decides at once.
+    /// Anybody of the member asks. A privacy officer who gives a reason decides at once, and
+    /// so does a node about its own records.
     static func ask(
         _ request: WireRequestErasure, _ id: Digest, _ authority: Authority,
         _ context: BlockContext, _ state: inout StateOverlay
@@ -11,6 +12,10 @@ enum ErasureRequests {
         guard ErasureGround(rawValue: request.ground) != nil,
             request.reason.isEmpty || Name.isValid(request.reason)
         else { throw Refusal(.malformed) }
+        let isNode = authority.author == authority.node
+        guard !isNode || !request.reason.isEmpty && records.allSatisfy(NodeRecords.contains) else {
+            throw Refusal(.policyNotMet)
+        }
         var erasure = WireErasureState()
         erasure.member = authority.member.bytes.field
         erasure.records = request.records
@@ -20,7 +25,7 @@ enum ErasureRequests {
         erasure.askedMs = context.timeMs
         try open(records, id, of: authority.member, &state)
         if !request.reason.isEmpty {
-            try authority.require(Erasure.officer, at: authority.member)
+            if !isNode { try authority.require(Erasure.officer, at: authority.member) }
             try approve(&erasure, &state)
             note(&erasure, request.reason, authority, context)
         }

@@ -105,6 +105,16 @@ final class CorrectionRequests: Sendable {
         try unanswered { $0.isLocal && isMeant($0) }
     }
 
+    /// Those of them about some records.
+    func waiting(about records: Set<Identifier>) async throws -> [CorrectionRequest] {
+        try waiting { records.contains($0.record) }
+    }
+
+    /// Closes requests whose answers were just written.
+    func close(_ requests: [CorrectionRequest]) async {
+        for request in requests { try? remove(request.id) }
+    }
+
     /// Those of them that the caller may answer.
     func waiting(
         for reader: RecordReader, where isMeant: (CorrectionRequest) -> Bool = { _ in true }

@@ -34,6 +34,8 @@ extension Records {
                     hint: "cairn erasure list names the officer who placed it")
             }
         }
+        // What features keep about these records goes with them, whoever wrote it and when.
+        let rows = rows.filter { !$0.isPrivate }
         if ground == .patientAuthored { try requireWrittenByPatient(rows) }
         guard ground.waitsForRetention else { return }
         let schedule = try state.retention(of: committer.member)

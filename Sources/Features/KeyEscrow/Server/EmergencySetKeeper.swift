@@ -214,7 +214,8 @@ package struct EmergencySetKeeper: Sendable {
                 for transaction in submission.transactions
                 where transaction.intent.contract == Contracts.Name.records.rawValue {
                     let writes = try? RecordsCommand.writes(transaction.intent.command)
-                    for write in writes ?? [] where try sender.isOwn(write.record) {
+                    for write in writes ?? []
+                    where try !NodeRecords.contains(write.record) && sender.isOwn(write.record) {
                         try index.subject(of: write.record).map { _ = subjects.insert($0) }
                         let former = try await subject(of: write.record, write.previous)
                         former.map { _ = subjects.insert($0) }

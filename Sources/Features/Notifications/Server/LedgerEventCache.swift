@@ -90,7 +90,10 @@ final class LedgerEventCache: Sendable {
     private func read(_ transaction: UnverifiedTransaction, at height: UInt64) throws -> [What] {
         let intent = transaction.intent
         switch Contracts.Name(rawValue: intent.contract) {
-        case .records: return try RecordsCommand.writes(intent.command).map { .written($0.record) }
+        case .records:
+            // Of a private record only its feature tells.
+            return try RecordsCommand.writes(intent.command)
+                .filter { !NodeRecords.contains($0.record) }.map { .written($0.record) }
         case .sharing, .basis:
             guard let id = try ShareTable.changed(transaction) else { return [] }
             return [id == transaction.id ? .shared(id) : .ended(id)]

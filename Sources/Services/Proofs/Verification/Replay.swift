@@ -3,6 +3,7 @@ import Contracts
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
+import RecordStore
 import Replication
 
 /// Runs the whole chain again from the genesis file, in memory, and compares every header, and the
@@ -136,8 +137,7 @@ struct Replay {
 
     /// Whether this node's member wrote it: other members' records lie with them.
     private func isOwn(_ transaction: UnverifiedTransaction) throws -> Bool {
-        let author = try state.person(transaction.intent.author)
-        return author.flatMap { Identifier($0.member) } == identity.member
+        try state.authorsMember(transaction.intent.author) == identity.member
     }
 
     private mutating func note(

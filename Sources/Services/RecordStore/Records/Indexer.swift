@@ -93,7 +93,7 @@ package final class Indexer: Sendable {
     /// Whether this member is the custodian of what a transaction wrote: each member's records stay
     /// its own. The contract has compared the author's member with the node's that handed it in.
     private func isOwn(_ transaction: UnverifiedTransaction) throws -> Bool {
-        try PeopleDirectory(state: state).person(transaction.intent.author)?.member == member
+        try state.authorsMember(transaction.intent.author) == member
     }
 
     /// `nil` for a version that is lost: neither a start nor any later block waits for it.

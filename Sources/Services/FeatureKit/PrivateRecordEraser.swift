@@ -1,0 +1,131 @@
+import Contracts
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Synchronization
+
+/// Has private records erased that a feature removed, or whose patient or source was erased.
+///
+/// It only puts the erasure on the ledger, in the node's name. That is carried out like any other.
+final class PrivateRecordEraser: Sendable {
+    private struct State {
+        /// Erasures that no private record follows any more.
+        var settled = Set<Digest>()
+        /// Goes up when `settled` is emptied.
+        var round = 0
+        var isRunning = false
+    }
+
+    private let records: Records
+    private let queue: RetryQueue<Int>
+    private let state = Mutex(State())
+
+    /// Well within one intent.
+    private static let recordsMax = 8_192
+    /// Each erasure rewrites the index, so removals in quick succession share one.
+    private static let pause = Duration.seconds(2)
+
+    init(_ context: NodeContext) {
+        records = context.records
+        queue = RetryQueue("erase-removed-records", context.services)
+    }
+
+    /// A record was removed.
+    func wake() { queue.add(0) }
+
+    /// A record was written that follows an erasure.
+    func lookAgain() {
+        state.withLock { ($0.settled, $0.round) = ([], $0.round + 1) }
+        wake()
+    }
+
+    /// The records that are still here although a source of theirs was erased.
+    private func orphans() throws -> [FoundRecord] {
+        let (settled, round) = state.withLock { ($0.settled, $0.round) }
+        var ids = [Digest]()
+        try records.state.entries(prefix: StateKey.erasurePrefix) { key, _ in
+            if let id = Digest(key.dropFirst()), !settled.contains(id) { ids.append(id) }
+        }
+        return try ids.flatMap { id -> [FoundRecord] in
+            guard let erasure = try records.state.erasure(id),
+                [.approved, .done].contains(erasure.standing)
+            else { return [] }
+            let found = try records.index.privateRecords(
+                following: erasure.records.compactMap { Identifier($0) })
+            if found.isEmpty {
+                state.withLock { if $0.round == round { _ = $0.settled.insert(id) } }
+            }
+            return found
+        }
+    }
+
+    /// Those that no legal hold keeps, and that wait for no officer's decision.
+    private func unguarded(_ found: [FoundRecord]) throws -> [Identifier] {
+        guard !found.isEmpty else { return [] }
+        let held = try records.state.holds().map(\.1)
+            .filter { $0.patients && $0.liftedBy.isEmpty }
+            .filter { Identifier($0.member) == records.committer.member }
+            .flatMap(\.records).compactMap { Identifier($0) }
+            .compactMap { try records.index.subject(of: $0) }
+        return try found.filter { $0.data.subject.map(held.contains) != true }.map(\.row.record)
+            .filter {
+                let kept = try records.state.recordGuard($0)
+                return kept.holds.isEmpty && kept.asked.isEmpty
+            }
+    }
+
+    /// Erases what is due; returns whether anything was.
+    private func eraseDue() async throws -> Bool {
+        let removed = try records.index.privateRecords(withKeys: [PrivateRecord.removedKey])
+        let following = try records.index.privateRecords(following: removed.map(\.row.record))
+        let due = try Set(unguarded(removed + following + orphans()))
+            .filter { try records.state.erasure(of: $0) == nil }
+        guard !due.isEmpty else { return false }
+        guard try NodeRecords.areActive(records.state.overlay) else {
+            throw NodeError(
+                .unavailable,
+                "removed records are erased once version 4 of the records contract runs: "
+                    + "cairn network activate")
+        }
+        var command = WireErasureCommand()
+        command.request.records = due.sorted().prefix(Self.recordsMax).map { $0.bytes.field }
+        command.request.ground = ErasureGround.retentionEnded.rawValue
+        command.request.reason = "no-longer-needed"
+        let committed = try await records.committer.engine.act(
+            .erasure, Wire.encode(command), nowMs: records.clock())
+        if let refusal = committed.refusal { throw LedgerProblem.error(refusal.rawValue) }
+        return true
+    }
+}
+
+extension PrivateRecordEraser: PrimaryWorker {
+    func run(_ environment: WorkerEnvironment) async {
+        state.withLock { $0.isRunning = true }
+        await queue.run(startingWith: [0]) { _ in
+            if try await eraseDue() { try await Task.sleep(for: Self.pause) }
+        }
+    }
+}
+
+extension PrivateRecordEraser: BlockObserver {
+    var stage: BlockStage { .workers }
+
+    func note(_ blocks: [ExecutedBlock]) {
+        // Other contracts erase too, and a hold is lifted by the erasure contract.
+        let concernsErasure = blocks.flatMap(\.writes).contains {
+            $0.key.starts(with: StateKey.erasurePrefix) || $0.key.starts(with: StateKey.holdPrefix)
+        }
+        if concernsErasure { wake() }
+    }
+}
+
+extension PrivateRecordEraser: ErasureParticipant {
+    /// No erasure is attested while records remain that are about to follow it.
+    func confirmErased() throws {
+        guard state.withLock({ $0.isRunning }), try NodeRecords.areActive(records.state.overlay),
+            try !unguarded(orphans()).isEmpty
+        else { return }
+        throw ErasurePending("records that depend on it are being erased")
+    }
+}
