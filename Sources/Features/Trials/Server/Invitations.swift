@@ -19,6 +19,7 @@ enum TrialStatus: String, Codable, Sendable {
 /// This member's invitations. They are no records, for a study's queries and extracts reach those.
 final class Invitations: Sendable {
     static let folderName = "trial-invitations"
+    static let formerFolder = StoreDeclaration(folderName, .legacy)
 
     struct Invitation: Codable, Sendable {
         /// Ledger ids: of the study, the Patient's record and the clinician.
