@@ -123,8 +123,7 @@ struct Corrector {
         if correction == .move { entries.append(removal(of: versions.map(\.row), author)) }
         let requests = node.access.correctionRequests
         let records = Set(versions.map(\.row.record))
-        let settled =
-            try answersRequests ? requests.waiting { records.contains($0.record) } : []
+        let settled = answersRequests ? try await requests.waiting(about: records) : []
         // The reason for a move may tell of the other patient.
         let outcome = correction == .move ? "Removed from your record" : correction.outcome
         entries += try settled.map {
@@ -132,7 +131,7 @@ struct Corrector {
                 $0, outcome: outcome, reason: correction == .move ? nil : reason, by: author)
         }
         let written = try await reader.write(entries)
-        for request in settled { try requests.remove(request.id) }
+        await requests.close(settled)
         // Fixes the moment after which a read is one of the new version.
         try? await node.access.corrections.discover()
         if correction == .move {

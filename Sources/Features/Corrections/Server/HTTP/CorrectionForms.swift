@@ -21,7 +21,7 @@ extension Handlers {
             correction, type: call.argument(0), id: try call.resourceID(1), reader, node)
         let row = corrector.stored.row
         let heading = try await RecordHeading(corrector.stored, reader)
-        let requests = try node.access.correctionRequests.waiting { $0.record == row.record }
+        let requests = try await node.access.correctionRequests.waiting(about: [row.record])
         let amendment = Amendment(corrector.resource, type: row.type)
         let words = parameters.value("q") ?? ""
         let patients = try await otherPatients(words, than: corrector.patient, reader)
