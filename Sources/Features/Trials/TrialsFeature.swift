@@ -4,18 +4,15 @@ import NodeSupport
 /// Members screen their own patients for a trial, and their clinicians invite them.
 package enum TrialsFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
-        let (registry, invitations) = (TrialRegistry(context), try Invitations(context))
+        let (registry, invitations) = try (TrialRegistry(context), Invitations(context))
         context.services.add(registry)
         context.services.add(invitations)
         context.services.add(Screening(context, invitations))
     }
 }
 
-extension TrialsFeature: BackupParticipant {
-    package static let backupFolders = [
-        BackupFolder(TrialRegistry.folderName),
-        BackupFolder(Invitations.folderName, filesMayVanish: true),
-    ]
+extension TrialsFeature: StoreOwner {
+    package static let stores = [TrialRegistry.declaration, Invitations.formerFolder]
 }
 
 extension TrialsFeature: NoticeKindProvider {

@@ -10,7 +10,7 @@ import Studies
 /// The criteria and protocols of trials. The researcher's member keeps them, and each member that
 /// takes part fetches a copy once. They never change, and hold no patient's data.
 final class TrialRegistry: Sendable {
-    static let folderName = "trials"
+    static let declaration = StoreDeclaration("trials", .fetched)
 
     /// The file under a study's id. It is written after the protocol's parts.
     private struct Head: Codable {
@@ -24,36 +24,35 @@ final class TrialRegistry: Sendable {
     }
 
     private static let callName = "trial"
-    /// A sealed file holds 256 KiB.
     private static let partBytes = 250 * 1_024
     /// Between two looks for trials that this member lacks.
     private static let pause = Duration.seconds(30)
 
     private let access: AccessControl
-    private let folder: SealedFolder
+    /// The same store, whose files are of two kinds.
+    private let heads: FeatureStore<Head>
+    private let parts: FeatureStore<[UInt8]>
+    private let retries: RetryQueue<String>
     private let turns = KeyedMutex()
 
-    init(_ context: NodeContext) {
+    init(_ context: NodeContext) throws {
         access = context.access
-        folder = SealedFolder(
-            "\(context.access.directory.path)/\(Self.folderName)", context.identity)
+        heads = try FeatureStore(Self.declaration, context)
+        parts = try FeatureStore(bytes: Self.declaration, context)
+        retries = RetryQueue("trials", context.services, pauses: Self.pause...Self.pause)
     }
 
     private var studies: StudyService { access.services[StudyService.self] }
 
-    private func head(_ id: Identifier) -> Head? {
-        folder.read(id).flatMap { try? JSONDecoder().decode(Head.self, from: Data($0)) }
-    }
-
     /// `nil` unless this member has its copy.
-    func kept(_ study: Study) -> Trial? {
-        head(study.id).map {
+    func kept(_ study: Study) throws -> Trial? {
+        try heads.read(study.id).map {
             Trial(study: study, criteria: $0.criteria, isOpen: study.isEnrolling(at: access.member))
         }
     }
 
     /// Whether this member has any trial.
-    var isInUse: Bool { (try? folder.names().isEmpty) == false }
+    var isInUse: Bool { (try? heads.names().isEmpty) == false }
 
     /// The trials of which this member has a copy, the newest first.
     func all() throws -> [Trial] { try studies.all().filter(\.isTrial).compactMap(kept) }
@@ -61,8 +60,8 @@ final class TrialRegistry: Sendable {
     /// A trial by its study's id, the start of that, or its title. Fetches it if need be.
     func trial(named name: String) async throws -> Trial {
         let study = try study(named: name)
-        if study.sponsor != access.member, head(study.id) == nil { try await fetch(study) }
-        guard let trial = kept(study) else { throw Self.unpublished }
+        if study.sponsor != access.member, try kept(study) == nil { try await fetch(study) }
+        guard let trial = try kept(study) else { throw Self.unpublished }
         return trial
     }
 
@@ -82,13 +81,15 @@ final class TrialRegistry: Sendable {
 
     /// The protocol, checked against the ledger each time.
     func file(of study: Study) throws -> TrialProtocol {
-        guard let head = head(study.id) else { throw Self.unpublished }
-        let bytes = (0..<head.parts).flatMap { folder.read(study.id.derived("\($0)".utf8)) ?? [] }
+        guard let head = try heads.read(study.id) else { throw Self.unpublished }
+        let bytes = try (0..<head.parts).flatMap {
+            try parts.read(study.id.derived("\($0)".utf8)) ?? []
+        }
         guard let file = try? TrialProtocol(bytes, of: study) else {
             throw NodeError(
                 .damaged, "this node's copy of the protocol does not match the ledger",
-                hint: "remove \(Self.folderName)/\(study.id) from the data directory, and it is "
-                    + "fetched or can be published again")
+                hint: "remove \(Self.declaration.path)/\(study.id) from the data directory, and it "
+                    + "is fetched or can be published again")
         }
         return file
     }
@@ -103,7 +104,7 @@ final class TrialRegistry: Sendable {
         }
         guard !study.hasEnded else { throw NodeError(.conflict, "this study has ended") }
         try await keep(criteria, file, study)
-        guard let trial = kept(study), trial.criteria == criteria else {
+        guard let trial = try kept(study), trial.criteria == criteria else {
             throw NodeError(
                 .conflict, "this trial is already published with other criteria",
                 hint: "criteria cannot be changed; propose another study")
@@ -115,15 +116,14 @@ final class TrialRegistry: Sendable {
         _ = try (TrialProtocol(bytes, of: study), criteria.eligibility(in: study))
         let turn = await turns.take(["\(study.id)"])
         defer { turn.end() }
-        guard head(study.id) == nil else { return }
+        guard try kept(study) == nil else { return }
         let starts = Array(stride(from: 0, to: bytes.count, by: Self.partBytes))
         for (number, start) in starts.enumerated() {
-            try folder.write(
+            try parts.write(
                 Array(bytes[start...].prefix(Self.partBytes)),
                 as: study.id.derived("\(number)".utf8))
         }
-        let head = Head(criteria: criteria, parts: starts.count)
-        try folder.write([UInt8](try JSONEncoder().encode(head)), as: study.id)
+        try heads.write(Head(criteria: criteria, parts: starts.count), as: study.id)
     }
 
     private func fetch(_ study: Study) async throws {
@@ -135,16 +135,19 @@ final class TrialRegistry: Sendable {
     /// Fetches the open trials that this member lacks.
     ///
     /// - Returns: those whose researcher's member did not answer.
-    @discardableResult
-    func fetchAll() async throws -> [Study] {
+    func fetchAll() async throws -> [Study] { try await fetchLacking().map(\.study) }
+
+    private typealias Failure = (study: Study, error: any Error)
+
+    private func fetchLacking() async throws -> [Failure] {
         let lacking = try studies.all().filter {
-            $0.isEnrolling(at: access.member) && $0.sponsor != access.member && head($0.id) == nil
+            try $0.isEnrolling(at: access.member) && $0.sponsor != access.member && kept($0) == nil
         }
-        return await withTaskGroup(of: Study?.self) { group in
+        return await withTaskGroup(of: Failure?.self) { group in
             for study in lacking {
                 group.addTask {
                     do { try await self.fetch(study) } catch {
-                        if (error as? NodeError)?.code != .notFound { return study }
+                        if (error as? NodeError)?.code != .notFound { return (study, error) }
                     }
                     return nil
                 }
@@ -161,13 +164,17 @@ extension TrialRegistry: MemberCallHandler {
         guard study.members.contains(call.member) else {
             throw NodeError(.forbidden, "your member was not asked to take part in this trial")
         }
-        guard let head = head(study.id) else { throw Self.unpublished }
+        guard let head = try heads.read(study.id) else { throw Self.unpublished }
         return Publication(criteria: head.criteria, file: Data(try file(of: study).bytes))
     }
 }
 
 extension TrialRegistry: PrimaryWorker {
     func run(_ environment: WorkerEnvironment) async {
-        while (try? await Task.sleep(for: Self.pause)) != nil { _ = try? await fetchAll() }
+        while (try? await Task.sleep(for: Self.pause)) != nil {
+            await retries.retry("fetch") {
+                if let failure = try await fetchLacking().first { throw failure.error }
+            }
+        }
     }
 }

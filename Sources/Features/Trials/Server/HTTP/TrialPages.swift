@@ -68,7 +68,7 @@ extension TrialRequest {
 
     func publicationForm() async throws -> Response {
         let studies = try node.studies.studies(of: caller.person).filter {
-            $0.isTrial && !$0.hasEnded && node.trials.kept($0) == nil
+            try $0.isTrial && !$0.hasEnded && node.trials.kept($0) == nil
         }
         guard !studies.isEmpty else {
             return await handlers.page(call, title: "Publish a trial") { html in
