@@ -172,7 +172,13 @@ struct Corrector {
             }
             var all = try await withResults() + reader.entries(importedFrom: stored)
             // Earlier reasons are about the right patient's data, too.
-            all += try await reader.provenances(of: all.map(\.row))
+            let reasons = try await reader.withoutRoleLimits().provenances(of: all.map(\.row))
+            guard try reasons.allSatisfy({ try reader.knows($0.row.reference) }) else {
+                throw NodeError(
+                    .forbidden, "this record has earlier corrections that your role cannot move",
+                    hint: "ask a doctor or a nurse to move it")
+            }
+            all += reasons
             var words = Reassignment.words(of: try await node.records.open(patient).parsed())
             words.subtract(Reassignment.words(of: try await node.records.open(target).parsed()))
             let move = Reassignment(
