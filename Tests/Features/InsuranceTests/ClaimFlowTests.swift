@@ -232,7 +232,10 @@ struct ClaimFlowTests {
             }
             #expect(try left() == 4)
             try await stage.network.stop(insurer)
-            try await hospital.erase(patient: "41")
+            let records = try await hospital.node.records.erasureScope(.subject("41"))
+            let act = ErasureAct.request(
+                records: records.map(\.record), ground: "unlawful", reason: "checked")
+            try await hospital.enrol(.privacyOfficer).stamp("erasure", act.bytes)
             try await stage.network.start(insurer)
             try await stage.network.eventually("the files are erased") {
                 try left() == 0 && insurer.node.engine.state.openErasures().isEmpty

@@ -2,6 +2,7 @@ import FHIR
 import FHIRAPI
 import Foundation
 import LedgerCore
+import LedgerRuntime
 import Testing
 
 @testable import NodeTestSupport
@@ -25,8 +26,12 @@ struct InsuranceStage: Sendable {
         {"code":"MRI","priorAuthorisation":true},{"code":"SPA","coverage":"excluded"}]}
         """
 
-    static func with(_ body: (InsuranceStage) async throws -> Void) async throws {
-        try await TestNetwork.with(["City Hospital", "Meridian", "Northstar"]) { network in
+    static func with(
+        _ names: [String] = ["City Hospital", "Meridian", "Northstar"],
+        configure: (inout NodeConfiguration) -> Void = { _ in },
+        _ body: (InsuranceStage) async throws -> Void
+    ) async throws {
+        try await TestNetwork.with(names, configure: configure) { network in
             var officers = [TestPerson]()
             for insurer in network.members.dropFirst() {
                 let officer = try await insurer.enrol(.insurerOfficer)
@@ -106,6 +111,9 @@ struct ClaimAnswer: Sendable {
     var path: String { "/api/v1/claims/\(id)" }
     /// The decision, then the reasons.
     var codes: [String] { json.items("adjudication").compactMap { $0.at("reason.coding.code") } }
+    var disposition: String { json.at("disposition") ?? "" }
+    /// Whether it waits for the patient's consent.
+    var isHeld: Bool { codes.isEmpty && disposition.contains("until the patient consents") }
     var benefit: String? { total("benefit") }
 
     func total(_ category: String) -> String? {

@@ -41,6 +41,7 @@ struct ClaimCommand: ParsableCommand {
             "cited \(place + 1)  \(record.columns("reference")): "
                 + (record["verified"]?.bool == true ? "matches the ledger" : "NOT verified")
         }
+        lines += claim.items("withheld").map { "withheld: " + $0.columns("text") }
         return lines + claim.items("history").map { $0.columns("time", "event", "amount", "text") }
     }
 

@@ -91,6 +91,7 @@ struct CaseChange {
     ) throws {
         try open(record: submission.record, insurer: submission.insurer, context, state)
         entry.version = submission.version
+        if try ClaimsContract.supersedesFiles(state) { state.set(.insuranceFileKept(id), token) }
         guard !submission.replaces.isEmpty else { return }
         guard let replaced = Identifier(submission.replaces),
             let earlier = try state.insurance(replaced), !earlier.isPolicy

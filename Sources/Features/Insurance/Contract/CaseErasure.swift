@@ -10,11 +10,13 @@ enum CaseErasure {
     /// A ClaimResponse and an ExplanationOfBenefit.
     private static let responsesMax = 2
 
+    /// - Parameter supersedes: whether the files were rewritten, and follow no other erasure.
     static func apply(
-        _ command: WireInsuranceErasures, _ id: Digest, _ authority: Authority,
+        _ command: WireInsuranceErasures, supersedes: Bool, _ id: Digest, _ authority: Authority,
         _ context: BlockContext, _ state: inout StateOverlay
     ) throws {
-        guard (1...ClaimsContract.erasedMax).contains(command.files.count + command.claims.count)
+        guard (1...ClaimsContract.erasedMax).contains(command.files.count + command.claims.count),
+            !supersedes || command.claims.isEmpty
         else { throw Refusal(.malformed) }
         var erasure = WireErasureState()
         var records = [Identifier]()
@@ -45,17 +47,40 @@ enum CaseErasure {
             }
         }
         for file in command.files {
-            let cause = try close(file, of: authority.member, &state)
+            let cause =
+                try supersedes
+                ? supersede(file, authority, &state) : close(file, of: authority.member, &state)
             try erase(file.record, after: cause, &state)
         }
         var holder = WireErasureHolder()
         holder.member = authority.member.bytes.field
         (erasure.member, erasure.holders) = (holder.member, [holder])
         erasure.records = records.sorted().map { $0.bytes.field }
-        (erasure.ground, erasure.reason) = (ErasureGround.sharedCopy.rawValue, "source-erased")
+        erasure.ground = ErasureGround.sharedCopy.rawValue
+        erasure.reason = supersedes ? "superseded" : "source-erased"
         (erasure.askedMs, erasure.decidedMs) = (context.timeMs, context.timeMs)
         erasure.standing = .approved
         state.set(.erasure(id), erasure)
+    }
+
+    /// Uses up the one time that an insurer may supersede a claim's file; the node answers for it.
+    private static func supersede(
+        _ file: WireInsuranceErasure, _ authority: Authority, _ state: inout StateOverlay
+    ) throws -> WireErasureState {
+        guard let id = Identifier(file.id), let entry = try state.insurance(id), !entry.isPolicy
+        else { throw Refusal(.unknownCase) }
+        guard file.isInsurers, Identifier(entry.insurer) == authority.member else {
+            throw Refusal(.notCustodian)
+        }
+        guard try state.value(.insuranceFileKept(id), as: WireInsuranceToken.self) == nil else {
+            throw Refusal(.caseClosed)
+        }
+        var mark = WireInsuranceToken()
+        mark.claim = file.id
+        state.set(.insuranceFileKept(id), mark)
+        var cause = WireErasureState()
+        (cause.asker, cause.officer) = (authority.node.bytes.field, authority.node.bytes.field)
+        return cause
     }
 
     /// Marks a party's file as erased, and returns the erasure that it follows from.

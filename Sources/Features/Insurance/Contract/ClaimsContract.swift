@@ -24,6 +24,14 @@ package enum ClaimsContract: LedgerContract {
         }
     ]
 
+    /// Whether an insurer's node may erase the file of an earlier claim, once, after rewriting it.
+    ///
+    /// That begins with version 4 of the records contract, which lets nodes erase, so blocks from
+    /// before it replay as they did.
+    package static func supersedesFiles(_ state: StateOverlay) throws -> Bool {
+        try NodeRecords.areActive(state)
+    }
+
     package static func apply(
         _ transaction: UnverifiedTransaction, _ authority: Authority, _ context: BlockContext,
         state: inout StateOverlay
@@ -44,7 +52,10 @@ package enum ClaimsContract: LedgerContract {
             throw Refusal(.policyNotMet)
         }
         if case .erase(let erasure) = step {
-            return try CaseErasure.apply(erasure, transaction, authority, context, &state)
+            let supersedes =
+                try Identifier(command.person) == authority.node && supersedesFiles(state)
+            return try CaseErasure.apply(
+                erasure, supersedes: supersedes, transaction, authority, context, &state)
         }
         guard let id = Identifier(command.id),
             let person = isAcceptance ? authority.author : Identifier(command.person)

@@ -28,6 +28,11 @@ extension StateKey {
         StateKey(contract: .claims, [UInt8(ascii: "c")] + id.bytes)
     }
 
+    /// Is there once a claim's file cannot be superseded any more.
+    static func insuranceFileKept(_ id: Identifier) -> StateKey {
+        StateKey(contract: .claims, [UInt8(ascii: "f")] + id.bytes)
+    }
+
     /// The claim that holds a service token or a turn token.
     package static func insuranceToken(_ token: Digest) -> StateKey {
         StateKey(contract: .claims, [UInt8(ascii: "t")] + token.bytes)

@@ -2,6 +2,7 @@ import FHIR
 import FHIRAPI
 import FoundationEssentials
 import LedgerCore
+import RecordStore
 
 /// What an insurer learns of a patient.
 struct Insured: Codable, Sendable {
@@ -71,25 +72,76 @@ struct PolicyFile: Codable, Sendable {
 /// A version of a record with what opens its commitment on the ledger.
 struct Opening: Codable, Sendable {
     /// `Type/id` at the provider.
-    let reference: String
-    let record, transaction, secret: String
+    var reference: String
+    let record, transaction: String
+    /// Empty if the content is only a Claim's bill.
+    var secret: String
     let version: UInt32
-    let content: Data
+    var content: Data
+
+    var isOfDirectory: Bool {
+        JSONView.directoryTypes.contains(ReferenceTarget(reference).typeName ?? "")
+    }
+
+    /// Of a Claim, no more than its bill.
+    var billed: Opening {
+        get throws {
+            let claim = try content.json
+            let bill = try claim.bill
+            guard bill.compact != claim.compact else { return self }
+            var opening = self
+            (opening.secret, opening.content) = ("", Data(bill.rawBytes))
+            return opening
+        }
+    }
 }
 
-/// All that an insurer gets of a claim.
+/// A version of a record that the insurer gets as a shared copy.
+struct Citation: Codable, Sendable {
+    /// `Type/id` at the provider.
+    let reference: String
+    let record: String
+    var version: UInt32
+
+    init(_ row: VersionRow, version: UInt32) {
+        (reference, record, self.version) = (row.reference, "\(row.record)", version)
+    }
+
+    /// The provider's id of a record may say what it is about, and is left out.
+    init(_ opening: Opening) {
+        reference = "\(ReferenceTarget(opening.reference).typeName ?? "")/\(opening.record)"
+        (record, version) = (opening.record, opening.version)
+    }
+}
+
+/// The records that a provider shares for a claim.
+struct Evidence: Codable, Sendable {
+    /// The Claim itself, if it is more than its bill.
+    var claim: Citation?
+    var cited: [Citation] = []
+    /// The ids of the shares that bring them.
+    var shares: [String] = []
+
+    var all: [Citation] { cited + [claim].compactMap { $0 } }
+}
+
+/// All that an insurer keeps of a claim.
 struct ClaimSubmission: Codable, Sendable {
     /// A service's tokens under the provider's key.
     struct Tokens: Codable, Sendable { let primary, secondary: String }
 
     let id: String
-    let claim: Opening
-    let cited: [Opening]
+    /// The bill.
+    var claim: Opening
+    /// The directory records that the bill names.
+    var cited: [Opening]
     let insured: Insured
     /// By line.
     let tokens: [Int: Tokens]
     /// What another insurer has granted, by line; `nil` where the provider's node does not know.
     let paidByOthers: [Int: Int64]?
+    /// `nil` from release 0.5.0, which sent the whole Claim and all cited records.
+    var evidence: Evidence?
 }
 
 /// What the insurer tells the provider. The ledger has the hash of its encoding.
@@ -114,9 +166,9 @@ struct ClaimReport: Codable, Sendable {
 
 /// The insurer's file on a claim.
 struct ClaimFile: Codable, Sendable {
-    let submission: ClaimSubmission
+    var submission: ClaimSubmission
     /// For each of `submission.cited`, whether it opens its commitment.
-    let verified: [Bool]
+    var verified: [Bool]
     /// A `ClaimOutcome`.
     var outcome = Data()
     /// The patient's words, by the raw value of `ClaimEvent.Kind`.
@@ -126,7 +178,7 @@ struct ClaimFile: Codable, Sendable {
     var usage = Account.Usage()
 }
 
-/// The names of the calls from a provider or a patient's member to an insurer, and two back.
+/// The names of the calls from a provider or a patient's member to an insurer, and three back.
 enum InsuranceCall: String {
     /// Answered with the plans, as `[Data]`.
     case plans = "insurance.plans"
@@ -134,6 +186,8 @@ enum InsuranceCall: String {
     case enrol = "insurance.enrol"
     /// An `Eligibility`, answered with a CoverageEligibilityResponse.
     case eligibility = "insurance.eligibility"
+    /// A `Cover`, answered with the id of the signed policy, in an array that may be empty.
+    case cover = "insurance.cover"
     /// A `[ClaimSubmission]`, answered with `[ClaimReport?]`.
     case submit = "insurance.submit"
     /// A claim's id, answered with a `ClaimReport`.
@@ -146,6 +200,13 @@ enum InsuranceCall: String {
     case proof = "insurance.proof"
     /// A claim's id, from the insurer; answered with `Grants`.
     case grants = "insurance.grants"
+    /// A claim's id, from the insurer; answered with `Evidence`.
+    case evidence = "insurance.evidence"
+
+    struct Cover: Codable {
+        let insured: Insured
+        let day: String
+    }
 
     struct Grants: Codable { let paidByOthers: [Int: Int64]? }
 

@@ -48,6 +48,8 @@ struct CaseStore: Sendable {
         let json: [UInt8]
         /// The record whose patient and sensitivity it takes.
         var like: Sidecar?
+        /// Under whom it is filed, if it is like no record.
+        var patient: Identifier?
     }
 
     /// It lies in the keystore beside the patients' random names, and so is in backups and at
@@ -130,6 +132,7 @@ struct CaseStore: Sendable {
                 lastUpdatedMs: max(nowMs, (current?.lastUpdatedMs ?? 0) + 1))
             var planned = planner.write(
                 target, resource: try JSONDocument(parsing: write.json).root, references: [])
+            planned.sidecar.patient = write.patient
             if let like = write.like {
                 planned.sidecar.patient = like.patient
                 planned.sidecar.sensitivity = like.sensitivity

@@ -44,8 +44,18 @@ extension ClaimView {
         return patient
     }
 
-    /// The answer to `$submit`.
+    /// The answer to `$submit`. The stored response does not say what was withheld, since others
+    /// read it.
     func claimResponse() throws -> JSONObject {
+        let response = try plainResponse()
+        guard let withheldWords else { return response }
+        return try JSONDocument(parsing: response.bytes).root.changing { name, value in
+            guard name == "disposition" else { return value }
+            return (isHeld ? "" : (value.string ?? "") + " ") + withheldWords
+        }
+    }
+
+    private func plainResponse() throws -> JSONObject {
         if let adjudication { return try resources().claimResponse(adjudication) }
         let claim = try resource
         return JSONObject([

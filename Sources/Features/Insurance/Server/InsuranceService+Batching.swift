@@ -16,6 +16,10 @@ struct Outbox: Sendable {
     /// By insurer, oldest first.
     var waiting: [Data: [ClaimSubmission]] = [:]
     var answers: [String: Result<ClaimReport, any Error>] = [:]
+    /// Unanswered claims whose hand-over is in the access log.
+    var audited = Set<Identifier>()
+    /// Unanswered claims that may be waiting for the patient's consent.
+    var held = Set<Identifier>()
 
     /// Takes a waiting submission, and as many others as fit its call.
     mutating func batch(with id: String, for insurer: Data) -> [ClaimSubmission] {
@@ -36,7 +40,8 @@ struct Outbox: Sendable {
     }
 
     private static func size(_ submission: ClaimSubmission) -> Int {
-        ([submission.claim] + submission.cited).reduce(submission.tokens.count * lineBytes) {
+        let lines = submission.tokens.count + (submission.evidence?.cited.count ?? 0)
+        return ([submission.claim] + submission.cited).reduce(lines * lineBytes) {
             $0 + $1.content.count + lineBytes
         }
     }

@@ -50,6 +50,11 @@ extension InsuranceService: MemberCallHandler {
         case .object:
             return try await take(call.question(as: InsuranceCall.Objection.self), from: asker)
         case .proof: return try await proof(call.question(as: InsuranceCall.Proof.self), for: asker)
+        case .cover:
+            let asked = try call.question(as: InsuranceCall.Cover.self)
+            let found = try await policy(of: asked.insured, on: asked.day)
+            return [found].compactMap { $0 }.filter { $0.covers(asked.day) }.map { "\($0.id)" }
+        case .evidence: return try await evidence(call.question(as: String.self), for: asker)
         case .grants: return try await grants(call.question(as: String.self), for: asker)
         }
     }

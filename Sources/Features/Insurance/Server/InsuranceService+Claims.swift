@@ -56,16 +56,21 @@ extension InsuranceService {
 
     /// A claim of this member as provider or insurer; `nil` if the caller may not see it.
     ///
-    /// - Parameter fetches: whether to ask the insurer for an outcome that has not arrived yet.
+    /// - Parameter fetches: whether it is asked for alone. It then has its cited and withheld
+    ///   records, and an outcome that has not arrived yet.
     private func localView(
         _ id: Identifier, _ entry: WireInsuranceEntry, _ reader: RecordReader, fetches: Bool = false
     ) async throws -> ClaimView? {
         var found: ClaimView?
         if isOfficer(reader), let file = try await file(id, entry) {
-            try noteOpening(id, reader)
+            try note(fetches ? .opening : .listing, of: entry, reader)
             found = try view(id, entry, file)
-            found?.cited = zip(file.submission.cited, file.verified).map {
-                CitedRecord(reference: $0.reference, json: $0.content, isVerified: $1)
+            if fetches {
+                let (claim, cited) = try await openings(id, entry, file, by: reader)
+                found?.claim = claim.content
+                found?.cited = cited.map {
+                    CitedRecord(reference: $0.reference, json: $0.content, isVerified: $1)
+                }
             }
             found?.actions = entry.isOpen ? [.decide] : entry.isPayable ? [.pay] : []
         }
@@ -79,6 +84,7 @@ extension InsuranceService {
                 entry = try await self.entry(id)
             }
             found = try view(id, entry, claim: Data(claim.content), outcome: report?.outcome)
+            if fetches { found?.withheld = try await withheld(claim, entry, report, reader) }
             if !isStaff(reader) {
                 let plain = found?.adjudication?.withoutIndicators
                 found?.adjudication = plain
@@ -297,14 +303,18 @@ extension InsuranceService {
     func proof(_ reader: RecordReader, _ text: String, number: Int) async throws -> [UInt8] {
         try requireOfficer(reader)
         let (id, entry) = try entry(text, isPolicy: false)
-        guard let sent = try await file(id, entry)?.submission else {
-            throw Self.missing(isPolicy: false)
+        guard let file = try await file(id, entry) else { throw Self.missing(isPolicy: false) }
+        try note(.opening, of: entry, reader)
+        let (claim, cited) = try await openings(id, entry, file, by: reader)
+        guard (0...cited.count).contains(number) else {
+            throw NodeError(.notFound, "the claim cites \(cited.count) records")
         }
-        guard (0...sent.cited.count).contains(number) else {
-            throw NodeError(.notFound, "the claim cites \(sent.cited.count) records")
+        let opening = ([claim] + cited.map(\.opening))[number]
+        guard !opening.secret.isEmpty else {
+            throw NodeError(
+                .notFound, "the provider shares only this claim's bill, and a proof needs all of it"
+            )
         }
-        try noteOpening(id, reader)
-        let opening = ([sent.claim] + sent.cited)[number]
         let question = InsuranceCall.Proof(
             claim: "\(id)", record: opening.record, version: opening.version)
         let bare: Data = try await ask(entry.member, .proof, question)

@@ -64,9 +64,10 @@ extension InsuranceService {
         guard isOwn(entry.member), Identifier(entry.insurer) == asker else {
             throw Self.missing(isPolicy: false)
         }
-        let now = try await submission(
-            id, entry, try await submitted(entry), try reader(for: entry), cited: nil)
-        return InsuranceCall.Grants(paidByOthers: now.paidByOthers)
+        let stored = try await submitted(entry)
+        let content = try ClaimContent(try JSONDocument(parsing: stored.content).root)
+        let tokens = try await billing(stored, entry, try reader(for: entry)).tokens
+        return InsuranceCall.Grants(paidByOthers: try await grants(beside: id, content, tokens))
     }
 
     /// At the insurer: the same for an officer's approval, which may come long after the claim.

@@ -22,28 +22,40 @@ extension InsuranceService {
     /// The file in the version that the ledger's entry names.
     func file(_ id: Identifier, _ entry: WireInsuranceEntry) async throws -> ClaimFile? {
         guard entry.fileVersion > 0, isOwn(entry.insurer), try !isErased(entry) else { return nil }
-        return try await store.read(id.fileName(isInsurers: true), version: entry.fileVersion)
+        let file: ClaimFile? = try await store.read(store.caseName(id), version: entry.fileVersion)
+        return try file?.submission.evidence == nil ? file?.withoutRecords : file
     }
 
     func report(_ id: Identifier, _ entry: WireInsuranceEntry) async throws -> ClaimReport {
         ClaimReport(revision: entry.revision, outcome: try await file(id, entry)?.outcome)
     }
 
-    /// Checks a provider's claim against the ledger and adjudicates it, once.
+    /// Checks a provider's claim against the ledger and adjudicates it, once. While its
+    /// records are on their way, the report has the revision of the submission.
     func receive(_ submission: ClaimSubmission, from provider: Identifier) async throws
         -> ClaimReport
     {
-        let (id, _) = try await addressed(submission.id, by: provider)
+        let (id, sent) = try await addressed(submission.id, by: provider)
+        let evidence = submission.evidence ?? Evidence()
+        if sent.status == .submitted, try await !awaitCopies(evidence, of: sent) {
+            return ClaimReport(revision: sent.revision)
+        }
         let turn = await turns.take([id.fileName(isInsurers: true)])
         defer { turn.end() }
         let entry = try await entry(id)
         guard entry.status == .submitted else { return try await report(id, entry) }
         guard Identifier(hex: submission.claim.record) == Identifier(entry.record),
-            submission.claim.version == entry.version, opens(submission.claim, of: provider)
+            submission.claim.version == entry.version,
+            submission.claim.secret.isEmpty || opens(submission.claim, of: provider)
         else { throw NodeError(.unprocessable, "the claim does not match its commitment") }
         let file = ClaimFile(
             submission: submission, verified: submission.cited.map { opens($0, of: provider) })
-        return try await adjudicate(id, file, review: nil, by: nil)
+        // A provider of release 0.5.0 sends the records along. They are used, and not kept.
+        let cited =
+            try await resources(evidence, of: entry, bill: submission.claim)
+            + submission.claim.content.json.items("contained")
+            + zip(submission.cited, file.verified).filter(\.1).map { try $0.0.content.json }
+        return try await adjudicate(id, file.withoutRecords, citing: cited, review: nil, by: nil)
     }
 
     /// Whether the ledger has this content as a version that the provider wrote.
@@ -75,7 +87,8 @@ extension InsuranceService {
     ///
     /// - Parameter officer: who reviewed it; `nil` if the rules decide.
     func adjudicate(
-        _ id: Identifier, _ file: ClaimFile, review: OfficerReview?, by officer: Caller?
+        _ id: Identifier, _ file: ClaimFile, citing cited: [JSONView], review: OfficerReview?,
+        by officer: Caller?
     ) async throws -> ClaimReport {
         let claim = try readable { try file.submission.claim.content.json }
         let earlier: ClaimOutcome? = file.outcome.isEmpty ? nil : try file.outcome.decoded()
@@ -93,10 +106,7 @@ extension InsuranceService {
         if review?.isDenial == false {
             facts.paidByOthers = try await currentGrants(id, content, file.submission)
         }
-        facts.citedRecords =
-            claim.items("contained")
-            + zip(file.submission.cited, file.verified).filter(\.1)
-            .compactMap { try? $0.0.content.json }
+        facts.citedRecords = cited
         let provider = Hex.encode(try await entry(id).member)
         if earlier == nil {
             facts.providerClaimsThatDay = countClaim(of: provider, on: content.lines[0].day)
@@ -228,8 +238,12 @@ extension InsuranceService {
         _ file: ClaimFile, _ id: Identifier, _ entry: WireInsuranceEntry, by officer: Caller
     ) async throws -> WireInsuranceFile {
         var named = WireInsuranceFile()
-        named.version = try await store.write(
-            [try store.file(id.fileName(isInsurers: true), file)], by: officer)
+        var write = try store.file(store.caseName(id), file)
+        // That it has no patient marks a file as one to migrate.
+        if try !store.isUnfiled(write.id) {
+            write.patient = try subject(of: file.submission.insured, at: entry.member)
+        }
+        named.version = try await store.write([write], by: officer)
         (named.revision, named.outcome) = (entry.revision, file.outcome.commitment)
         return named
     }

@@ -20,17 +20,20 @@ extension InsuranceService {
 
     /// The ids of other members' records through which a claim knows a patient who has no Patient
     /// here, as at a pharmacy: the policy's Coverage, and the Patient of a cited dispense.
-    func sources(of stored: StoredVersion, _ reader: RecordReader, cited: [Opening]?) async throws
-        -> [String]
-    {
+    func sources(of stored: StoredVersion, _ reader: RecordReader) async throws -> [String] {
         if let subject = stored.sidecar.patient,
             try !records.index.records(ofSubject: subject, type: "Patient").isEmpty
         {
             return []
         }
         let claim = try JSONDocument(parsing: stored.content).root
-        let openings = if let cited { cited } else { try await openings(citedBy: claim, reader) }
-        let patients = try ([claim["patient"]] + openings.map { try $0.content.json["subject"] })
+        var subjects = [claim["patient"]]
+        for found in try cited(by: claim, reader).compactMap(\.found) {
+            let content = try await records.open(found.row).content
+            subjects.append(try JSONDocument(parsing: content).root["subject"])
+        }
+        let patients =
+            subjects
             .compactMap { $0?["reference"]?.string?.split(separator: "/").last }
             .compactMap { Identifier(hex: String($0)) }
         var intake = ClaimIntake(reader)
@@ -48,7 +51,7 @@ extension InsuranceService {
         try sources.compactMap { Identifier(hex: $0) }.first { try state.erasure(of: $0) != nil }
     }
 
-    private func isErasable(_ record: Identifier) throws -> Bool {
+    func isErasable(_ record: Identifier) throws -> Bool {
         let kept = try state.recordGuard(record)
         return try state.erasure(of: record) == nil && kept.holds.isEmpty && kept.asked.isEmpty
     }
@@ -99,9 +102,9 @@ extension InsuranceService {
         var files = [WireInsuranceErasure]()
         for (id, entry) in try entries(where: isErased) {
             for isInsurers in [false, true] {
-                let name = id.fileName(isInsurers: isInsurers)
                 // A step that began before the erasure may still be writing.
-                await turns.take([name]).end()
+                await turns.take([id.fileName(isInsurers: isInsurers)]).end()
+                let name = isInsurers ? try store.caseName(id) : id.fileName(isInsurers: false)
                 guard !(isInsurers ? entry.isInsurersFileErased : entry.isMembersFileErased),
                     let record = try store.row(name)?.record, try isErasable(record)
                 else { continue }

@@ -187,8 +187,9 @@ extension InsuranceService {
             _ = try await attempt(.end(true), on: id, for: officer.person)
             return
         }
-        try await store.write(
-            [try store.file(name, file, keys: insured.searchKeys(try store.key))], by: officer)
+        var write = try store.file(name, file, keys: insured.searchKeys(try store.key))
+        write.patient = try subject(of: insured, at: entry.member)
+        try await store.write([write], by: officer)
     }
 
     /// The signed policy that a claim or an eligibility request is for: the one that it names, else
@@ -276,7 +277,7 @@ extension InsuranceService {
         guard coverage != nil || isInsurers,
             let policy = try await policy(id, entry, isInsurers: coverage == nil)
         else { return nil }
-        if coverage == nil { try noteOpening(id, reader) }
+        if coverage == nil { try note(.opening, of: entry, reader) }
         let patient = try await patient(coverage?.data.subject)
         let speaks = try await speaks(reader, for: coverage?.data.subject)
         var actions = Set<PolicyView.Action>()

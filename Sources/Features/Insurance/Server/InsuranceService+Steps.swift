@@ -53,7 +53,10 @@ extension InsuranceService {
             review = review.completed(by: file.review, lines: lines.map(\.sequence))
             var file = file
             file.review = review
-            _ = try await adjudicate(id, file, review: review, by: reader.request.caller)
+            let cited = try await resources(
+                currentEvidence(id, entry, file), of: entry, bill: file.submission.claim)
+            _ = try await adjudicate(
+                id, file, citing: cited, review: review, by: reader.request.caller)
         }
         return try await claim(reader, id)
     }

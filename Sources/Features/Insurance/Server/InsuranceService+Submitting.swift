@@ -4,6 +4,7 @@ import InsuranceContract
 import Contracts
 import FHIR
 import FHIRAPI
+import FeatureKit
 import FoundationEssentials
 import Identity
 import LedgerCore
@@ -11,16 +12,11 @@ import LedgerRuntime
 import NodeSupport
 import Ordering
 import RecordStore
+import Sharing
 import Synchronization
-import Vault
 
 /// The provider's side of a claim.
 extension InsuranceService {
-    /// A claim with all that it cites must fit a call between members, in base64.
-    private static let submissionBytesMax = 2 << 20
-    /// As many as an order may attach.
-    private static let citedMax = 256
-
     static let insurerHint =
         #"set "insurer": {"display": NAME} or {"identifier": {"system": "urn:cairn:member", "#
         + #""value": ID}}, or add ?insurer=NAME (`cairn claim submit --insurer NAME`)"#
@@ -76,7 +72,7 @@ extension InsuranceService {
             let view = try await submit(
                 id, named.bytes, to: insurer, waits: !unreachable.contains(insurer), request, reader
             )
-            if view.status == .submitted { unreachable.insert(insurer) }
+            if view.status == .submitted, !view.isHeld { unreachable.insert(insurer) }
             views.append(view)
         }
         return views
@@ -122,13 +118,14 @@ extension InsuranceService {
             if !isDone { putOff(id) }
         }
         var stored: StoredVersion?
-        var cited: [Opening]?
         if try state.overlay.insurance(id) == nil {
             let claim = try JSONDocument(parsing: json).root
             var command = WireInsuranceSubmission()
             command.replaces =
                 try await corrected(by: claim, at: insurer, reader)?.bytes.field ?? Data()
-            cited = try await openings(citedBy: claim, reader)
+            // Both refuse what could not be sent.
+            _ = try cited(by: claim, reader, isNew: true)
+            _ = try await directory(citedBy: claim, reader)
             let written = try await records.update(type: "Claim", id: "\(id)", body: json, request)
             guard let row = written.row else { throw Self.missing(isPolicy: false) }
             (command.insurer, command.record) = (insurer.bytes.field, row.record.bytes.field)
@@ -140,12 +137,13 @@ extension InsuranceService {
             throw Self.missing(isPolicy: false)
         }
         var report: ClaimReport?
-        if waits { report = try? await update(id, claim, reader, cited: cited) }
+        if waits { report = try? await update(id, claim, reader) }
         if report == nil { report = try await store.read(id.fileName(isInsurers: false)) }
         let newest = try await self.entry(id)
         isDone = report?.revision == newest.revision
         var view = try view(id, newest, claim: Data(claim.content), outcome: report?.outcome)
         view.actions = staffActions(newest)
+        view.withheld = try await withheld(claim, newest, report, reader)
         return view
     }
 
@@ -203,121 +201,26 @@ extension InsuranceService {
         return try await reader.list(matching: search).map(\.row)
     }
 
-    // MARK: What the insurer gets
-
-    /// The records that a claim cites itself, if they are this member's and its submitter may read
-    /// them. What these refer to in turn stays here, as do the Patient and other claims.
-    func openings(citedBy claim: JSONView, _ reader: RecordReader) async throws -> [Opening] {
-        let patient = claim["patient"]?["reference"]?.string
-        let subject = try reader.cited(patient)?.data.subject
-        let texts = claim.members.filter { !$0.key.isString("contained") }
-            .flatMap(\.value.references)
-        var (all, bytes) = ([Opening](), claim.rawBytes.count)
-        for text in texts where !all.contains(where: { $0.reference == text }) {
-            guard !["Patient", "Claim", "Binary"].contains(ReferenceTarget(text).typeName),
-                let found = try reader.cited(text), found.data.share == nil,
-                try reader.note(.export, found, .export)
-            else { continue }
-            // A pharmacy files a dispense under a name that is no Patient of its own.
-            if let other = found.data.subject, other != subject,
-                try !records.index.records(ofSubject: other, type: "Patient").isEmpty
-            {
-                throw ClaimIntake.misfiled(text)
-            }
-            all.append(try await opening(found.row))
-            bytes += all.last?.content.count ?? 0
-            guard all.count <= Self.citedMax, bytes <= Self.submissionBytesMax else { break }
-        }
-        guard all.count <= Self.citedMax, bytes <= Self.submissionBytesMax else {
-            throw NodeError(
-                .tooLarge,
-                "a claim may cite \(Self.citedMax) records, with \(Self.submissionBytesMax) bytes "
-                    + "in all", hint: "split the claim")
-        }
-        return all
-    }
-
-    private func opening(_ row: VersionRow) async throws -> Opening {
-        let opened: OpenedVersion
-        do { opened = try await records.vault.open(row.locator) } catch {
-            throw VaultProblem.error(error)
-        }
-        return Opening(
-            reference: row.reference, record: "\(row.record)",
-            transaction: "\(try records.index.transaction(of: row) ?? .zero)",
-            secret: "\(opened.secret)", version: row.version, content: Data(opened.content))
-    }
-
-    /// - Parameter name: what this member calls the patient.
-    func pseudonym(_ name: String, at insurer: Data) throws -> String {
-        "\(try store.key.token("pseudonym", name, Hex.encode(insurer)))"
-    }
-
-    /// The policy that a Claim or a request names, or its Coverage.
-    func policyNumber(in resource: JSONView, coverage: JSONView?) -> String? {
-        let named = [
-            ClaimContent.focalInsurance(of: resource)?["coverage"], coverage, resource["patient"],
-        ]
-        let values = named.flatMap { $0?.items("identifier") ?? [] }.map { $0["value"] }
-        return ([coverage?["subscriberId"]] + values).compactMap { $0?.string }
-            .first { (try? entry($0, isPolicy: true)) != nil }
-    }
-
-    func submission(
-        _ id: Identifier, _ entry: WireInsuranceEntry, _ stored: StoredVersion,
-        _ reader: RecordReader, cited: [Opening]?
-    ) async throws -> ClaimSubmission {
-        let claim = try JSONDocument(parsing: stored.content).root
-        var intake = ClaimIntake(reader)
-        let patient = try await intake.follow(claim["patient"], in: claim)
-        let openings = if let cited { cited } else { try await openings(citedBy: claim, reader) }
-        var insured = Insured(patient, reference: claim["patient"])
-        insured.policy = policyNumber(in: claim, coverage: try await intake.coverage(of: claim))
-        // A pharmacy may know its patient by the dispense alone.
-        let subject =
-            try stored.sidecar.patient
-            ?? openings.compactMap {
-                try Identifier(hex: $0.record).flatMap(records.index.subject(of:))
-            }.first
-        let name =
-            subject.map { "\($0)" } ?? insured.identifiers.min() ?? insured.policy
-            ?? claim["patient"]?["identifier"]?["value"]?.string
-            ?? "\(insured.name) \(insured.birthDate ?? "") \(claim["patient"]?.references ?? [])"
-        insured.pseudonym = try pseudonym(name, at: entry.insurer)
-        let (key, content) = (try store.key, try ClaimContent(claim))
-        var tokens: [Int: ClaimSubmission.Tokens] = [:]
-        for line in content.lines where content.use == .claim {
-            guard let identity = line.identity else { continue }
-            tokens[line.sequence] = .init(
-                primary: "\(key.token("service", name, identity))",
-                secondary: "\(key.token("secondary", name, identity))")
-        }
-        return ClaimSubmission(
-            id: "\(id)", claim: try await opening(stored.row), cited: openings, insured: insured,
-            tokens: tokens, paidByOthers: try await grants(beside: id, content, tokens))
-    }
-
     // MARK: Following the ledger
 
     /// Brings the provider's records of a claim up to the ledger: sends it if the insurer has not
     /// answered, fetches the newest outcome, and writes ClaimResponse and ExplanationOfBenefit.
     ///
-    /// The caller has the claim's turn.
-    func update(
-        _ id: Identifier, _ claim: StoredVersion, _ reader: RecordReader, cited: [Opening]? = nil
-    ) async throws -> ClaimReport {
+    /// The caller has the claim's turn. A claim that is held back keeps the revision 0.
+    func update(_ id: Identifier, _ claim: StoredVersion, _ reader: RecordReader) async throws
+        -> ClaimReport
+    {
         let name = id.fileName(isInsurers: false)
         var entry = try await entry(id)
         var report: ClaimReport = try await store.read(name) ?? ClaimReport(revision: 0)
         guard report.revision < entry.revision else { return report }
         let sources =
             if let known = report.sources { known } else {
-                try await self.sources(of: claim, reader, cited: cited)
+                try await self.sources(of: claim, reader)
             }
         if entry.status == .submitted {
-            let submission = try await submission(id, entry, claim, reader, cited: cited)
-            try await reader.trail.settle(reader.request)
-            report = try await send(submission, to: entry.insurer)
+            guard let answer = try await deliver(id, entry, claim, reader) else { return report }
+            report = answer
             entry = try await self.entry(id, revision: report.revision)
         }
         if report.outcome?.commitment ?? Data() != entry.commitment {
@@ -340,12 +243,11 @@ extension InsuranceService {
             add("ExplanationOfBenefit", resources.explanationOfBenefit(adjudication).bytes)
         }
         if entry.status == .cancelled {
+            try await disclosures.end(topic: claim.row.record, because: "claim-cancelled")
             add("Claim", try view.resource.replacing(["status": "cancelled"]))
         }
         try await store.write(writes, by: reader.request.caller)
-        if try isErased(entry) || erased(among: sources) != nil {
-            backlog.change { $0.hasErasure = true }
-        }
+        if try isErased(entry) || erased(among: sources) != nil { jobs.add(.erase) }
         return report
     }
 }

@@ -1,8 +1,8 @@
-import InsuranceContract
 import Contracts
 import Erasure
 import FeatureKit
 import FoundationEssentials
+import InsuranceContract
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
@@ -10,116 +10,104 @@ import Ordering
 import RecordStore
 import Synchronization
 
-/// What the worker has yet to look at.
-struct Backlog: Sendable {
-    /// Claims and policies whose records here may be behind the ledger.
-    var cases = Set<Identifier>()
-    /// Whether a Claim or Coverage may have been erased.
-    var hasErasure = false
-    /// Whether to look at all cases, as after a start.
-    var isComplete = false
-
-    var isEmpty: Bool { cases.isEmpty && !hasErasure && isComplete }
+/// What the worker has yet to do.
+enum InsuranceJob: Hashable, Sendable {
+    /// Finds all other jobs, after a start.
+    case survey
+    /// A claim or policy whose records here may be behind the ledger.
+    case catchUp(Identifier)
+    /// A Claim or Coverage may have been erased.
+    case erase
+    /// Claims whose files are of release 0.5.0.
+    case refile([Identifier])
 }
 
 extension InsuranceService: BlockObserver {
     var stage: BlockStage { .workers }
 
     func note(_ blocks: [ExecutedBlock]) throws {
-        var (cases, hasErasure) = (Set<Identifier>(), false)
-        for block in blocks {
-            for outcome in block.outcomes where outcome.refusal == nil {
-                let intent = outcome.transaction.intent
-                if intent.contract == Contracts.Name.erasure.rawValue { hasErasure = true }
-                guard intent.contract == Contracts.Name.claims.rawValue,
-                    let command: WireInsuranceCommand = try? Contracts.command(intent.command)
-                else { continue }
-                if case .erase = command.command {
-                    services[Eraser.self].carryOutSoon(outcome.transaction.id)
-                    hasErasure = hasErasure || !command.erase.claims.isEmpty
-                }
-                cases.formUnion(
-                    [command.id, command.submit.replaces].compactMap { Identifier($0) })
+        var cases = Set<Identifier>()
+        for outcome in blocks.flatMap(\.outcomes) where outcome.refusal == nil {
+            let intent = outcome.transaction.intent
+            if intent.contract == Contracts.Name.erasure.rawValue { jobs.add(.erase) }
+            if intent.contract == Contracts.Name.basis.rawValue {
+                cases.formUnion(outbox.withLock { $0.held })
             }
+            guard intent.contract == Contracts.Name.claims.rawValue,
+                let command: WireInsuranceCommand = try? Contracts.command(intent.command)
+            else { continue }
+            if case .erase = command.command {
+                services[Eraser.self].carryOutSoon(outcome.transaction.id)
+                if !command.erase.claims.isEmpty { jobs.add(.erase) }
+            }
+            cases.formUnion([command.id, command.submit.replaces].compactMap { Identifier($0) })
         }
-        submitting.withLock { cases.subtract(cases.filter($0.contains)) }
-        cases = try cases.filter {
-            try state.overlay.insurance($0).map { isOwn($0.member) } ?? false
-        }
-        guard hasErasure || !cases.isEmpty else { return }
-        backlog.change { [cases, hasErasure] in
-            // A replica only collects, and a start looks at everything anyway.
-            if $0.isComplete { $0.cases.formUnion(cases) }
-            $0.hasErasure = $0.hasErasure || hasErasure
+        for id in cases {
+            guard let entry = try state.overlay.insurance(id),
+                isOwn(entry.member) || isOwn(entry.insurer)
+            else { continue }
+            expectAuditEvents(with: entry)
+            if isOwn(entry.member), !submitting.withLock({ $0.contains(id) }) { putOff(id) }
         }
     }
 }
 
 extension InsuranceService: PrimaryWorker {
-    /// Between two attempts while a member cannot be reached; it doubles up to the last.
-    private static let pauses = (first: Duration.milliseconds(250), last: Duration.seconds(15))
+    /// After an insurer could not be reached, its other claims fail for so long without a call.
+    private static let unreachableFor = Duration.seconds(1)
+    /// A held claim is looked at after each consent, and this often for a changed label.
+    private static let heldFor = Duration.seconds(60)
 
     /// Leaves a claim or policy to the worker.
-    func putOff(_ id: Identifier) { backlog.change { _ = $0.cases.insert(id) } }
+    func putOff(_ id: Identifier) { jobs.add(.catchUp(id)) }
 
     func run(_ environment: WorkerEnvironment) async {
-        var (failed, pause) = (Backlog(isComplete: true), Self.pauses.first)
-        while !Task.isCancelled {
-            var work = backlog.withLock { backlog in
-                defer { backlog = Backlog(isComplete: true) }
-                return backlog
+        var unreachable: [Data: (until: ContinuousClock.Instant, error: NodeError)] = [:]
+        await jobs.run(startingWith: [.survey, .erase]) { job in
+            guard environment.servesRecords() else {
+                throw NodeError(.unavailable, "this node is catching up after a restore")
             }
-            work.cases.formUnion(failed.cases)
-            work.hasErasure = work.hasErasure || failed.hasErasure
-            work.isComplete = work.isComplete && failed.isComplete
-            failed = environment.servesRecords() ? await carryOut(work) : work
-            if failed.isEmpty {
-                pause = Self.pauses.first
-                await backlog.wait { $0.isEmpty }
-            } else {
-                await backlog.wait(atMost: pause) { $0.isEmpty }
-                pause = min(pause * 2, Self.pauses.last)
+            switch job {
+            case .survey: try survey()
+            case .refile(let ids): try await refile(ids)
+            case .erase:
+                try await eraseOrphans()
+                try await eraseFiles()
+            case .catchUp(let id):
+                outbox.withLock { _ = $0.held.remove(id) }
+                guard let entry = try state.overlay.insurance(id), try !isErased(entry) else {
+                    return
+                }
+                if let known = unreachable[entry.insurer], .now < known.until { throw known.error }
+                do {
+                    try await catchUp(id, entry)
+                } catch let error as NodeError where error.code == .unavailable {
+                    unreachable[entry.insurer] = (.now + Self.unreachableFor, error)
+                    throw error
+                }
             }
         }
     }
 
-    /// Returns what has to be tried again.
-    private func carryOut(_ work: Backlog) async -> Backlog {
-        var (cases, failed) = (work.cases, Backlog(isComplete: true))
-        if work.hasErasure || !work.isComplete {
-            do {
-                try await eraseOrphans()
-                try await eraseFiles()
-            } catch { failed.hasErasure = true }
+    private func survey() throws {
+        var old = [Identifier]()
+        for (id, entry) in try entries(where: { _ in true }) {
+            expectAuditEvents(with: entry)
+            if isOwn(entry.member), !entry.isMembersFileErased { putOff(id) }
+            if try needsRefiling(id, entry) { old.append(id) }
         }
-        if !work.isComplete {
-            let all = try? entries { isOwn($0.member) && !$0.isMembersFileErased }
-            cases.formUnion(all?.map(\.id) ?? [])
-            failed.isComplete = all != nil
+        if !old.isEmpty { jobs.add(.refile(old)) }
+    }
+
+    private func catchUp(_ id: Identifier, _ entry: WireInsuranceEntry) async throws {
+        guard !entry.isPolicy else { return try await catchUp(policy: id) }
+        // Before the attempt, so that a consent during it is not missed.
+        if entry.status == .submitted { outbox.withLock { _ = $0.held.insert(id) } }
+        if try await catchUp(claim: id).revision == 0 {
+            jobs.add(.catchUp(id), after: Self.heldFor)
+        } else {
+            outbox.withLock { _ = $0.held.remove(id) }
         }
-        var unreachable = Set<Data>()
-        for id in cases where !Task.isCancelled {
-            var insurer = Data()
-            do {
-                guard let entry = try state.overlay.insurance(id), try !isErased(entry) else {
-                    continue
-                }
-                insurer = entry.insurer
-                guard !unreachable.contains(insurer) else {
-                    failed.cases.insert(id)
-                    continue
-                }
-                if entry.isPolicy {
-                    try await catchUp(policy: id)
-                } else {
-                    try await catchUp(claim: id)
-                }
-            } catch {
-                failed.cases.insert(id)
-                if (error as? NodeError)?.code == .unavailable { unreachable.insert(insurer) }
-            }
-        }
-        return failed
     }
 
     /// Brings the provider's records of a claim up to the ledger.

@@ -14,6 +14,7 @@ import NodeSupport
 import Ordering
 import Proofs
 import RecordStore
+import Sharing
 import Synchronization
 
 /// A member's side of insurance: as a provider, as a patient's member and as an insurer.
@@ -29,7 +30,7 @@ final class InsuranceService: Sendable {
     unowned let services: FeatureServices
     /// One step at a time on a claim, and one decision at a time on a policy.
     let turns = KeyedMutex()
-    let backlog = Watched(Backlog())
+    let jobs: RetryQueue<InsuranceJob>
     /// Claims that a request is seeing through, so that the worker need not.
     let submitting = Mutex(Set<Identifier>())
     let outbox = Mutex(Outbox())
@@ -50,10 +51,12 @@ final class InsuranceService: Sendable {
         (access, records, clock) = (context.access, context.records, context.clock)
         store = CaseStore(records: context.records)
         services = context.services
+        jobs = RetryQueue("insurance", context.services)
     }
 
     var member: Identifier { access.member }
     var state: LedgerState { records.state }
+    var disclosures: Disclosures { services[ShareExchange.self].disclosures }
     var people: PeopleDirectory { PeopleDirectory(state: state) }
 
     static func day(_ ms: UInt64) -> String {
@@ -241,13 +244,6 @@ final class InsuranceService: Sendable {
         guard isStaff(reader) else {
             throw NodeError(.forbidden, "this needs a role that can write records at this member")
         }
-    }
-
-    /// Audits an officer's look at the insurer's file.
-    func noteOpening(_ id: Identifier, _ reader: RecordReader) throws {
-        var note = AccessNote(.opening, of: nil, nil)
-        note.step = .ownCare
-        reader.trail.add(note, record: try store.row(id.fileName(isInsurers: true))?.record)
     }
 
     /// Asks a member, which may be this one.

@@ -62,6 +62,38 @@ struct CitedRecord: Codable, Sendable {
     let isVerified: Bool
 }
 
+/// A record that a claim cites and its insurer does not get.
+struct WithheldRecord: Codable, Sendable {
+    /// None tells a label from an objection, or a hidden record from a missing one.
+    enum Reason: String, Codable, Sendable {
+        case notPermitted = "not-permitted"
+        case billNotPermitted = "bill-not-permitted"
+        case noPolicy = "no-policy"
+        case noPatient = "no-patient"
+        case unavailable
+    }
+
+    /// `Type/id`, as the Claim has it.
+    let reference: String
+    let reason: Reason
+
+    init(_ reference: String, _ reason: Reason) {
+        (self.reference, self.reason) = (reference, reason)
+    }
+
+    var words: String {
+        let what =
+            reference.hasPrefix("Claim/") ? "the claim's diagnoses and other details" : reference
+        return switch reason {
+        case .notPermitted: "\(what) (the patient has not permitted it)"
+        case .billNotPermitted: "the whole claim, until the patient consents"
+        case .noPolicy: "\(what) (no policy of the patient covers that day)"
+        case .noPatient: "\(what) (filed under no patient)"
+        case .unavailable: "\(what) (not among this member's records that you may pass on)"
+        }
+    }
+}
+
 /// A claim as one caller sees it.
 struct ClaimView: Codable, Sendable {
     let id: String
@@ -83,7 +115,17 @@ struct ClaimView: Codable, Sendable {
     var events: [ClaimEvent] = []
     /// For officers only.
     var cited: [CitedRecord] = []
+    /// At the provider, for a claim that is asked for alone.
+    var withheld: [WithheldRecord]?
     var actions: Set<ClaimAction> = []
+
+    /// Whether the claim is not sent until the patient consents.
+    var isHeld: Bool { withheld?.contains { $0.reason == .billNotPermitted } == true }
+    /// `nil` if nothing is withheld.
+    var withheldWords: String? {
+        guard let withheld, !withheld.isEmpty else { return nil }
+        return "Withheld from \(insurer): \(withheld.map(\.words).joined(separator: "; "))."
+    }
 
     /// The FHIR Claim.
     var resource: JSONView { get throws { try JSONDocument(parsing: [UInt8](claim)).root } }

@@ -142,6 +142,11 @@ extension ClaimView {
         json.add(
             contentsOf: JSONObject([
                 "lines": lines, "history": history, "cited": records, "claim": try resource,
+                "withheld": withheld?.map {
+                    JSONObject([
+                        "reference": $0.reference, "reason": $0.reason.rawValue, "text": $0.words,
+                    ])
+                },
             ]))
         return json
     }

@@ -26,6 +26,7 @@ extension InsurancePages {
                 html.element("strong", claim.statusWords + ". ")
                 html.text(claim.sentence(isForPatient: !isStaff))
             }
+            if let words = claim.withheldWords { html.element("p", [("id", "withheld")], words) }
             html.element("p", [("class", "buttons")]) { html in
                 for (action, label, path) in buttons {
                     html.linkButton(
@@ -51,6 +52,7 @@ extension ClaimView {
     fileprivate func sentence(isForPatient: Bool) -> String {
         let refund = due < 0 ? " \(provider) owes the insurer a refund of \(money(-due))." : ""
         switch status {
+        case .submitted where isHeld: return "It has not been sent."
         case .submitted: return "\(insurer) has not answered yet."
         case .pending: return "An officer of \(insurer) will decide."
         case .appealed: return "An officer of \(insurer) will look at the decision again."
@@ -156,7 +158,7 @@ extension HTML {
         let records = claim.cited
         section("Cited records", id: "cited") { html in
             if records.isEmpty {
-                html.element("p", [("class", "quiet")], "The claim cites no record.")
+                html.element("p", [("class", "quiet")], "The provider shares no cited record.")
             }
             for (index, record) in records.enumerated() {
                 let json = try? JSONDocument(parsing: [UInt8](record.json)).root

@@ -1,0 +1,279 @@
+import AccessAudit
+import AccessPolicy
+import Contracts
+import FHIR
+import FHIRAPI
+import FoundationEssentials
+import Identity
+import InsuranceContract
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Sharing
+
+/// What of a claim may go to its insurer at one moment.
+struct Selection {
+    var ground = Disclosure.Ground.agreement
+    /// The cited records that may go, and the Claim if it is more than its bill.
+    var permitted: [FoundRecord] = []
+    var withheld: [WithheldRecord] = []
+
+    /// Whether not even the bill may go.
+    var isHeld: Bool { withheld.contains { $0.reason == .billNotPermitted } }
+}
+
+/// The provider's side of the records that a claim cites: they leave only as a `Disclosure`.
+extension InsuranceService {
+    /// As many as an order may attach.
+    private static let citedMax = 256
+
+    /// A literal reference, and the record if it is this member's and the reader may pass it on.
+    typealias Cited = (reference: String, found: FoundRecord?)
+
+    /// What a claim cites itself. What these records refer to in turn stays here, as do the Patient
+    /// and other claims.
+    ///
+    /// - Parameter isNew: refuses another patient's record. Later it may have been moved.
+    func cited(by claim: JSONView, _ reader: RecordReader, isNew: Bool = false) throws -> [Cited] {
+        // A clerk bills for diagnoses that she may not read.
+        let reader = reader.withoutRoleLimits()
+        func find(_ text: String?) throws -> FoundRecord? {
+            guard case .relative(let type, let id, _) = ReferenceTarget(text ?? "") else {
+                return nil
+            }
+            return try reader.referenced(type: type, id: id)
+        }
+        let subject = try find(claim["patient"]?["reference"]?.string)?.data.subject
+        let texts = claim.members.filter { !$0.key.isString("contained") }
+            .flatMap(\.value.references)
+        var all = [Cited]()
+        for text in texts where !all.contains(where: { $0.reference == text }) {
+            guard case .relative(let type, _, _) = ReferenceTarget(text),
+                !["Patient", "Claim", "Binary"].contains(type)
+            else { continue }
+            guard all.count < Self.citedMax else {
+                throw NodeError(
+                    .tooLarge, "a claim may cite \(Self.citedMax) records", hint: "split the claim")
+            }
+            guard let found = try find(text), found.data.share == nil,
+                try reader.judge(found, .export).decision.isPermitted
+            else {
+                all.append((text, nil))
+                continue
+            }
+            // A pharmacy files a dispense under a name that is no Patient of its own.
+            if let other = found.data.subject, other != subject,
+                try !records.index.records(ofSubject: other, type: "Patient").isEmpty
+            {
+                if isNew { throw ClaimIntake.misfiled(text) }
+                all.append((text, nil))
+                continue
+            }
+            all.append((text, found))
+        }
+        return all
+    }
+
+    /// Applies the patient's labels, objections and consents to a claim.
+    ///
+    /// - Parameter hasPolicy: is asked only if there is something to decide about.
+    func select(
+        _ stored: StoredVersion, for entry: WireInsuranceEntry, _ reader: RecordReader,
+        hasPolicy: () async throws -> Bool
+    ) async throws -> Selection {
+        guard let record = try records.index.found(record: stored.row.record) else {
+            throw Self.missing(isPolicy: false)
+        }
+        let claim = try JSONDocument(parsing: stored.content).root
+        let cited = try cited(by: claim, reader).filter {
+            !JSONView.directoryTypes.contains(ReferenceTarget($0.reference).typeName ?? "")
+        }
+        let bill = try claim.bill
+        var data = record.data
+        data.sensitivity = classes(of: bill, in: claim, record, stored, cited)
+        let billed = FoundRecord(row: record.row, data: data)
+        if !data.sensitivity.isEmpty,
+            try disclosures.obstacle(to: billed, in: disclosure([], entry, on: .consent)) != nil
+        {
+            return Selection(withheld: [.init(record.row.reference, .billNotPermitted)])
+        }
+        var selection = Selection()
+        let isMore = bill.compact != claim.compact
+        if isMore || !cited.isEmpty, try await !hasPolicy() { selection.ground = .consent }
+        let terms = try disclosure([], entry, on: selection.ground)
+        let refusal: WithheldRecord.Reason = terms.ground == .consent ? .noPolicy : .notPermitted
+        for (reference, found) in cited + (isMore ? [(record.row.reference, record)] : []) {
+            guard let found else {
+                selection.withheld.append(.init(reference, .unavailable))
+                continue
+            }
+            if found.data.subject == nil {
+                selection.withheld.append(.init(reference, .noPatient))
+            } else if try disclosures.obstacle(to: found, in: terms) != nil {
+                selection.withheld.append(.init(reference, refusal))
+            } else if found.row.record == record.row.record, let cause = selection.withheld.first {
+                // The Claim may describe what it cites.
+                selection.withheld.append(.init(reference, cause.reason))
+            } else if !selection.permitted.contains(where: { $0.row.record == found.row.record }) {
+                selection.permitted.append(found)
+            }
+        }
+        return selection
+    }
+
+    /// How sensitive a bill is: by its own codes and labels, and as the drug that it bills.
+    private func classes(
+        of bill: JSONView, in claim: JSONView, _ record: FoundRecord, _ stored: StoredVersion,
+        _ cited: [Cited]
+    ) -> Choice<Sensitivity> {
+        // A privacy officer has labelled the Claim since.
+        guard record.data.judgedIn <= stored.row.version else { return record.data.sensitivity }
+        let order = claim["prescription"]?["reference"]?.string
+        let contained = claim.items("contained").filter { "#" + ($0["id"]?.string ?? "") == order }
+        let codes = ([bill] + contained).flatMap {
+            SensitivityLabel(of: $0, by: records.sensitivity).codes
+        }
+        var classes = Choice<Sensitivity>(names: Set(codes))
+        for (reference, found) in cited
+        where reference == order || found?.row.type == "MedicationDispense" {
+            classes.bits |= found?.data.sensitivity.bits ?? 0
+        }
+        return classes
+    }
+
+    private func disclosure(
+        _ records: [Identifier], _ entry: WireInsuranceEntry, on ground: Disclosure.Ground
+    ) throws -> Disclosure {
+        Disclosure(
+            records, to: .role(Role.insurerOfficer.rawValue),
+            at: try Identifier(field: entry.insurer, of: "insurer"), for: .hpaymt, on: ground,
+            topic: try Identifier(field: entry.record, of: "claim"))
+    }
+
+    /// Shares what may go. A record that the insurer has for another claim takes no second share.
+    func disclose(_ selection: Selection, for entry: WireInsuranceEntry) async throws -> Evidence {
+        var (evidence, shared) = (Evidence(), selection.permitted)
+        if !isOwn(entry.insurer) {
+            var covered = Set<Identifier>()
+            for (subject, some) in Dictionary(grouping: shared, by: \.data.subject) {
+                let ids = try await disclosures.open(
+                    try disclosure(some.map(\.row.record), entry, on: selection.ground),
+                    reusing: isOfStandingClaim)
+                evidence.shares += ids.map { "\($0)" }
+                guard let subject else { continue }
+                for known in try disclosures.all(about: subject) where ids.contains(known.id) {
+                    covered.formUnion(known.disclosure.records)
+                }
+            }
+            shared.removeAll { !covered.contains($0.row.record) }
+        }
+        for row in shared.map(\.row) {
+            if row.record == Identifier(entry.record) {
+                evidence.claim = Citation(row, version: entry.version)
+            } else {
+                evidence.cited.append(Citation(row, version: row.version))
+            }
+        }
+        return evidence
+    }
+
+    private func isOfStandingClaim(_ disclosure: Disclosure) throws -> Bool {
+        guard let row = try records.index.current(record: disclosure.topic),
+            let entry = try Identifier(hex: row.fhirID).flatMap(state.overlay.insurance)
+        else { return false }
+        return entry.status != .cancelled
+    }
+
+    /// Answers the insurer whose officer looks at a claim: the patient may have consented since it
+    /// was sent.
+    func evidence(_ text: String, for asker: Identifier) async throws -> Evidence {
+        let (id, entry) = try entry(text, isPolicy: false)
+        guard isOwn(entry.member), Identifier(entry.insurer) == asker, try !isErased(entry) else {
+            throw Self.missing(isPolicy: false)
+        }
+        guard ![.submitted, .cancelled].contains(entry.status) else { return Evidence() }
+        let (stored, reader) = (try await submitted(entry), try reader(for: entry))
+        let report: ClaimReport? = try await store.read(id.fileName(isInsurers: false))
+        let selection = try await select(stored, for: entry, reader) {
+            if let known = try await hasPolicy(stored, entry, report) { return known }
+            return try await askPolicy(stored, entry, try await billing(stored, entry, reader).0)
+        }
+        return try await disclose(selection, for: entry)
+    }
+
+    /// What a claim's insurer does not get, as far as the reader may know of it.
+    func withheld(
+        _ stored: StoredVersion, _ entry: WireInsuranceEntry, _ report: ClaimReport?,
+        _ reader: RecordReader
+    ) async throws -> [WithheldRecord] {
+        guard entry.status != .cancelled else { return [] }
+        let isSubmitter = Identifier(entry.person) == reader.request.caller.person
+        let selection = try await select(stored, for: entry, reader) {
+            try await hasPolicy(stored, entry, report) ?? true
+        }
+        return selection.withheld.filter {
+            // Another reader may lack a record that the submitter could send.
+            ($0.reason != .unavailable || isSubmitter)
+                && ($0.reason != .billNotPermitted || entry.status == .submitted)
+        }
+    }
+
+    // MARK: The basis
+
+    /// Whether the patient has signed a policy with the insurer for the day of service; `nil` if
+    /// only the insurer knows.
+    func hasPolicy(_ stored: StoredVersion, _ entry: WireInsuranceEntry, _ report: ClaimReport?)
+        async throws -> Bool?
+    {
+        let outcome: ClaimOutcome? = try report?.outcome?.decoded()
+        if let outcome, try isSigned(outcome.policy, with: entry.insurer),
+            !outcome.adjudication.reasons.contains(.outsideCoverage)
+        {
+            return true
+        }
+        let subjects = [stored.sidecar.patient].compactMap { $0 }
+        for (id, signed) in try entries(about: subjects, isPolicy: true)
+        where signed.isSigned && signed.insurer == entry.insurer {
+            if try await policy(id, signed, isInsurers: false)?.covers(day(of: stored)) == true {
+                return true
+            }
+        }
+        return outcome == nil ? nil : false
+    }
+
+    /// Asks the insurer about a policy that the patient signed at another member.
+    func askPolicy(_ stored: StoredVersion, _ entry: WireInsuranceEntry, _ insured: Insured)
+        async throws -> Bool
+    {
+        let question = InsuranceCall.Cover(insured: insured, day: try day(of: stored))
+        do {
+            let found: [String] = try await ask(entry.insurer, .cover, question)
+            return try isSigned(found.first, with: entry.insurer)
+        } catch let error as NodeError where error.code == .notFound {
+            // Its node is of a release that does not know the question.
+            return false
+        }
+    }
+
+    private func isSigned(_ policy: String?, with insurer: Data) throws -> Bool {
+        let entry = try policy.flatMap { Identifier(hex: $0) }.flatMap(state.overlay.insurance)
+        return entry.map { $0.isPolicy && $0.isSigned && $0.insurer == insurer } ?? false
+    }
+
+    private func day(of stored: StoredVersion) throws -> String {
+        try ClaimContent(try JSONDocument(parsing: stored.content).root).lines[0].day
+    }
+
+    /// Enters in the patient's access log that the insurer gets the bill and who she is.
+    func noteHandOver(of stored: StoredVersion, _ entry: WireInsuranceEntry) async throws {
+        guard !isOwn(entry.insurer) else { return }
+        var receipt = WireAccessReceipt()
+        (receipt.atMs, receipt.member) = (clock(), entry.insurer)
+        (receipt.purpose, receipt.rule) = (PurposeOfUse.hpaymt.rawValue, AccessStep.order.rawValue)
+        (receipt.kind, receipt.records) = (AccessNote.Kind.export.rawValue, [entry.record])
+        receipt.subject = stored.sidecar.patient?.bytes.field ?? Data()
+        receipt.salt = WireAccessReceipt.freshSalt()
+        try await access.log.keep([receipt])
+    }
+}

@@ -1,0 +1,114 @@
+import AccessPolicy
+import Contracts
+import Erasure
+import FoundationEssentials
+import InsuranceContract
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// Migrates the insurer's files of release 0.5.0, every version of which holds the cited records.
+///
+/// Each is written to a new record without them, and the old record is erased. Until then
+/// `ClaimFile.withoutRecords` keeps them from every reader. Each step may be made again.
+extension InsuranceService {
+    /// Whether a claim has a record that is yet to be superseded.
+    func needsRefiling(_ id: Identifier, _ entry: WireInsuranceEntry) throws -> Bool {
+        guard !entry.isPolicy, isOwn(entry.insurer) else { return false }
+        return try store.isUnfiled(id.fileName(isInsurers: true))
+            || entry.isInsurersFileErased && store.row(id.refiledName) != nil
+    }
+
+    func refile(_ ids: [Identifier]) async throws {
+        guard try ClaimsContract.supersedesFiles(state.overlay) else {
+            throw NodeError(
+                .unavailable,
+                "cited records in earlier insurance files are erased after cairn network activate")
+        }
+        var (files, held) = ([WireInsuranceErasure](), 0)
+        for id in ids {
+            guard let record = try await superseded(id), try state.erasure(of: record) == nil
+            else { continue }
+            guard try isErasable(record) else {
+                held += 1
+                continue
+            }
+            var file = WireInsuranceErasure()
+            (file.id, file.record, file.isInsurers) = (id.bytes.field, record.bytes.field, true)
+            files.append(file)
+        }
+        for start in stride(from: 0, to: files.count, by: ClaimsContract.erasedMax) {
+            var command = WireInsuranceCommand()
+            command.person = access.identity.node.bytes.field
+            command.erase.files = Array(files[start...].prefix(ClaimsContract.erasedMax))
+            try await services[Eraser.self].submit(.claims, Wire.encode(command))
+        }
+        guard held == 0 else {
+            throw NodeError(.conflict, "a legal hold keeps \(held) earlier insurance files")
+        }
+    }
+
+    /// Completes the new record, and returns the one that is not needed any more.
+    private func superseded(_ id: Identifier) async throws -> Identifier? {
+        let name = id.fileName(isInsurers: true)
+        let turn = await turns.take([name])
+        defer { turn.end() }
+        let (entry, old) = (try await entry(id), try store.row(name))
+        guard try !isErased(entry) else {
+            // `eraseFiles` takes the one in use.
+            let inUse = entry.isInsurersFileErased ? nil : try store.caseName(id)
+            return try [name, id.refiledName].filter { $0 != inUse }
+                .compactMap { try store.row($0)?.record }.first { try state.erasure(of: $0) == nil }
+        }
+        guard let old, try state.erasure(of: old.record) == nil else { return nil }
+        // The ledger names a file by its version, so the new record gets as many.
+        while try store.row(id.refiledName)?.version ?? 0 < old.version {
+            guard
+                let file: ClaimFile = try await store.read(
+                    name, version: entry.fileVersion > 0 ? entry.fileVersion : nil)
+            else { throw NodeError(.damaged, "the file of claim \(id) lacks its current version") }
+            var write = try store.file(id.refiledName, try file.withoutRecords)
+            write.patient = try subject(of: file.submission.insured, at: entry.member)
+            try await store.write([write], by: try responsibleOfficer(entry.officer))
+        }
+        return old.record
+    }
+}
+
+extension CaseStore {
+    /// The name of the insurer's file on a claim or policy.
+    func caseName(_ id: Identifier) throws -> String {
+        let name = id.fileName(isInsurers: true)
+        guard let refiled = try row(id.refiledName) else { return name }
+        return try refiled.version >= row(name)?.version ?? 0 ? id.refiledName : name
+    }
+
+    /// Whether a file is there and has no patient, as those of release 0.5.0.
+    func isUnfiled(_ name: String) throws -> Bool {
+        try row(name).map { try records.index.subject(of: $0.record) == nil } ?? false
+    }
+}
+
+extension Identifier {
+    var refiledName: String { "refiled-\(self)" }
+}
+
+extension ClaimFile {
+    /// With the bill in place of the Claim, and citations in place of a patient's records.
+    var withoutRecords: ClaimFile {
+        get throws {
+            var file = self
+            let sent = Array(zip(submission.cited, verified))
+            let kept = sent.filter { $0.0.isOfDirectory }
+            (file.submission.cited, file.verified) = (kept.map(\.0), kept.map(\.1))
+            file.submission.claim = try submission.claim.billed
+            guard submission.evidence == nil else { return file }
+            let isWhole = !file.submission.claim.secret.isEmpty
+            file.submission.evidence = Evidence(
+                claim: isWhole ? nil : Citation(submission.claim),
+                cited: sent.filter { !$0.0.isOfDirectory }.map { Citation($0.0) })
+            return file
+        }
+    }
+}

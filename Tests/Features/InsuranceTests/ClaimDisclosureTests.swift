@@ -1,0 +1,252 @@
+import AccessPolicy
+import CairnClient
+import Consent
+import Contracts
+import Erasure
+import FHIR
+import FHIRAPI
+import FeatureKit
+import Foundation
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Sharing
+import Testing
+
+@testable import Insurance
+@testable import NodeTestSupport
+
+/// The records that a claim cites keep the patient's labels, objections, access log and erasure.
+struct ClaimDisclosureTests {
+    private typealias Stage = InsuranceStage
+
+    @Test func citedRecordsFollowThePatientsWishes() async throws {
+        try await Stage.with(["City Hospital", "Meridian"]) { stage in
+            try await stage.condition("asthma")
+            try await stage.condition("viral", label: "HIV")
+            try await withholdWithoutAPolicy(stage)
+            try await stage.insure()
+            let claim = try await discloseAndAudit(stage)
+            try await labelAndErase(stage)
+            try await withholdUntilConsent(stage)
+            try await correct(stage)
+            try await object(stage, after: claim)
+        }
+    }
+
+    private func withholdWithoutAPolicy(_ stage: Stage) async throws {
+        let claim = try await stage.submit("A", citing: "asthma")
+        #expect(claim.disposition.contains("Condition/asthma (no policy"))
+        #expect(try await stage.officer.get(claim.path).json.items("cited").isEmpty)
+        #expect(try !stage.insurerHas("Encounter", "visit"))
+        // The bill has left, and was read.
+        try await stage.auditEvents(atLeast: 2, naming: "Claim/\(claim.id)")
+        try await stage.clerk.step(claim.path + "/cancellation")
+    }
+
+    private func discloseAndAudit(_ stage: Stage) async throws -> ClaimAnswer {
+        let claim = try await stage.submit("B", citing: "asthma")
+        #expect(claim.codes.first == "approved" && !claim.disposition.contains("Withheld"))
+        try await stage.auditEvents(atLeast: 1, naming: "Condition/asthma")
+        let seen = try await stage.officer.get(claim.path)
+        #expect(seen.shows("note on asthma") && seen.shows("diagnosisReference"))
+        try await stage.auditEvents(atLeast: 2, naming: "Condition/asthma")
+        let proof = try ProofFile.read(try await stage.officer.get(claim.path + "/proofs/0").bytes)
+        #expect(String(decoding: proof.opening.content, as: UTF8.self).contains("diagnosis"))
+
+        let (insurer, record) = (stage.network[1], try stage.record("Condition", "asthma"))
+        let payment = ["Cairn-Purpose": "HPAYMT"]
+        for (other, headers) in [
+            (insurer.administrator, [:]), (try await insurer.enrol(.registrationClerk), payment),
+        ] {
+            #expect(
+                try await other.get("/fhir/Condition/\(record)", headers: headers).status == 404)
+        }
+        let file = try await stage.file(claim)
+        #expect(!file.contains("asthma"))
+        let name = try #require(Identifier(hex: claim.id)).fileName(isInsurers: true)
+        #expect(try !insurer.node.insurance.store.isUnfiled(name))
+
+        // The visit is there already, and a contained one goes with the shared Claim.
+        let shares = try stage.shares().count
+        #expect(try await stage.submit(Stage.claim(Stage.line("C", "1"))).codes.first == "approved")
+        #expect(try stage.shares().count == shares)
+        let visit = #"{"resourceType":"Encounter","id":"x"\#(Stage.visit(of: "41"))}"#
+        let bundled = try await stage.submit(
+            #"{"resourceType":"Bundle","type":"collection","entry":[{"resource":"#
+                + Stage.claim(Stage.line("D", "1"), visit: "x") + #"},{"resource":\#(visit)}]}"#)
+        #expect(bundled.codes.first == "approved")
+        #expect(try await !stage.file(bundled).contains("in-progress"))
+        return claim
+    }
+
+    private func labelAndErase(_ stage: Stage) async throws {
+        let hospital = stage.hospital
+        for id in ["later", "erased"] { try await stage.condition(id) }
+        let labelled = try await stage.submit("E", citing: "later")
+        let erased = try await stage.submit("F", citing: "erased")
+        #expect(try stage.insurerHas("Condition", "later"))
+        let purged = try stage.shares().count { !$0.receipt.isEmpty }
+        _ = try await hospital.node.access.relabel(
+            type: "Condition", id: "later", as: Choice([.restricted]),
+            by: hospital.administrator.caller)
+        try await stage.network.eventually("the insurer signs for the labelled record") {
+            try stage.shares().count { !$0.receipt.isEmpty } > purged
+        }
+        try await stage.insurerLoses("Condition", "later")
+        #expect(try await !stage.officer.get(labelled.path).shows("later"))
+
+        let record = try stage.record("Condition", "erased")
+        let act = ErasureAct.request(records: [record], ground: "unlawful", reason: "checked")
+        let erasure = try await hospital.enrol(.privacyOfficer).stamp("erasure", act.bytes)
+        _ = try await hospital.node.certificates.certificate(erasure)
+        let receipt = try hospital.node.services[Eraser.self].receipts.read(
+            erasure, of: stage.network[1].id)
+        #expect(receipt?.unchecked?.versions.count == 1)
+        #expect(try await !stage.officer.get(erased.path).shows("note on erased"))
+    }
+
+    private func withholdUntilConsent(_ stage: Stage) async throws {
+        let cited = try await stage.submit("G", citing: "viral")
+        #expect(cited.codes.first == "approved")
+        #expect(cited.disposition.contains("Condition/viral (the patient has not permitted it)"))
+        let coded = try await stage.submit(
+            Stage.claim(
+                Stage.line("H", "1"),
+                more: #","diagnosis":[{"sequence":1,"diagnosisCodeableConcept":{"coding":[{"#
+                    + #""system":"http://hl7.org/fhir/sid/icd-10","code":"B20"}]}}]"#))
+        #expect(coded.disposition.contains("the claim's diagnoses"))
+        let told = try await stage.hospital.administrator.get(cited.path).json
+        #expect(told.at("withheld.reason") == "not-permitted")
+        for claim in [cited, coded] {
+            let text = try await stage.officer.get(claim.path).text + stage.file(claim)
+            #expect(!text.contains("viral") && !text.contains("B20"))
+            #expect(try await stage.officer.get(claim.path + "/proofs/0").status == 404)
+        }
+        #expect(try !stage.insurerHas("Condition", "viral"))
+        let service = #""productOrService":{"text":"HIV viral load"},"net":{"value":1}"#
+        let held = try await stage.submit(Stage.claim(service, use: "preauthorization"))
+        #expect(held.isHeld)
+        #expect(try await stage.officer.get(held.path).status == 404)
+
+        var consent = ConsentDraft()
+        (consent.provision.role, consent.provision.purposes) = ("insurer-officer", ["hpaymt"])
+        consent.provision.sensitivity = ["hiv"]
+        let given = try await stage.patientSigns(consent)
+        try await stage.officer.wait(held.path, for: "viral load")
+        try await stage.officer.wait(cited.path, for: "note on viral")
+        try await stage.officer.wait(coded.path, for: "B20")
+        var command = WireBasisCommand()
+        (command.end.basis, command.end.reason) = (given.bytes.field, "withdrawn")
+        try await stage.patient.stamp("basis", Wire.encode(command))
+        try await stage.insurerLoses("Condition", "viral")
+        #expect(try await !stage.officer.get(cited.path).shows("viral"))
+    }
+
+    private func correct(_ stage: Stage) async throws {
+        try await stage.condition("wrong")
+        let wrong = try await stage.submit("I", citing: "wrong")
+        #expect(try stage.insurerHas("Condition", "wrong"))
+        let related = #","related":[{"claim":{"reference":"Claim/\#(wrong.id)"}}]"#
+        let right = try await stage.submit(Stage.claim(Stage.line("I", "1"), more: related))
+        #expect(right.codes.first == "approved")
+        try await stage.insurerLoses("Condition", "wrong")
+    }
+
+    private func object(_ stage: Stage, after claim: ClaimAnswer) async throws {
+        try await stage.officer.wait(claim.path, for: "note on asthma")
+        var objection = ConsentDraft()
+        objection.forbids = true
+        try await stage.patientSigns(objection)
+        try await stage.network.eventually("the insurer signs for all its copies") {
+            try stage.shares().allSatisfy { !$0.receipt.isEmpty }
+        }
+        #expect(try !stage.insurerHas("Encounter", "visit"))
+        let seen = try await stage.officer.get(claim.path)
+        #expect(seen.shows("approved") && !seen.shows("asthma"))
+        let later = try await stage.submit("J", citing: "asthma")
+        #expect(
+            later.codes.contains("no-encounter") && later.disposition.contains("Encounter/visit"))
+        #expect(try !stage.insurerHas("Condition", "asthma"))
+    }
+
+    @Test func aMemberThatIsItsOwnInsurerWithholdsToo() async throws {
+        try await TestNetwork.with(["Meridian"]) { network in
+            let patient = try await network[0].enrolPatient("41", Stage.demographics)
+            let stage = Stage(
+                network: network, clerk: try await network[0].enrol(.registrationClerk),
+                patient: patient, officers: [try await network[0].enrol(.insurerOfficer)])
+            try await network[0].put("Encounter", "visit", Stage.visit(of: "41"))
+            try await stage.condition("viral", label: "HIV")
+            try await stage.insure(plan: "standard")
+            let claim = try await stage.submit("A", citing: "viral")
+            #expect(claim.codes.first == "approved")
+            let seen = try await stage.officer.get(claim.path)
+            #expect(seen.shows("in-progress") && !seen.shows("viral"))
+        }
+    }
+}
+
+extension InsuranceStage {
+    func condition(_ id: String, label: String? = nil) async throws {
+        let system = "http://terminology.hl7.org/CodeSystem/v3-ActCode"
+        let meta = label.map { #","meta":{"security":[{"system":"\#(system)","code":"\#($0)"}]}"# }
+        try await hospital.put(
+            "Condition", id,
+            #","subject":{"reference":"Patient/41"},"note":[{"text":"note on \#(id)"}]"#
+                + (meta ?? ""))
+    }
+
+    func submit(_ code: String, citing condition: String) async throws -> ClaimAnswer {
+        let cited = #"{"sequence":1,"diagnosisReference":{"reference":"Condition/\#(condition)"}}"#
+        return try await submit(
+            Self.claim(Self.line(code, "1"), more: #","diagnosis":[\#(cited)]"#))
+    }
+
+    /// One of the hospital's records.
+    func record(_ type: String, _ id: String) throws -> Identifier {
+        try #require(try hospital.node.records.index.current(type: type, fhirID: id)).record
+    }
+
+    func insurerHas(_ type: String, _ id: String) throws -> Bool {
+        try network[1].node.records.index.current(record: record(type, id)) != nil
+    }
+
+    func insurerLoses(_ type: String, _ id: String) async throws {
+        try await network.eventually("the insurer destroys its copy") { try !insurerHas(type, id) }
+    }
+
+    func shares() throws -> [WireShareState] {
+        try hospital.node.engine.state.shares(of: hospital.id).map(\.1)
+    }
+
+    /// All resources in the insurer's file, as they are stored.
+    func file(_ claim: ClaimAnswer) async throws -> String {
+        let (store, id) = (network[1].node.insurance.store, try #require(Identifier(hex: claim.id)))
+        let file: ClaimFile = try #require(try await store.read(store.caseName(id)))
+        return ([file.submission.claim] + file.submission.cited)
+            .map { String(decoding: $0.content, as: UTF8.self) }.joined()
+    }
+
+    /// A consent or an objection towards the first insurer.
+    @discardableResult
+    func patientSigns(_ draft: ConsentDraft) async throws -> Digest {
+        var (draft, command) = (draft, WireBasisCommand())
+        draft.grantee = network[1].id
+        command.open = try await hospital.node.access.consents.prepare(
+            draft, of: "41", by: patient.id
+        ).command
+        return try await patient.stamp("basis", Wire.encode(command))
+    }
+
+    /// Waits for events in the patient's access log that name a record and the insurer.
+    func auditEvents(atLeast count: Int, naming reference: String) async throws {
+        try await network.eventually("\(count) events name \(reference)") {
+            try await patient.find("AuditEvent?patient=41&_count=500").count {
+                let text = String(decoding: $0.rawBytes, as: UTF8.self)
+                return text.contains(reference) && text.contains("Meridian")
+            } >= count
+        }
+    }
+}
