@@ -12,7 +12,7 @@ package enum PatientIdentityFeature: NodeFeature {
         let links = PatientLinks(context.access, locator)
         context.services.add(links)
         context.services.add(locator)
-        context.services.add(ReviewQueue(links))
+        context.services.add(ReviewQueue(links, context.services))
         context.services.add(MatchResponder(links: links))
     }
 }

@@ -6,7 +6,7 @@ import NodeSupport
 package enum PrescriptionsFeature: NodeFeature {
     package static func open(_ context: NodeContext) {
         let issuer = Issuer(PrescriptionLedger(access: context.access))
-        let pharmacy = Pharmacy(issuer, Backlog(), context.services)
+        let pharmacy = Pharmacy(issuer, Backlog(context.services), context.services)
         context.services.add(issuer)
         context.services.add(pharmacy)
         context.services.add(

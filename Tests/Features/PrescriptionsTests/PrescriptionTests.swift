@@ -1,5 +1,6 @@
 import Contracts
 import FHIR
+import FHIRAPI
 import FeatureKit
 import Foundation
 import Identity
@@ -10,6 +11,7 @@ import PrescriptionsContract
 import RecordStore
 import SearchIndex
 import SupplyChainContract
+import Synchronization
 import Testing
 import Vault
 
@@ -31,6 +33,11 @@ struct PrescriptionTests {
             #expect(seen.shows("Amoxicillin", "One at night", "Castellanos", "Dr Okafor"))
             #expect(try seen.json.at("prescriber.signature") == "verified")
             #expect(!seen.text.contains("Otitis"))
+            let lookups = try await stage.patient.find("AuditEvent?patient=41").filter {
+                $0.at("agent.who.identifier.value") == "\(linden.id)"
+            }
+            let details = lookups.flatMap { $0.items("entity") }.flatMap { $0.items("detail") }
+            #expect(details.count { $0.at("valueString") == "Linden" } == 1)
 
             #expect(try await linden.dispense(token, "31").status == 409)
             #expect(try await linden.dispense(token, "10").status == 201)

@@ -33,15 +33,22 @@ final class ReviewQueue: Sendable {
         var recentUntil = ContinuousClock.now
     }
 
+    /// The one job: comparing the Patients that have changed.
+    private struct Pass: Hashable {}
+
     private let links: PatientLinks
     private let state = Watched(State())
+    private let passes: RetryQueue<Pass>
 
     /// Keeps a thousand copies of one test patient from making a million pairs.
     private static let pairsPerPatient = 5
     /// Glances start passes for a twentieth of the time at most.
     private static let pauseFactor = 20
 
-    init(_ links: PatientLinks) { self.links = links }
+    init(_ links: PatientLinks, _ services: FeatureServices) {
+        self.links = links
+        passes = RetryQueue("patient-matching", services)
+    }
 
     /// Has the changed Patients compared, and waits for that at most so long.
     ///
@@ -53,6 +60,7 @@ final class ReviewQueue: Sendable {
             if !isGlance || !isRecent { state.asked += 1 }
             return state.asked
         }
+        passes.add(Pass())
         await state.wait(atMost: limit) { $0.finished < wanted }
         return links.index.isComplete && state.withLock { $0.finished >= wanted && !$0.hasFailed }
     }
@@ -162,17 +170,22 @@ final class ReviewQueue: Sendable {
 extension ReviewQueue: BackgroundWorker {
     func run(_ environment: WorkerEnvironment) async {
         await withTaskExecutorPreference(SerialThread("cairn.match")) {
-            while !Task.isCancelled {
-                await state.wait { $0.finished == $0.asked }
-                let (pass, start) = (state.withLock { $0.asked }, ContinuousClock.now)
-                guard state.withLock({ $0.finished < pass }) else { continue }
-                let hasFailed = (try? compareChanged()) == nil
-                let pause = min((ContinuousClock.now - start) * Self.pauseFactor, .seconds(10))
-                state.change {
-                    ($0.finished, $0.hasFailed, $0.recentUntil) = (pass, hasFailed, .now + pause)
-                }
+            await passes.run(startingWith: [Pass()]) { _ in try performPass() }
+        }
+    }
+
+    private func performPass() throws {
+        let (pass, start) = (state.withLock { $0.asked }, ContinuousClock.now)
+        guard state.withLock({ $0.finished < pass || $0.hasFailed }) else { return }
+        var hasFailed = true
+        defer {
+            let pause = min((ContinuousClock.now - start) * Self.pauseFactor, .seconds(10))
+            state.change {
+                ($0.finished, $0.hasFailed, $0.recentUntil) = (pass, hasFailed, .now + pause)
             }
         }
+        try compareChanged()
+        hasFailed = false
     }
 }
 

@@ -6,9 +6,9 @@ import FoundationEssentials
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
-import Ordering
 import PrescriptionsContract
 import RecordStore
+import Synchronization
 
 /// What the background worker has to look at. It is kept in memory, and found again after a start.
 final class Backlog: Sendable {
@@ -27,17 +27,18 @@ final class Backlog: Sendable {
     struct State: Sendable {
         /// Only a primary collects jobs.
         var isOpen = false
-        var jobs = Set<Job>()
         /// Fills that a request is working on.
         var busy = Set<Identifier>()
-        var hasFailures = false
     }
 
-    let state = Watched(State())
+    let state = Mutex(State())
+    let jobs: RetryQueue<Job>
+
+    init(_ services: FeatureServices) { jobs = RetryQueue("prescriptions", services) }
 
     func begin(_ fill: Identifier) { state.withLock { _ = $0.busy.insert(fill) } }
     func end(_ fill: Identifier) { state.withLock { _ = $0.busy.remove(fill) } }
-    func add(_ job: Job) { state.change { if $0.isOpen { $0.jobs.insert(job) } } }
+    func add(_ job: Job) { if state.withLock({ $0.isOpen }) { jobs.add(job) } }
 }
 
 /// Finishes what requests and crashes have left, and follows changes made through the FHIR API.
@@ -47,8 +48,6 @@ struct PrescriptionWorker: Sendable {
 
     /// After a start, fills and changed prescriptions of so long before the last block are checked.
     private static let lookBackMs: UInt64 = 30 * 86_400_000
-    /// The pause before failed jobs are tried again doubles between these.
-    private static let retryMs = 250...30_000
 
     private var ledger: PrescriptionLedger { pharmacy.ledger }
     private var backlog: Backlog { pharmacy.backlog }
@@ -96,38 +95,14 @@ struct PrescriptionWorker: Sendable {
 
 extension PrescriptionWorker: PrimaryWorker {
     func run(_ environment: WorkerEnvironment) async {
-        backlog.state.withLock { ($0.isOpen, $0.jobs) = (true, [.recover]) }
-        var (failed, erasures) = (Set<Backlog.Job>(), Set<Digest>())
-        var (pauseMs, retry) = (Self.retryMs.lowerBound, ContinuousClock.now)
-        while !Task.isCancelled {
-            var jobs = backlog.state.withLock { state in
-                defer { state.jobs = [] }
-                return state.jobs
+        backlog.state.withLock { $0.isOpen = true }
+        var erasures = Set<Digest>()
+        await backlog.jobs.run(startingWith: [.recover]) { job in
+            // A restored node's records may be older than what the ledger has.
+            guard environment.servesRecords() else {
+                throw NodeError(.unavailable, "this node has yet to catch up with the ledger")
             }
-            if failed.isEmpty {
-                pauseMs = Self.retryMs.lowerBound
-            } else if retry <= .now {
-                jobs.formUnion(failed)
-                pauseMs = min(2 * pauseMs, Self.retryMs.upperBound)
-            }
-            for job in jobs where !Task.isCancelled {
-                do {
-                    // A restored node's records may be older than what the ledger has.
-                    guard environment.servesRecords() else { throw CancellationError() }
-                    try await perform(job, &erasures)
-                    failed.remove(job)
-                } catch {
-                    failed.insert(job)
-                }
-            }
-            if retry <= .now { retry = .now + .milliseconds(pauseMs) }
-            let isStuck = !failed.isEmpty && pauseMs == Self.retryMs.upperBound
-            backlog.state.withLock { $0.hasFailures = isStuck }
-            if failed.isEmpty {
-                await backlog.state.wait { $0.jobs.isEmpty }
-            } else {
-                await backlog.state.wait(atMost: retry - .now) { $0.jobs.isEmpty }
-            }
+            try await perform(job, &erasures)
         }
     }
 }
@@ -168,12 +143,5 @@ extension PrescriptionWorker: ErasureParticipant {
         for record in erasure.records.compactMap({ Identifier($0) }) {
             try? await pharmacy.issuer.withdraw(record)
         }
-    }
-}
-
-extension PrescriptionWorker: HealthSource {
-    var healthWarnings: [String] {
-        backlog.state.withLock { $0.hasFailures }
-            ? ["a dispense, a cancellation or an erasure cannot be recorded yet; retrying"] : []
     }
 }
