@@ -10,14 +10,20 @@ import RecordStore
 package enum ErasureFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
         let records = context.records
-        context.services.add(
-            try Eraser(
-                records.committer.indexer, records.committer.engine, records.reader,
-                context.access.shares, identity: context.identity,
-                directory: context.configuration.directory, services: context.services,
-                clock: context.clock))
+        let eraser = try Eraser(
+            records.committer.indexer, records.committer.engine, records.reader,
+            context.access.shares, identity: context.identity,
+            directory: context.configuration.directory, services: context.services,
+            erasedPatients: try FeatureStore(ErasedPatients.declaration, context),
+            clock: context.clock)
+        context.services.add(eraser)
+        context.services.add(ErasureOutcomes(access: context.access, eraser: eraser))
         context.services.add(ErasureValidator(records: records))
     }
+}
+
+extension ErasureFeature: StoreOwner {
+    package static let stores = [ErasedPatients.declaration]
 }
 
 extension ErasureFeature: BackupParticipant {

@@ -16,6 +16,7 @@ package enum NotificationsFeature: NodeFeature {
         services.add(ErasurePages())
         let subscriptions = try Subscriptions(context.access)
         services.add(NoticeDelivery(subscriptions))
+        services.add(QueuedAddresses(subscriptions: subscriptions))
         let (queue, clock) = (subscriptions.breakGlassMail, context.clock)
         context.access.emergencies.onOpened.withLock {
             $0 = { queue.add($0, untilMs: clock() + Subscriptions.givenUpMs) }
@@ -72,5 +73,6 @@ private final class NoticeDelivery: BackgroundWorker, ErasureParticipant {
 
     func erase(_ records: [Identifier], for erasure: Digest) throws {
         try subscriptions.breakGlassMail.remove(records)
+        try subscriptions.erase(records)
     }
 }

@@ -118,6 +118,7 @@ extension PermissionTests {
         ("GET /api/v1/erasures/scope", "aopc"),
         ("GET /api/v1/erasures/{id}", "h"),
         ("GET /api/v1/erasures/{id}/certificate", "h"),
+        ("GET /api/v1/erasures/{id}/outcome", "ao"),
         ("GET /api/v1/erasures/{id}/absence", "*"),
         ("GET /api/v1/network/status", "au"),
         ("GET /api/v1/network/usage", "au"),

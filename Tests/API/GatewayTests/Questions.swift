@@ -312,7 +312,7 @@ struct Question: Sendable {
         // Reviews of accesses, which no nurse reaches.
         "emergencyList", "emergencyReview", "emergencyReviewSubmit", "keepReviewNote",
         "insiderPage",
-        "erasuresPage", "erasurePage", "erasurePageSubmit",
+        "erasuresPage", "erasurePage", "erasurePageSubmit", "erasureOutcome",
         // They take a request or a correction: CorrectionTests and ErasurePageTests ask as others.
         "corrections", "requestCorrectionSubmit", "answerCorrection", "answerCorrectionSubmit",
         "requestErasureSubmit",

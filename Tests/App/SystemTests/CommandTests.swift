@@ -23,7 +23,7 @@ struct CommandTests {
         ["snapshot", "verify"], ["backup"], ["restore"], ["audit"], ["audit", "diff"],
         ["audit", "erasure"], ["erase"], ["erasure"], ["erasure", "list"], ["erasure", "approve"],
         ["erasure", "refuse"], ["erasure", "appeal"], ["erasure", "certificate"],
-        ["erasure", "hold"], ["erasure", "lift"], ["erasure", "retention"],
+        ["erasure", "hold"], ["erasure", "lift"], ["erasure", "retention"], ["erasure", "show"],
         ["share"], ["share", "open"], ["share", "list"], ["share", "end"], ["find"],
         ["consent"], ["consent", "give"], ["consent", "refuse"], ["consent", "list"],
         ["consent", "end"], ["directory"], ["duty"], ["duty", "open"], ["duty", "list"],

@@ -53,7 +53,11 @@ enum ErasureOutput {
         for finding in findings {
             Output.line("\(finding.standing.rawValue)  node \(finding.node): \(finding.words)")
         }
-        Output.line("the certificate is valid: destruction is attested by every holder")
+        Output.line(
+            "the certificate is valid: the members above attest that they destroyed these records")
+        Output.line(
+            "it does not cover other records about the same patient; the custodian lists those "
+                + "with `cairn erasure show \(erasure.id)`")
     }
 
     private static func minute(_ ms: UInt64) -> String { FHIRTime.minute(Int64(clamping: ms)) }

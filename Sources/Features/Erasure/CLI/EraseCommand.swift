@@ -15,7 +15,7 @@ struct EraseCommand: AsyncParsableCommand {
             copies, fragments and referenced files. Requires the privacy-officer role. A legal \
             hold blocks erasure, as does the retention schedule for some grounds. --ask only \
             requests the erasure, for a privacy officer to decide. On a terminal, the command asks \
-            for confirmation.
+            for confirmation. It then lists each member's receipt, and what remains with whom.
 
             GROUNDS: \(ErasureGround.allCases.map(\.rawValue).joined(separator: ", ")) \
             (docs/guides/erasure.md).

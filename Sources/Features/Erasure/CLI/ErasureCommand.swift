@@ -16,7 +16,8 @@ struct ErasureCommand: ParsableCommand {
                   cairn erasure retention schedule.txt
                 """),
         subcommands: [
-            ErasureListCommand.self, ErasureApproveCommand.self, ErasureRefuseCommand.self,
+            ErasureListCommand.self, ErasureShowCommand.self, ErasureApproveCommand.self,
+            ErasureRefuseCommand.self,
             ErasureAppealCommand.self, ErasureCertificateCommand.self, ErasureHoldCommand.self,
             ErasureLiftCommand.self, ErasureRetentionCommand.self,
         ])
@@ -141,8 +142,19 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
             throw late(CommandFailure(error), id, out)
         }
         try FileWriting.write(certificate, to: out)
-        erasing.output.tell(
-            "\(out): \(certificate.count) bytes", [("erasure", "\(id)"), ("file", out)])
+        let saved = "\(out): \(certificate.count) bytes"
+        do {
+            var outcome = try await ErasureOutcome(fetching: id, client)
+            try await outcome.saveFollowUps(beside: out, client)
+            if !erasing.output.json { Output.line(saved) }
+            try outcome.print(erasing.output)
+        } catch let error as ClientError {
+            erasing.output.tell(saved, [("erasure", "\(id)"), ("file", out)])
+            let note =
+                "note: what remains elsewhere is not known (\(error.message)); a privacy officer "
+                + "sees it with `cairn erasure show \(id)`"
+            Output.error(TerminalText.escaped(note) + "\n")
+        }
         Output.error(
             "note: older key backups can still decrypt older data backups; replace both with "
                 + "`cairn backup`\n"

@@ -98,6 +98,12 @@ extension Eraser {
             ErasurePlan.Version(
                 record: $0.record, version: $0.version, locator: $0.locator, transaction: nil)
         }
+        if begun == nil {
+            // Also at the end of a share, which may be carried out before the erasure is.
+            for cause in Set(try copies.compactMap { try reader.state.erasure(of: $0.record) }) {
+                try reader.state.erasure(cause).map { try savePatients(of: $0, cause) }
+            }
+        }
         let work = try begun ?? destroyKeys(id, of: versions)
         let patients = try patients(of: copies, under: share)
         try index.erase(Set(copies.map(\.record)).sorted())

@@ -29,7 +29,8 @@ package final class Eraser: Sendable {
     let clock: @Sendable () -> UInt64
     private let changes: PatientChanges
     /// The node owns them.
-    private unowned let services: FeatureServices
+    unowned let services: FeatureServices
+    let erasedPatients: FeatureStore<ErasedPatients>
 
     private struct State {
         /// Erasures that may have to be carried out.
@@ -65,7 +66,7 @@ package final class Eraser: Sendable {
     init(
         _ indexer: Indexer, _ engine: LedgerEngine, _ reader: LedgerReader, _ table: ShareTable,
         identity: NodeIdentity, directory: DataDirectory, services: FeatureServices,
-        clock: @escaping @Sendable () -> UInt64
+        erasedPatients: FeatureStore<ErasedPatients>, clock: @escaping @Sendable () -> UInt64
     ) throws {
         vault = indexer.vault
         index = indexer.index
@@ -74,6 +75,7 @@ package final class Eraser: Sendable {
         self.reader = reader
         self.table = table
         self.services = services
+        self.erasedPatients = erasedPatients
         self.identity = identity
         self.directory = directory
         self.clock = clock
@@ -231,6 +233,7 @@ package final class Eraser: Sendable {
             return try await reportAgain(erasure, id)
         }
         if begun == nil, isAwaited {
+            try savePatients(of: erasure, id)
             for participant in participants { await participant.willErase(erasure) }
         }
         let work = try begun ?? destroyKeys(id, of: try versions(of: erasure, id))

@@ -51,9 +51,13 @@ package struct ErasureCertificates: Sendable {
     /// The receipts of all members that held the records, in the ledger's order. Others' come a
     /// moment after the ledger names them.
     private func receipts(_ id: Digest) async throws -> [WireSignedReceipt] {
-        let holders = try eraser.reader.state.erasure(id)?.holders ?? []
+        let erasure = try eraser.reader.state.erasure(id)
+        let holders = erasure?.holders ?? []
         let members = holders.compactMap { Identifier($0.member) }
         let own = eraser.identity.member
+        if erasure?.isFollowUp == true, members.count == 1, members != [own] {
+            return [try await FollowUpReceipt.fetch(id, of: holders[0], at: eraser)]
+        }
         let end = ContinuousClock.now + .milliseconds(ErasureCertificates.waitMs)
         while true {
             let found = try members.map {

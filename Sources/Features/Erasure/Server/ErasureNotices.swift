@@ -21,13 +21,17 @@ extension Eraser: NoticeSource {
     }
 
     package func notice(of id: Digest, to caller: Caller) throws -> Notice? {
-        try reader.state.erasure(id).flatMap { notice(id, $0, caller) }
+        guard let entry = try reader.state.erasure(id) else { return nil }
+        if Identifier(entry.member) == identity.member { return notice(id, entry, caller) }
+        guard caller.member == identity.member, caller.holds(.privacyOfficer),
+            try keepsOwnRecords(after: entry, id)
+        else { return nil }
+        return Notice(kind: .erasedElsewhere, atMs: entry.decidedMs, about: "\(id)")
     }
 
     /// Whoever decides hears of what waits, and whoever asked of what was decided. Other patients
     /// see among the reads that records of theirs went.
     private func notice(_ id: Digest, _ entry: WireErasureState, _ caller: Caller) -> Notice? {
-        guard Identifier(entry.member) == identity.member else { return nil }
         let isOwn = Identifier(entry.asker) == caller.person
         let isOfficers = Identifier(entry.officer) == caller.person
         switch entry.standing {
@@ -57,8 +61,16 @@ extension Notice.Kind {
     ) { about in
         "your erasure request was decided: \(about)"
     }
+    /// Another member erased a patient of whom this one keeps records: the erasure's id.
+    package static let erasedElsewhere = Notice.Kind(
+        "erased-elsewhere", headline: "Another member erased a patient of whom you keep records"
+    ) { about in
+        "another member erased a patient of whom you keep records: cairn erasure show \(about)"
+    }
 }
 
 extension ErasureFeature: NoticeKindProvider {
-    package static let noticeKinds: [Notice.Kind] = [.erasureAwaits, .erasureDecided]
+    package static let noticeKinds: [Notice.Kind] = [
+        .erasureAwaits, .erasureDecided, .erasedElsewhere,
+    ]
 }

@@ -7,6 +7,6 @@ struct ErasurePages: RecordNoticeSource {
     func notices(for reader: RecordReader, upTo nowMs: UInt64) -> [Notice] { [] }
 
     func address(of notice: Notice) -> String? {
-        [.erasureAwaits, .erasureDecided].contains(notice.kind) ? "/erasures/\(notice.about)" : nil
+        ErasureFeature.noticeKinds.contains(notice.kind) ? "/erasures/\(notice.about)" : nil
     }
 }

@@ -52,7 +52,9 @@ extension Subscriptions {
             || subject == nil
                 && (newest.receipts != place.receipts || newest.seenMs != place.seenMs)
         guard looksForCopies || hasMore else { return }
-        guard let listener = try listener(for: kept) else { return try end(id) }
+        guard try !isAboutErasedCopy(kept), let listener = try listener(for: kept) else {
+            return try end(id)
+        }
         let found = try await access.news(after: place, for: listener, about: subject)
         var news = found.news
         var copies = [VersionRow]()
@@ -112,7 +114,8 @@ extension Subscriptions {
                 ).isEmpty
             }
             let forReviewers: [Notice.Kind] = [
-                .emergencyAwaits, .emergencyOverdue, .emergency, .erasureAwaits, .network,
+                .emergencyAwaits, .emergencyOverdue, .emergency, .erasureAwaits, .erasedElsewhere,
+                .network,
             ]
             return !forReviewers.map(\.rawValue).contains(event.kind)
                 || listener.request.caller.reviewsEmergencies

@@ -1,4 +1,5 @@
 import AccessPolicy
+import CLIKit
 import Contracts
 import Erasure
 import FHIR
@@ -22,15 +23,9 @@ extension Pharmacy {
         let edited = try await editedDispenses()
         var finished = Set(erasures.keys)
         for (cause, erasure) in erasures {
-            let patients = erasure.records.map { Hex.encode($0) }
-            let rows = try Set(dispenses(to: patients) + patients.flatMap { edited[$0] ?? [] })
             var due = [WireDispenseRecord]()
             var shared = Set<Identifier>()
-            for row in rows {
-                guard let id = DispenseRecord.fill(of: row.fhirID), let fill = try ledger.fill(id),
-                    !fill.isErased, try ledger.state.erasure(of: row.record) == nil,
-                    try Digest(fill.prescription).flatMap(ledger.entry)?.member == erasure.member
-                else { continue }
+            for (row, id) in try dispenses(after: erasure, edited) {
                 shared.insert(row.record)
                 guard try await isErasable(row) else {
                     finished.remove(cause)
@@ -51,6 +46,21 @@ extension Pharmacy {
             }
         }
         return finished
+    }
+
+    /// The dispenses to an erasure's patients that are not erased yet, with their fills.
+    private func dispenses(after erasure: WireErasureState, _ edited: [String: [VersionRow]]) throws
+        -> [(row: VersionRow, fill: Identifier)]
+    {
+        let patients = erasure.records.map { Hex.encode($0) }
+        let rows = try Set(dispenses(to: patients) + patients.flatMap { edited[$0] ?? [] })
+        return try rows.compactMap { row in
+            guard let id = DispenseRecord.fill(of: row.fhirID), let fill = try ledger.fill(id),
+                !fill.isErased, try ledger.state.erasure(of: row.record) == nil,
+                try Digest(fill.prescription).flatMap(ledger.entry)?.member == erasure.member
+            else { return nil }
+            return (row, id)
+        }
     }
 
     /// Whether neither a legal hold nor a request to this member's own officer is in the way.
@@ -99,5 +109,38 @@ extension Pharmacy {
             }
         }
         return byPatient
+    }
+}
+
+extension Pharmacy: RemainderSource {
+    func remainders(after erased: ErasedSet) async throws -> [Remainder] {
+        let edited = try await editedDispenses()
+        var (counts, hasMemos) = ([Bool: Int](), false)
+        for (id, erasure) in erased.erasures {
+            guard Identifier(erasure.member) != member else {
+                let contract = try records.reader.accepted(id)?.transaction.intent.contract
+                hasMemos = hasMemos || contract == Contracts.Name.prescriptions.rawValue
+                continue
+            }
+            for (row, _) in try dispenses(after: erasure, edited) {
+                let isHeld = try await !isErasable(row)
+                counts[isHeld, default: 0] += 1
+            }
+        }
+        let memos = Remainder(
+            "an encrypted memo of each dispense, with the pack's code and no name",
+            because: "it is in a block of the ledger; its key is destroyed after about 400 days")
+        return [true, false].compactMap { isHeld in
+            counts[isHeld].map { Remainder(Counted.text($0, "dispense"), isHeld: isHeld) }
+        } + (hasMemos ? [memos] : [])
+    }
+
+    func followUp(by intent: Intent, to erased: ErasedSet) throws -> String? {
+        guard intent.contract == Contracts.Name.prescriptions.rawValue else { return nil }
+        let command: WirePrescriptionCommand = try Contracts.command(intent.command)
+        guard let cause = Digest(command.erase.cause), erased.erasures[cause] != nil else {
+            return nil
+        }
+        return Counted.text(command.erase.dispenses.count, "dispense")
     }
 }

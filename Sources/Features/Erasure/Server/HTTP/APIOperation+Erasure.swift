@@ -34,6 +34,12 @@ extension APIOperation {
             APISchema.binary, problems: [404, 409, 410, 503])
     }
 
+    static var erasureOutcome: APIOperation {
+        one(
+            "The receipts for an erasure and its follow-ups, and what remains with whom.", json,
+            APISchema.named("ErasureOutcome"), problems: [404, 409, 503])
+    }
+
     static var erasureAbsence: APIOperation {
         one(
             "A freshly signed statement of what remains on this node of a certificate's records.",
@@ -85,6 +91,28 @@ extension APISchema {
                         object([
                             ("member", id), ("node?", id), ("receipt?", digest),
                             ("reportedMs?", integer),
+                        ]))
+                ),
+            ])
+        ),
+        (
+            "ErasureOutcome",
+            object([
+                ("erasure", digest),
+                (
+                    "receipts",
+                    list(
+                        object([
+                            ("member", id), ("memberName", string), ("what", string),
+                            ("erasure", digest), ("receipt", digest),
+                        ]))
+                ),
+                (
+                    "remains",
+                    list(
+                        object([
+                            ("member", id), ("memberName", string), ("what", string),
+                            ("reason", string), ("pending", flag),
                         ]))
                 ),
             ])

@@ -26,6 +26,10 @@ extension ErasureFeature: EndpointProvider {
             permission: .roles(Set(Role.allCases)), documentation: .erasureCertificate
         ) { try await $0.erasureCertificate($1) },
         Endpoint(
+            .get, "/api/v1/erasures/{id}/outcome", name: "erasureOutcome",
+            permission: .roles(reviewers), traits: [.onRecords], documentation: .erasureOutcome
+        ) { try await $0.erasureOutcome($1) },
+        Endpoint(
             .get, "/api/v1/erasures/{id}/absence", name: "erasureAbsence", permission: .open,
             documentation: .erasureAbsence
         ) { try await $0.erasureAbsence($1) },

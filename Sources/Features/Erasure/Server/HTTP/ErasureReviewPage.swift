@@ -17,9 +17,11 @@ extension Handlers {
         try requireNoQuery(call)
         let caller = try call.requireCaller()
         guard let id = Digest(hex: call.argument(0)), let erasure = try records.state.erasure(id),
-            Identifier(erasure.member) == node.identity.member,
             caller.reviewsEmergencies || Identifier(erasure.asker) == caller.person
-        else { throw NodeError(.notFound, "you have no erasure request with this id") }
+        else { throw Handlers.noRequest }
+        guard Identifier(erasure.member) == node.identity.member else {
+            return try await otherMembersErasure(id, erasure, call)
+        }
         let rows = try records.rows(erasure.records)
         let decides = Handlers.decides(caller, erasure)
         let shown = decides ? rows : []
@@ -48,7 +50,42 @@ extension Handlers {
             throw NodeError(
                 .conflict, "this request is not waiting for you", hint: "reload the page")
         }
-        return await page(call, title: "Erasure request", kind: "form", facts)
+        // A guardian may not know everything about a patient, such as where they are treated.
+        let mayKnow = caller.reviewsEmergencies || !caller.holds(.guardian)
+        let outcome =
+            erasure.isApproved && mayKnow
+            ? try await node.erasureOutcomes.outcome(id, patience: .zero) : nil
+        return await page(call, title: "Erasure request", kind: "form") { html in
+            facts(&html)
+            if let outcome {
+                html.outcome(outcome)
+            } else if erasure.isApproved {
+                html.element("p", "Other records may remain. The privacy officer can see which.")
+            }
+        }
+    }
+
+    private static let noRequest = NodeError(.notFound, "you have no erasure request with this id")
+
+    /// What this member still keeps of a patient whom another has erased.
+    private func otherMembersErasure(_ id: Digest, _ erasure: WireErasureState, _ call: Call)
+        async throws -> Response
+    {
+        let caller = try call.requireCaller()
+        guard caller.member == node.identity.member, caller.reviewsEmergencies,
+            call.head.method != .post, erasure.isApproved,
+            try node.eraser.patients(of: erasure, id) != nil,
+            let custodian = Identifier(erasure.member)
+        else { throw Handlers.noRequest }
+        let name = try node.erasureOutcomes.name(of: custodian)
+        let outcome = try await node.erasureOutcomes.outcome(id, patience: .zero)
+        return await page(call, title: "Erasure at another member") { html in
+            html.element(
+                "p", [("class", "lead")],
+                "\(name) erased records that it had shared with you. Ground: "
+                    + "\(ErasureWords.ground(erasure.ground)). Decide whether yours must go, too.")
+            html.outcome(outcome)
+        }
     }
 
     /// Whether a request waits for the caller's decision. Nobody hears an appeal against
@@ -104,7 +141,7 @@ extension Handlers {
                 }
             }
             if erasure.standing == .approved {
-                html.element("p", "The certificate appears here once every holder has confirmed.")
+                html.element("p", "The certificate appears here once all holders have signed.")
             }
             guard erasure.standing == .done else { return }
             html.element("p") { html in
@@ -186,7 +223,7 @@ extension Handlers {
                 SignatureRequest(
                     title: isApproved ? "Approve erasure" : "Refuse erasure",
                     sentence: isApproved
-                        ? "I approve the permanent erasure of \(count) and all copies."
+                        ? "I approve the permanent erasure of \(count) and all shared copies."
                             + (merged.isEmpty ? "" : more)
                         : "I refuse the erasure of \(count). \(ErasureWords.reason(reason)).",
                     detail: isApproved

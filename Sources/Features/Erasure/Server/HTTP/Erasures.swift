@@ -3,6 +3,7 @@ import FHIR
 import FeatureKit
 import HTTPKit
 import Hummingbird
+import Identity
 import LedgerAPI
 import LedgerCore
 import LedgerRuntime
@@ -75,6 +76,17 @@ extension Handlers {
         try requireNoQuery(call)
         let bytes = try await node.certificates.certificate(try erasureID(call))
         return Response.bytes(bytes, mediaType: Response.octets)
+    }
+
+    /// Who has signed and what remains. What is still being erased is waited for a while.
+    func erasureOutcome(_ call: Call) async throws -> Response {
+        try requireNoQuery(call)
+        guard try call.requireCaller().member == node.identity.member else {
+            throw NodeError(.forbidden, "ask your own member's node what remains")
+        }
+        let outcome = try await node.erasureOutcomes.outcome(
+            try erasureID(call), patience: .seconds(10))
+        return Response.json(try outcome.json, isFHIR: false)
     }
 
     /// This node's word, signed now, on what it has of the versions that a certificate names.

@@ -1,0 +1,76 @@
+import AccessPolicy
+import FeatureKit
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// What led from an erasure's Patients to other records at this member. It is saved before their
+/// index rows go, and consists of random ids alone.
+struct ErasedPatients: Codable, Sendable {
+    static let declaration = StoreDeclaration("erased-patients")
+
+    private var recordIDs: [String] = []
+    private var subjectIDs: [String] = []
+    private var linkedIDs: [String] = []
+
+    /// Their records. None if the erasure took no Patient that was here.
+    var records: Set<Identifier> { Set(recordIDs.compactMap { Identifier(hex: $0) }) }
+    /// As `Sidecar.patient` had them.
+    var subjects: Set<Identifier> { Set(subjectIDs.compactMap { Identifier(hex: $0) }) }
+    /// The records of the Patients that were linked to them: duplicates here, and other members'.
+    var linked: Set<Identifier> { Set(linkedIDs.compactMap { Identifier(hex: $0) }) }
+
+    /// Reads them from the index.
+    init(of erasure: WireErasureState, _ index: RecordIndex, _ services: FeatureServices) throws {
+        for record in erasure.records.compactMap({ Identifier($0) }) {
+            guard try index.current(record: record)?.type == "Patient",
+                let subject = try index.subject(of: record)
+            else { continue }
+            recordIDs.append("\(record)")
+            subjectIDs.append("\(subject)")
+            for source in services.all((any PatientLinkSource).self) {
+                linkedIDs += try source.linked(to: record).map { "\($0.record)" }
+            }
+        }
+    }
+}
+
+extension Eraser {
+    private static func name(_ id: Digest) throws -> Identifier {
+        try Identifier(field: id.bytes.field.prefix(Identifier.size), of: "erasure")
+    }
+
+    /// Saves an erasure's Patients. Of another member's erasure only if a copy of one is here.
+    func savePatients(of erasure: WireErasureState, _ id: Digest) throws {
+        let found = try ErasedPatients(of: erasure, index, services)
+        guard Identifier(erasure.member) == identity.member || !found.subjects.isEmpty else {
+            return
+        }
+        try erasedPatients.write(found, as: try Eraser.name(id))
+    }
+
+    /// An approved erasure's Patients; `nil` if this member saved none.
+    func patients(of erasure: WireErasureState, _ id: Digest) throws -> ErasedPatients? {
+        // The index first: they are saved before they leave it.
+        let indexed =
+            erasure.awaits(identity.member) ? try ErasedPatients(of: erasure, index, services) : nil
+        return try erasedPatients.read(try Eraser.name(id)) ?? indexed
+    }
+
+    /// The records here, copies too, that are filed under erased Patients or under linked ones.
+    func records(about patients: ErasedPatients) throws -> [FoundRecord] {
+        let linked = try patients.linked.compactMap { try index.subject(of: $0) }
+        return try patients.subjects.union(linked).sorted().flatMap {
+            try index.found(ofSubject: $0)
+        }
+    }
+
+    /// Whether another member has erased a patient of whom this one keeps records of its own.
+    func keepsOwnRecords(after erasure: WireErasureState, _ id: Digest) throws -> Bool {
+        guard erasure.isApproved, let patients = try patients(of: erasure, id) else { return false }
+        return try records(about: patients).contains {
+            try $0.data.share == nil && reader.state.erasure(of: $0.row.record) == nil
+        }
+    }
+}

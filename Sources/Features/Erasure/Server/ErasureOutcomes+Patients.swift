@@ -1,0 +1,146 @@
+import AccessAudit
+import AccessPolicy
+import CLIKit
+import Contracts
+import FoundationEssentials
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+import Vault
+
+/// What this member itself knows to remain of erased patients.
+extension ErasureOutcomes {
+    /// Records about them: this member's, other members', and the copies of those here.
+    func holdings(of patients: ErasedPatients?, _ erasure: WireErasureState, _ id: Digest)
+        async throws -> [Held]
+    {
+        guard let patients else { return [] }
+        var own: [Identifier?: [VersionRow]] = [:]
+        var copies: [Identifier: Int] = [:]
+        var going = 0
+        for found in try eraser.records(about: patients) {
+            guard let entry = try state.record(found.row.record) else { continue }
+            if !entry.erasure.isEmpty {
+                going += 1
+            } else if found.data.share == nil {
+                own[found.data.subject, default: []].append(found.row)
+            } else {
+                copies[try Identifier(field: entry.custodian, of: "record"), default: 0] += 1
+            }
+        }
+        var here: [Remainder] = []
+        if going > 0 { here.append(Remainder(Counted.text(going, "record"), isHeld: false)) }
+        for rows in own.values { here.append(try await remainder(rows, ground: erasure.ground)) }
+        for (custodian, count) in copies {
+            let name = try name(of: custodian)
+            here.append(
+                Remainder(
+                    "copies of \(Counted.text(count, "record")) that \(name) keeps",
+                    because: "they stay until \(name) erases them or the share ends "
+                        + "(cairn share end)"))
+        }
+        return here.sorted { $0.what < $1.what }.map { (access.member, $0) }
+            + (try custodians(Set(copies.keys), of: patients, erasure, id))
+    }
+
+    /// This member's own records that are filed under one patient.
+    private func remainder(_ rows: [VersionRow], ground: String) async throws -> Remainder {
+        let count = Counted.text(rows.count, "record")
+        let patient = rows.first { $0.type == "Patient" }
+        let what =
+            patient.map { "the linked registration \($0.reference), \(count) in all" }
+            ?? "\(count) about the patient"
+        do {
+            try await access.records.requireErasable(rows, ground: ground)
+        } catch let error as NodeError where error.code == .conflict {
+            return Remainder(what, because: error.message)
+        }
+        let command = patient.map { "--subject \($0.fhirID)" } ?? rows.first?.reference ?? ""
+        return Remainder(what, because: "not part of this erasure (cairn erase \(command))")
+    }
+
+    /// Other members that keep, or may keep, records of their own about the patients.
+    ///
+    /// They are not asked, since a member may have to hide that somebody is its patient.
+    ///
+    /// - Parameter sharing: those of whose records there are copies here.
+    private func custodians(
+        _ sharing: Set<Identifier>, of patients: ErasedPatients, _ erasure: WireErasureState,
+        _ id: Digest
+    ) throws -> [Held] {
+        var what: [Identifier: String] = [:]
+        let records = Set(patients.records.map { $0.bytes.field })
+        for holder in erasure.holders.compactMap({ Identifier($0.member) })
+        where !records.isEmpty && Identifier(erasure.member) == access.member {
+            // It had a copy of a Patient, unless its receipt is here and names none.
+            let versions = try eraser.receipts.read(id, of: holder)?.unchecked?.versions
+            guard versions?.contains(where: { records.contains($0.record) }) != false else {
+                continue
+            }
+            what[holder] = "any records that it wrote about the patient"
+        }
+        for member in sharing { what[member] = "its own records about the patient" }
+        for record in patients.linked {
+            guard let entry = try state.record(record), entry.erasure.isEmpty else { continue }
+            what[try Identifier(field: entry.custodian, of: "record")] =
+                "its own registration of the patient, with its records"
+        }
+        what[access.member] = nil
+        return what.sorted { $0.key < $1.key }.map {
+            ($0.key, Remainder($0.value, because: "only that member can erase its own records"))
+        }
+    }
+
+    /// What stays of an erasure of this member's, and does not change while it is carried out.
+    func traces(of patients: ErasedPatients?, _ erasure: WireErasureState) throws -> [Held] {
+        let signers = erasure.holders.compactMap { Identifier($0.member) }
+        var held: [Held] = try PeerDirectory(state: state).members()
+            .filter { $0.until != nil && access.shares.isPartner($0.id) }
+            .filter { !signers.contains($0.id) }
+            .map {
+                let reason = "it was removed from the network, and signs no receipt"
+                return ($0.id, Remainder("any copies that it had", because: reason))
+            }
+        guard let patients else {
+            let reason = "an earlier release carried this erasure out, and saved no links"
+            return held + [(access.member, Remainder("any linked records", because: reason))]
+        }
+        guard !patients.subjects.isEmpty else { return held }
+        held += try consents(about: patients.records).map {
+            let reason = "it is still in force; two staff members can end it (cairn consent end)"
+            return (access.member, Remainder("the terms of consent rule \($0)", because: reason))
+        }
+        return held + (try logs(about: patients.subjects))
+    }
+
+    private func consents(about records: Set<Identifier>) throws -> [Digest] {
+        var found: [Digest] = []
+        try state.bases(of: access.member) { id, basis in
+            guard basis.opened.isPatientsWord, !basis.isOver(atMs: access.clock()),
+                let terms = try eraser.vault.keystore.shareTerms(basis.opened.terms),
+                Identifier(terms.patient).map(records.contains) == true
+            else { return }
+            found.append(id)
+        }
+        return found
+    }
+
+    /// The audit log, and the journal of each member whose staff broke the glass for the patients.
+    private func logs(about subjects: Set<Identifier>) throws -> [Held] {
+        var members: Set<Identifier> = []
+        for subject in subjects {
+            let page = try access.log.receipts(
+                of: subject, newest: .max,
+                where: { $0.rule == AccessRule.Kind.emergency.rawValue })
+            members.formUnion(page.receipts.compactMap { Identifier($0.member) })
+        }
+        let journal = Remainder(
+            "the identifier and birth date that staff entered, in its break-glass journal",
+            because: "the journal is the evidence of an emergency access, and is append-only")
+        let log = Remainder(
+            "audit events under a pseudonym, without any record's content",
+            because: "they are the evidence of who read what, and the ledger commits to them")
+        return members.sorted().map { ($0, journal) } + [(access.member, log)]
+    }
+}

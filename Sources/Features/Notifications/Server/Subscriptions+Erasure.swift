@@ -1,0 +1,79 @@
+import AccessPolicy
+import Contracts
+import Erasure
+import LedgerCore
+import LedgerRuntime
+import NodeSupport
+import RecordStore
+
+/// Subscriptions end with their patient.
+extension Subscriptions {
+    /// Ends those about erased Patients, and those of people who were nothing else here. One last
+    /// mail goes to such a person, and their address goes with that.
+    func erase(_ records: [Identifier]) throws {
+        guard !ids.isEmpty else { return }
+        let index = access.records.index
+        let subjects = Set(
+            try records.filter { try index.current(record: $0)?.type == "Patient" }
+                .compactMap { try index.subject(of: $0) })
+        guard !subjects.isEmpty else { return }
+        for id in ids {
+            guard let kept = entry(id)?.kept, !kept.once else { continue }
+            if Identifier(kept.subject).map(subjects.contains) == true {
+                try end(id)
+            } else if let person = Identifier(kept.person), try isGone(person, with: subjects) {
+                if kept.channel == SubscriptionDocument.mail {
+                    let address = kept.endpoint.dropFirst(SubscriptionDocument.mailScheme.count)
+                    try writeOnce(
+                        to: person, at: String(address),
+                        untilMs: access.clock() + Subscriptions.givenUpMs)
+                }
+                try end(id)
+            }
+        }
+        // So that `QueuedAddresses` finds them once the Patient is gone.
+        for id in ids {
+            guard let kept = entry(id)?.kept, kept.once, let person = Identifier(kept.person),
+                let subject = try self.subjects(of: person).first(where: subjects.contains)
+            else { continue }
+            try change(id, saves: true) { $0.kept.subject = subject.bytes.field }
+        }
+    }
+
+    private func subjects(of person: Identifier) throws -> [Identifier] {
+        try access.records.patients(ofPerson: person).compactMap {
+            try access.records.index.subject(of: $0.record)
+        }
+    }
+
+    /// Whether somebody has no role but patient, and no Patient but erased ones.
+    private func isGone(_ person: Identifier, with erased: Set<Identifier>) throws -> Bool {
+        guard try access.state.person(person)?.roles == [Role.patient.rawValue] else {
+            return false
+        }
+        let own = try subjects(of: person)
+        return !own.isEmpty && own.allSatisfy(erased.contains)
+    }
+
+    /// Whether a subscription is about another member's Patient, which that member has erased.
+    func isAboutErasedCopy(_ kept: WireSubscription) throws -> Bool {
+        try Identifier(hex: kept.patient).flatMap { try access.state.erasure(of: $0) } != nil
+    }
+}
+
+/// Names the address of a mail that still waits for an erased patient.
+struct QueuedAddresses: RemainderSource {
+    let subscriptions: Subscriptions
+
+    func remainders(after erased: ErasedSet) -> [Remainder] {
+        let isQueued = subscriptions.ids.compactMap { subscriptions.entry($0)?.kept }.contains {
+            $0.once && Identifier($0.subject).map(erased.subjects.contains) == true
+        }
+        guard isQueued else { return [] }
+        return [
+            Remainder(
+                "the patient's email address, for the mail about this erasure",
+                because: "it is removed ten minutes after the mail is sent, or after a week")
+        ]
+    }
+}
