@@ -16,17 +16,18 @@ package enum BreakGlassFeature: NodeFeature {
                 context.records, context.identity, context.access.shares, context.finality,
                 context.clock, journals: journals.compactMap { $0 }, evidence: directory.evidence,
                 services: context.services))
-        context.services.add(
-            ReviewNotes(
-                folder: SealedFolder("\(directory.path)/\(ReviewNotes.path)", context.identity)))
+        context.services.add(try ReviewNotes(context))
     }
 }
 
 extension BreakGlassFeature: BackupParticipant {
     package static let backupFolders = [
         BackupFolder("emergency/log"), BackupFolder("emergency/second/log"),
-        BackupFolder(ReviewNotes.path, filesMayVanish: true),
     ]
+}
+
+extension BreakGlassFeature: StoreOwner {
+    package static let stores = [ReviewNotes.formerFolder]
 }
 
 extension AccessControl {

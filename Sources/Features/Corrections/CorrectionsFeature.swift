@@ -5,15 +5,13 @@ import NodeSupport
 /// Corrections of records, notices to those who read them, and patients' requests for them.
 package enum CorrectionsFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
-        context.services.add(CorrectionLog(context.access))
-        context.services.add(try CorrectionRequests(context.access))
+        context.services.add(CorrectionLog(context))
+        context.services.add(try CorrectionRequests(context))
     }
 }
 
-extension CorrectionsFeature: BackupParticipant {
-    package static let backupFolders = [
-        BackupFolder(CorrectionRequests.folderName, filesMayVanish: true)
-    ]
+extension CorrectionsFeature: StoreOwner {
+    package static let stores = [CorrectionRequests.formerFolder]
 }
 
 extension CorrectionsFeature: NoticeKindProvider {

@@ -10,10 +10,8 @@ package enum PeerSupportFeature: NodeFeature {
     }
 }
 
-extension PeerSupportFeature: BackupParticipant {
-    package static let backupFolders = [PeerStore.profilesFolder, PeerStore.messagesFolder].map {
-        BackupFolder($0, filesMayVanish: true)
-    }
+extension PeerSupportFeature: StoreOwner {
+    package static let stores = [PeerStore.formerProfiles, PeerStore.formerMessages]
 }
 
 extension PeerSupportFeature: NoticeKindProvider {

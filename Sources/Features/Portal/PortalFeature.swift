@@ -9,6 +9,10 @@ package enum PortalFeature: NodeFeature {
     }
 }
 
+extension PortalFeature: StoreOwner {
+    package static let stores = [RecordsRequests.formerFolder]
+}
+
 extension PortalFeature: NoticeKindProvider {
     package static let noticeKinds: [Notice.Kind] = [
         .accessRequested, .accessGranted, .accessDeclined,

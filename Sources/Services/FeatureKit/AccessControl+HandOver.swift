@@ -5,7 +5,6 @@ package import LedgerCore
 
 extension AccessControl {
     /// Writes into a patient's access log that a member is told of a record outside of a share.
-    /// Call it before anything leaves.
     package func logHandOver(
         of record: Identifier, about subject: Identifier?, to member: Identifier,
         for purpose: PurposeOfUse

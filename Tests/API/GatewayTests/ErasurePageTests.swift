@@ -54,8 +54,8 @@ import Testing
             #expect(try await ada.get(path).text.contains("Download the certificate"))
             #expect(try await ada.get("/home").text.contains(path))
             #expect(try await stage.doctor.get("/fhir/Binary/scan").status != 200)
-            let requests = server.node.configuration.directory.path + "/corrections"
-            #expect(try FileManager.default.contentsOfDirectory(atPath: requests) == [])
+            let index = server.node.records.index
+            #expect(try index.privateRecords(withKeys: ["correction-request"]).isEmpty)
         }
     }
 

@@ -1,11 +1,17 @@
+import AccessAudit
+import AccessPolicy
+import CairnClient
 import FHIR
 import FHIRAPI
 import FeatureKit
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 @testable import NodeTestSupport
 @testable import PeerSupport
+import RecordStore
 import Testing
+import Vault
 
 /// Patients at two members. The steps share one network.
 @Suite struct PeerSupportTests {
@@ -15,6 +21,7 @@ import Testing
             try await stage.finding()
             try await stage.posing()
             try await stage.writing()
+            try await stage.secrecy()
             try await stage.blocking()
             try await stage.limits()
             try await stage.silence()
@@ -112,8 +119,8 @@ private struct PeerStage {
     /// The other member gives Di the pseudonym of Cy, who is at Ann's.
     func posing() async throws {
         let store = network[1].node.services[PeerStore.self]
-        let real = try #require(store.profiles { $0.pseudonym == di.pseudonym }.first)
-        try store.add(
+        let real = try #require(try await store.present(di.pseudonym))
+        try await store.add(
             Profile(
                 pseudonym: cy.pseudonym, person: real.person, patient: real.patient,
                 condition: real.condition, codes: ["http://snomed.info/sct|44054006"],
@@ -123,7 +130,7 @@ private struct PeerStage {
         #expect(try await impostor.send("I am Cy", to: ann) == 409)
         #expect(try await ann.peers() == [bob.pseudonym])
         #expect(try await ann.send("For Cy alone", to: cy) == 404)
-        try store.remove(cy.pseudonym)
+        try await store.remove(cy.pseudonym)
     }
 
     func writing() async throws {
@@ -139,6 +146,55 @@ private struct PeerStage {
         #expect(try await cy.read(bob) == ["open"])
     }
 
+    /// A patient's profiles and messages.
+    private func records(of joiner: Joiner) throws -> [FoundRecord] {
+        let index = joiner.person.member.node.records.index
+        let patient = try required(try index.current(type: "Patient", fhirID: joiner.name))
+        return try index.privateRecords(following: [patient.record])
+    }
+
+    /// No general route has Ann's profile or message, and the ledger does not say who wrote them.
+    func secrecy() async throws {
+        let (node, found) = (network[0].node, try records(of: ann))
+        try #require(found.count == 2)
+        let officer = try await network[0].enrol(.privacyOfficer, .auditor)
+        try await network[0].share(patient: ann.name, with: network[1])
+        let last = try await network[0].put(
+            "Basic", "last",
+            #","code":{"text":"Last"},"subject":{"reference":"Patient/\#(ann.name)"}"#)
+        try await network[1].administrator.wait("/fhir/Basic/\(last)", for: "Last")
+        let subject = try required(found[0].data.subject)
+        #expect(try node.records.index.count(ofSubject: subject) == 4)
+        for person in [network[0].administrator, ann.person] {
+            for path in ["/fhir/_history", "/fhir/Patient/\(ann.name)/$everything"] {
+                let text = try await person.page(path)
+                #expect(text.contains("Last") && !text.contains(PrivateRecord.type), "\(path)")
+            }
+        }
+        for row in found.map(\.row) {
+            #expect(try network[1].node.records.index.current(record: row.record) == nil)
+            for (_, place) in try node.records.index.places(of: row.record) {
+                let author = try node.reader.accepted(place.transaction)?.transaction.intent.author
+                #expect(author == node.identity.node)
+            }
+            for person in [network[0].administrator, officer, ann.person] {
+                for path in [
+                    "/fhir/\(row.reference)", "/api/v1/proofs/\(row.record)",
+                    "/api/v1/proofs/\(row.record)?opening=true", "/api/v1/proofs/\(row.reference)",
+                    "/api/v1/labels/\(row.reference)",
+                    "/api/v1/erasures/scope?record=\(row.record)",
+                    "/patients/\(ann.name)/records/\(row.reference)",
+                ] { #expect(try await (400..<500).contains(person.get(path).status), "\(path)") }
+            }
+            let logged = try node.access.log.receipts(
+                of: subject, newest: 10,
+                where: {
+                    $0.kind == "export" && $0.records.contains(row.record.bytes.field)
+                })
+            #expect(logged.receipts.map { Identifier($0.person) } == [ann.person.id])
+        }
+    }
+
     mutating func blocking() async throws {
         #expect(try await cy.send("Buy this", to: bob) == 200)
         try await bob.ask("PUT", "/peers/\(cy.pseudonym)/block")
@@ -147,8 +203,21 @@ private struct PeerStage {
         #expect(try await bob.peers() == [ann.pseudonym])
         #expect(try await cy.send("Again", to: bob) == 409)
         let former = cy
+        // A legal hold keeps what was removed, and shows it to nobody.
+        let officer = try await network[0].enrol(.privacyOfficer)
+        let condition = try required(
+            try network[0].node.records.index.current(type: "Condition", fhirID: "patient-cy-1"))
+        let hold = try await officer.stamp(
+            "erasure",
+            ErasureAct.hold(records: [condition.record], patients: true, reason: "court").bytes)
         try await cy.person.save(cy.page, ["leave": "1"])
         #expect(try await ann.peers() == [bob.pseudonym])
+        let held = try records(of: cy).filter {
+            try network[0].node.records.state.erasure(of: $0.row.record) == nil
+        }
+        #expect(held.count == 2)
+        try await officer.stamp("erasure", ErasureAct.lift(hold, reason: "over").bytes)
+        try await network.eventually("what Cy sent is destroyed") { try records(of: cy).isEmpty }
         try await cy.join("illness 44054006")
         #expect(cy.pseudonym != former.pseudonym)
         #expect(try await cy.send("It is me again", to: bob) == 409)
@@ -181,13 +250,10 @@ private struct PeerStage {
     }
 
     func erasing() async throws {
+        let written = try records(of: ann).map(\.row)
         try await network[0].erase(patient: ann.name)
         #expect(try await bob.read(ann) == ["closed", "Welcome"])
         #expect(try await bob.peers() == [cy.pseudonym])
-        // What is left is Cy's.
-        for (folder, count) in [("peer-profiles", 1), ("peer-messages", 2)] {
-            #expect(
-                try FileSystem.names(in: "\(network[0].directory.path)/\(folder)").count == count)
-        }
+        #expect(try network[0].node.records.vault.remains(of: written.map(\.locator)).isEmpty)
     }
 }

@@ -5,17 +5,17 @@ import Testing
 
 /// When members ask each other for corrections.
 @Suite struct CorrectionQuestionTests {
-    @Test func questionsThinOutAfterAWriteAndGoOnWhileUnanswered() {
+    @Test func questionsThinOutAfterAWrite() {
         var (schedule, nowMs) = (QuestionSchedule(), UInt64(1_800_000_000_000))
-        func seconds(_ count: Int, isAnswered: Bool = true) -> [UInt64] {
+        func seconds(_ count: Int) -> [UInt64] {
             (0..<count).map { _ in
-                schedule.noteQuestion(at: nowMs, isAnswered: isAnswered)
+                schedule.noteAnswer(at: nowMs)
                 return (schedule.dueMs - exchange(&nowMs, with: schedule.dueMs)) / 1_000
             }
         }
         #expect(seconds(7) == [2, 4, 8, 16, 32, 538, 600])
         #expect(schedule.sinceMs(at: nowMs) == nil)
-        #expect(seconds(2, isAnswered: false) == [60, 60])
+        #expect(seconds(1) == [600])
         schedule.noteWrite()
         #expect(schedule.dueMs <= nowMs && seconds(2) == [2, 4])
         #expect(schedule.sinceMs(at: nowMs) == nowMs - 4_000 - QuestionSchedule.overlapMs)

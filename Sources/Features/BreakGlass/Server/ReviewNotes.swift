@@ -1,42 +1,51 @@
 import FeatureKit
-import FoundationEssentials
 import LedgerCore
 import NodeSupport
 
-/// What reviewers wrote about break-glass accesses. Free text stays off the ledger, and officers
-/// cannot write records.
-struct ReviewNotes: ErasureParticipant {
-    /// Relative to the data directory.
-    static let path = "review-notes"
+/// What reviewers wrote about break-glass accesses. Free text stays off the ledger.
+struct ReviewNotes: Sendable {
+    static let formerFolder = StoreDeclaration("review-notes", .legacy)
 
-    private struct Note: Codable {
+    private struct Note: PatientRecordValue {
+        static let kind = "review-note"
+
+        /// The first half of the access's id. The files of 0.5.0 have it as their name.
+        var emergency: String?
         let text: String
         /// The Patient records that the access opened. The note is erased with any of them.
         let patients: [String]
-    }
 
-    let folder: SealedFolder
-
-    func note(on emergency: Digest) -> String? { name(of: emergency).flatMap(read)?.text }
-
-    func keep(_ text: String, on emergency: Digest, about patients: [Identifier]) throws {
-        guard let name = name(of: emergency) else { return }
-        let note = Note(text: text, patients: patients.map(\.description))
-        try folder.write(Array(try JSONEncoder().encode(note)), as: name)
-    }
-
-    func erase(_ records: [Identifier], for erasure: Digest) throws {
-        let erased = Set(records.map(\.description))
-        for name in try folder.names() where !erased.isDisjoint(with: read(name)?.patients ?? []) {
-            try folder.remove(name)
+        var filing: PatientFiling {
+            let records = patients.compactMap { Identifier(hex: $0) }
+            return PatientFiling(name: emergency ?? "", patient: records.first, sources: records)
         }
     }
 
-    private func name(of emergency: Digest) -> Identifier? {
-        Identifier(emergency.bytes.prefix(Identifier.size))
+    private let store: PatientRecordStore<Note>
+
+    init(_ context: NodeContext) throws {
+        store = PatientRecordStore(context)
+        try store.migrate(Self.formerFolder, context) { [store] (name, note: Note) in
+            try await store.adopt(
+                Note(emergency: "\(name)", text: note.text, patients: note.patients))
+        }
     }
 
-    private func read(_ name: Identifier) -> Note? {
-        folder.read(name).flatMap { try? JSONDecoder().decode(Note.self, from: Data($0)) }
+    func note(on emergency: Digest) async throws -> String? {
+        try await store.get(name(of: emergency))?.value.text
+    }
+
+    /// - Throws: `NodeError.conflict` if the access has another note.
+    func keep(_ text: String, on emergency: Digest, about patients: [Identifier]) async throws {
+        let note = Note(
+            emergency: name(of: emergency), text: text, patients: patients.map(\.description))
+        let kept = try await store.update(name(of: emergency)) { $0 == nil ? note : nil }
+        guard kept?.text == text else {
+            throw NodeError(.conflict, "this review already has a note")
+        }
+    }
+
+    private func name(of emergency: Digest) -> String {
+        Hex.encode(emergency.bytes.prefix(Identifier.size))
     }
 }

@@ -50,6 +50,8 @@ final class CorrectionLog: Sendable {
         var readers: [Identifier: UInt64] = [:]
         /// Other members whose people read the record.
         var members: Set<Identifier> = []
+        /// Those of them that were told of the correction, as the patient's access log has it.
+        var told: Set<Identifier> = []
         /// The newest audit event that was looked at; `nil` before the first look.
         var scanned: UInt64?
     }
@@ -63,6 +65,8 @@ final class CorrectionLog: Sendable {
         var events: [Key: Event] = [:]
         /// The index's height and the time at the last search for corrections.
         var searched: (height: UInt64?, atMs: UInt64)?
+        /// By member.
+        var schedules: [Identifier: QuestionSchedule] = [:]
     }
 
     private struct Question: Codable {
@@ -73,6 +77,8 @@ final class CorrectionLog: Sendable {
     private let state = Mutex(State())
     /// The nodes that have written records since the worker's last round.
     private let writers = Watched<Set<Identifier>>([])
+    /// The members that are due to be asked.
+    private let questions: RetryQueue<Identifier>
     private let thread = SerialThread("cairn.correct")
 
     /// As far back as an inbox goes.
@@ -92,7 +98,11 @@ final class CorrectionLog: Sendable {
         "ServiceRequest": "status",
     ]
 
-    init(_ access: AccessControl) { self.access = access }
+    init(_ context: NodeContext) {
+        access = context.access
+        questions = RetryQueue(
+            "corrections", context.services, pauses: .seconds(2) ... .seconds(15))
+    }
 
     private var index: RecordIndex { access.records.index }
 
@@ -266,7 +276,14 @@ extension CorrectionLog: MemberCallHandler {
         await scan { isMeant($0) && !$0.members.contains(call.member) }
         let events = state.withLock { $0.events }.values
             .filter { isMeant($0) && $0.members.contains(call.member) }
-        return Array(events.map(\.entry).sorted { $0.atMs > $1.atMs }.prefix(Self.entriesMax))
+            .sorted { $0.entry.atMs > $1.entry.atMs }.prefix(Self.entriesMax)
+        for event in events where !event.told.contains(call.member) {
+            try await access.logHandOver(
+                of: event.record, about: event.subject, to: call.member, for: .treat)
+            let key = Key(record: event.record, version: event.entry.version)
+            state.withLock { _ = $0.events[key]?.told.insert(call.member) }
+        }
+        return events.map(\.entry)
     }
 }
 
@@ -274,7 +291,9 @@ extension CorrectionLog: BlockObserver {
     func note(_ blocks: [ExecutedBlock]) {
         var nodes: Set<Identifier> = []
         for outcome in blocks.lazy.flatMap(\.outcomes)
-        where outcome.transaction.intent.contract == Contracts.Name.records.rawValue {
+        where outcome.transaction.intent.contract == Contracts.Name.records.rawValue
+            && outcome.transaction.intent.author != outcome.node
+        {
             nodes.insert(outcome.node)
         }
         if !nodes.isEmpty { writers.change { $0.formUnion(nodes) } }
@@ -283,23 +302,28 @@ extension CorrectionLog: BlockObserver {
 
 extension CorrectionLog: BackgroundWorker {
     func run(_ environment: WorkerEnvironment) async {
-        var schedules: [Identifier: QuestionSchedule] = [:]
+        await withTaskGroup(of: Void.self) { group in
+            group.addTask { await self.questions.run(startingWith: [], self.askIfDue) }
+            await follow(environment)
+        }
+    }
+
+    private func follow(_ environment: WorkerEnvironment) async {
         while (try? await Task.sleep(for: .milliseconds(QuestionSchedule.pauseMs))) != nil {
             guard environment.servesRecords() else { continue }
             let nodes = writers.withLock { exchange(&$0, with: []) }
             for node in nodes.compactMap({ try? PeerDirectory(state: access.state).node($0) }) {
-                schedules[node.member]?.noteWrite()
+                state.withLock { $0.schedules[node.member]?.noteWrite() }
             }
             let now = access.clock()
             let oldest = now - min(now, CorrectionLog.keptMs)
             state.withLock { $0.events = $0.events.filter { $0.value.entry.atMs >= oldest } }
             try? await discover()
-            await askPartners(&schedules, at: now, oldestMs: oldest)
+            let dueMs = queuePartners(at: now)
             let isOpen = { (event: Event) in event.scanned == nil || event.isStale }
             await scan(where: isOpen)
             // A copy is replaced without a block.
             guard !state.withLock({ $0.events.values.contains(where: isOpen) }) else { continue }
-            let dueMs = schedules.values.map(\.dueMs).min() ?? .max
             let restMs = min(dueMs - min(dueMs, now), QuestionSchedule.fullQuestionMs)
             await writers.wait(
                 atMost: .milliseconds(restMs - min(restMs, QuestionSchedule.pauseMs))
@@ -309,26 +333,27 @@ extension CorrectionLog: BackgroundWorker {
         }
     }
 
-    /// Asks the members that are due.
-    private func askPartners(
-        _ schedules: inout [Identifier: QuestionSchedule], at nowMs: UInt64, oldestMs: UInt64
-    ) async {
+    /// Has the members asked that are due, and returns when the first one is.
+    private func queuePartners(at nowMs: UInt64) -> UInt64 {
         let partners = ((try? access.state.members()) ?? []).filter {
             $0 != access.member && access.shares.isPartner($0)
         }
-        schedules = schedules.filter { partners.contains($0.key) }
-        await withTaskGroup(of: (Identifier, Bool).self) { group in
-            for member in partners {
-                let schedule = schedules[member] ?? QuestionSchedule()
-                guard schedule.dueMs <= nowMs else { continue }
-                let sinceMs = schedule.sinceMs(at: nowMs) ?? oldestMs
-                group.addTask { (member, (try? await self.ask(member, sinceMs: sinceMs)) != nil) }
-            }
-            for await (member, isAnswered) in group {
-                schedules[member, default: QuestionSchedule()]
-                    .noteQuestion(at: nowMs, isAnswered: isAnswered)
-            }
+        let schedules = state.withLock { state in
+            state.schedules = Dictionary(
+                uniqueKeysWithValues: partners.map { ($0, state.schedules[$0] ?? .init()) })
+            return state.schedules
         }
+        for (member, schedule) in schedules where schedule.dueMs <= nowMs { questions.add(member) }
+        return schedules.values.map(\.dueMs).min() ?? .max
+    }
+
+    private func askIfDue(_ member: Identifier) async throws {
+        let now = access.clock()
+        guard let schedule = state.withLock({ $0.schedules[member] }), schedule.dueMs <= now else {
+            return
+        }
+        try await ask(member, sinceMs: schedule.sinceMs(at: now) ?? now - min(now, Self.keptMs))
+        state.withLock { $0.schedules[member]?.noteAnswer(at: now) }
     }
 }
 

@@ -5,7 +5,6 @@ import Contracts
 import FHIR
 import FHIRAPI
 import FeatureKit
-import FoundationEssentials
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -14,13 +13,15 @@ import NodeSupport
 import Notifications
 import RecordStore
 import SearchIndex
-import Synchronization
 import Vault
 
 /// A patient's request for a correction, until it is answered.
 struct CorrectionRequest: Sendable {
     /// What is stored and sent. Ids are hexadecimal.
-    struct Content: Codable, Sendable {
+    struct Content: PatientRecordValue {
+        static let kind = "correction-request"
+        static let openKey = "open"
+
         let id: String
         let record: String
         /// Who asks, at their own member.
@@ -32,6 +33,17 @@ struct CorrectionRequest: Sendable {
         var patient: String?
         /// Who wrote the record.
         var authors: [String] = []
+        /// In such a note, the ledger id of the requester's Patient at their own member.
+        var home: String?
+        /// The ledger id of the Task that answers it, and with which it is erased.
+        var answer: String?
+
+        var filing: PatientFiling {
+            PatientFiling(
+                name: id, patient: (patient ?? home).flatMap { Identifier(hex: $0) },
+                sources: [record, answer].compactMap { $0.flatMap { Identifier(hex: $0) } },
+                keys: answer == nil ? [Self.openKey] : [])
+        }
     }
 
     let id: Identifier
@@ -54,10 +66,10 @@ struct CorrectionRequest: Sendable {
     var patient: Identifier? { content.patient.flatMap { Identifier(hex: $0) } }
 }
 
-/// Open requests. The ledger lets only staff write records, so a request waits in an encrypted file
+/// Open requests. The ledger lets only staff write records, so a request waits in a private record
 /// and becomes a Task in the patient's record with its answer.
 final class CorrectionRequests: Sendable {
-    static let folderName = "corrections"
+    static let formerFolder = StoreDeclaration("corrections", .legacy)
     /// The system of a Task's identifier, whose value is the request's id.
     private static let idSystem = "urn:cairn:correction-request"
     /// The system of a Task's tag, whose code is the person who asked.
@@ -69,57 +81,59 @@ final class CorrectionRequests: Sendable {
     private static let callName = "correction-request"
 
     private let access: AccessControl
-    private let folder: SealedFolder
-    private let open: Mutex<[Identifier: CorrectionRequest]>
+    private let store: PatientRecordStore<CorrectionRequest.Content>
+    /// The ids of requests that have an answer, and are still stored as open.
+    private let answered: RetryQueue<Identifier>
+    /// By person, while their open requests are counted.
+    private let turns = KeyedMutex()
 
-    init(_ access: AccessControl) throws {
-        self.access = access
-        let folder = SealedFolder("\(access.directory.path)/\(Self.folderName)", access.identity)
-        var all: [Identifier: CorrectionRequest] = [:]
-        for name in try folder.names() {
-            all[name] = try folder.read(name).map {
-                try CorrectionRequest(
-                    try JSONDecoder().decode(CorrectionRequest.Content.self, from: Data($0)))
-            }
+    init(_ context: NodeContext) throws {
+        (access, store) = (context.access, PatientRecordStore(context))
+        answered = RetryQueue("correction-requests", context.services)
+        try store.migrate(Self.formerFolder, context) {
+            [self] (_, content: CorrectionRequest.Content) in
+            try await store.adopt(try withHome(content))
         }
-        self.folder = folder
-        open = Mutex(all)
     }
 
     private var index: RecordIndex { access.records.index }
 
+    /// Files the note of a request to another member under the requester's Patient here.
+    private func withHome(_ content: CorrectionRequest.Content) throws -> CorrectionRequest.Content
+    {
+        guard content.patient == nil, let person = Identifier(hex: content.person) else {
+            return content
+        }
+        var content = content
+        content.home = try access.records.patients(ofPerson: person).first?.record.description
+        return content
+    }
+
+    /// False while the requests of an earlier release cannot be converted.
+    func isReady() async -> Bool { await store.isReady() }
+
     /// Requests that have no answer yet, the oldest first.
-    func unanswered(where isMeant: (CorrectionRequest) -> Bool) throws -> [CorrectionRequest] {
-        try open.withLock { $0 }.values.filter(isMeant).filter { request in
-            // An answer comes from another member, or outlived its request in a crash or a backup.
-            let isOver =
-                try access.state.erasure(of: request.record) != nil
-                || !index.rows(CorrectionRequests.task(of: request.id), in: .whole).isEmpty
-            if isOver { try remove(request.id) }
-            return !isOver
-        }.sorted { ($0.content.atMs, $0.id) < ($1.content.atMs, $1.id) }
+    func unanswered(where isMeant: (CorrectionRequest) -> Bool) async throws -> [CorrectionRequest]
+    {
+        try await store.all(withKey: CorrectionRequest.Content.openKey)
+            .map { try CorrectionRequest($0.value) }.filter(isMeant).filter { request in
+                // An answer comes from another member, or was written just before a crash.
+                let isOver = try !index.rows(Self.task(of: request.id), in: .whole).isEmpty
+                if isOver { answered.add(request.id) }
+                return !isOver
+            }.sorted { ($0.content.atMs, $0.id) < ($1.content.atMs, $1.id) }
     }
 
-    /// Those of them that this member has to answer.
-    func waiting(where isMeant: (CorrectionRequest) -> Bool) throws -> [CorrectionRequest] {
-        try unanswered { $0.isLocal && isMeant($0) }
-    }
-
-    /// Those of them about some records.
+    /// Those of them about some records that this member has to answer.
     func waiting(about records: Set<Identifier>) async throws -> [CorrectionRequest] {
-        try waiting { records.contains($0.record) }
-    }
-
-    /// Closes requests whose answers were just written.
-    func close(_ requests: [CorrectionRequest]) async {
-        for request in requests { try? remove(request.id) }
+        try await unanswered { $0.isLocal && records.contains($0.record) }
     }
 
     /// Those of them that the caller may answer.
     func waiting(
         for reader: RecordReader, where isMeant: (CorrectionRequest) -> Bool = { _ in true }
-    ) throws -> [(request: CorrectionRequest, row: VersionRow)] {
-        try waiting(where: isMeant).compactMap { request in
+    ) async throws -> [(request: CorrectionRequest, row: VersionRow)] {
+        try await unanswered { $0.isLocal && isMeant($0) }.compactMap { request in
             guard let row = try index.current(record: request.record), try reader.mayCorrect(row),
                 try reader.readable(request.patient) != nil
             else { return nil }
@@ -145,8 +159,10 @@ final class CorrectionRequests: Sendable {
     }
 
     /// The caller's requests, each once even if its answer arrives meanwhile.
-    func own(_ reader: RecordReader) throws -> (open: [CorrectionRequest], answers: [FoundRecord]) {
-        let asked = try unanswered { $0.person == reader.request.caller.person }
+    func own(_ reader: RecordReader) async throws -> (
+        open: [CorrectionRequest], answers: [FoundRecord]
+    ) {
+        let asked = try await unanswered { $0.person == reader.request.caller.person }
         let answers = try answers(to: reader)
         let answered = Set(answers.map(\.row.record))
         let open = try asked.filter { request in
@@ -172,10 +188,17 @@ final class CorrectionRequests: Sendable {
         guard let custodian = stored.sidecar.origin?.custodian else {
             return try await accept(request)
         }
+        request.content = try withHome(request.content)
+        let home = request.content.home.flatMap { Identifier(hex: $0) }
+        var sent = request.content
+        sent.home = nil
+        try await access.logHandOver(
+            of: stored.row.record, about: try home.flatMap { try index.subject(of: $0) },
+            to: custodian, for: .patrqt)
         let _: Bool = try await access.services[MemberCalls.self].ask(
-            custodian, Self.callName, request.content)
+            custodian, Self.callName, sent)
         request.content.text = ""
-        try open.withLock { try store(request, in: &$0) }
+        try await store.put(request.content)
     }
 
     private func accept(_ asked: CorrectionRequest) async throws {
@@ -194,38 +217,41 @@ final class CorrectionRequests: Sendable {
         var request = asked
         request.content.atMs = access.clock()
         request.content.patient = "\(patient.record)"
+        (request.content.home, request.content.answer) = (nil, nil)
         request.content.authors = (sidecar.earlierAuthors + [sidecar.author]).map { "\($0)" }
         guard try index.rows(Self.task(of: request.id), in: .whole).isEmpty else { return }
-        try open.withLock { [request] open in
-            guard open[request.id] == nil else { return }
-            let own = open.values.filter { $0.person == request.person }
-            guard own.count < Self.openMax, !own.contains(where: { $0.record == request.record })
-            else {
-                throw NodeError(
-                    .conflict,
-                    own.count < Self.openMax
-                        ? "you have already requested a correction of this record"
-                        : "you have \(Self.openMax) open requests", hint: "wait for an answer")
-            }
-            try store(request, in: &open)
+        let turn = await turns.take(["\(request.person)"])
+        defer { turn.end() }
+        guard try await store.get("\(request.id)") == nil else { return }
+        let own = try await unanswered { $0.person == request.person }
+        guard own.count < Self.openMax, !own.contains(where: { $0.record == request.record }) else {
+            throw NodeError(
+                .conflict,
+                own.count < Self.openMax
+                    ? "you have already requested a correction of this record"
+                    : "you have \(Self.openMax) open requests", hint: "wait for an answer")
         }
-    }
-
-    private func store(
-        _ request: CorrectionRequest, in open: inout [Identifier: CorrectionRequest]
-    ) throws {
-        try folder.write([UInt8](try JSONEncoder().encode(request.content)), as: request.id)
-        open[request.id] = request
-    }
-
-    func remove(_ id: Identifier) throws {
-        try open.withLock { open in
-            try folder.remove(id)
-            open[id] = nil
-        }
+        try await store.put(request.content)
     }
 
     // MARK: Answering
+
+    /// Closes requests whose answers were just written.
+    func close(_ requests: [CorrectionRequest]) async {
+        for request in requests {
+            // The answer counts already, so a failure here must not fail the correction.
+            do { try await close(request.id) } catch { answered.add(request.id) }
+        }
+    }
+
+    private func close(_ id: Identifier) async throws {
+        guard let task = try index.rows(Self.task(of: id), in: .whole).first else { return }
+        try await store.update("\(id)") { known in
+            guard var content = known, content.answer == nil else { return nil }
+            (content.answer, content.text) = ("\(task.row.record)", "")
+            return content
+        }
+    }
 
     /// The transaction entry that writes a request and its answer, unless it has one.
     ///
@@ -284,20 +310,17 @@ extension CorrectionRequests: MemberCallHandler {
     }
 }
 
-extension CorrectionRequests: ErasureParticipant {
-    func erase(_ records: [Identifier], for erasure: Digest) throws {
-        let erased = Set(records)
-        for request in open.withLock({ $0 }).values
-        where erased.contains(request.record) || request.patient.map(erased.contains) == true {
-            try remove(request.id)
-        }
+extension CorrectionRequests: PrimaryWorker {
+    func run(_ environment: WorkerEnvironment) async {
+        await answered.run(startingWith: []) { try await close($0) }
     }
 }
 
 extension CorrectionRequests: RecordNoticeSource {
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
+        guard await store.isReady() else { return [] }
         let person = "\(reader.request.caller.person)"
-        let asked = try waiting(for: reader) { $0.content.authors.contains(person) }.map {
+        let asked = try await waiting(for: reader) { $0.content.authors.contains(person) }.map {
             Notice(
                 kind: .correctionRequested, atMs: $0.request.content.atMs, about: "\($0.request.id)"
             )

@@ -25,12 +25,11 @@ struct QuestionSchedule {
     /// The member has written records.
     mutating func noteWrite() { (dueMs, intervalMs) = (0, Self.pauseMs) }
 
-    mutating func noteQuestion(at nowMs: UInt64, isAnswered: Bool) {
-        if isAnswered {
-            if sinceMs(at: nowMs) == nil { fullMs = nowMs }
-            answeredMs = nowMs
-        }
-        let rests = isAnswered && intervalMs >= Self.overlapMs
+    /// The member has answered a question of that time.
+    mutating func noteAnswer(at nowMs: UInt64) {
+        if sinceMs(at: nowMs) == nil { fullMs = nowMs }
+        answeredMs = nowMs
+        let rests = intervalMs >= Self.overlapMs
         dueMs = rests ? fullMs + Self.fullQuestionMs : nowMs + intervalMs
         intervalMs = min(intervalMs * 2, Self.overlapMs)
     }

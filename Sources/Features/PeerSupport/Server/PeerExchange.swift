@@ -63,7 +63,8 @@ final class PeerExchange: Sendable {
                 .sorted { $0.pseudonym < $1.pseudonym }, missing: missing)
     }
 
-    func send(_ text: String, as profile: Profile, to peer: String) async throws {
+    /// - Returns: the message's record.
+    func send(_ text: String, as profile: Profile, to peer: String) async throws -> Identifier {
         try text.requirePlain("a message", charactersMax: PeerMessage.charactersMax)
         guard !text.allSatisfy(\.isWhitespace) else {
             throw NodeError(.unprocessable, "the message is empty")
@@ -78,6 +79,9 @@ final class PeerExchange: Sendable {
             throw NodeError(.busy, "you have sent many messages", hint: "wait a minute")
         }
         let member = try await member(of: peer, for: profile)
+        // Refuses one conversation too many before anybody is told of the message.
+        var changed = profile
+        try changed.note(peer, at: member, nowMs: 0) { _ in }
         // A subject is random and never leaves its member, so the token names nobody.
         let token = Digest.sha256(subject.bytes + "cairn/v1/peer-sender\0\(peer)".utf8)
         let question = Question.announce(
@@ -87,10 +91,12 @@ final class PeerExchange: Sendable {
             throw NodeError(.conflict, "this person no longer takes messages")
         }
         let nowMs = access.clock()
-        try store.update(profile.pseudonym) {
+        let record = try await store.append(
+            PeerMessage(text: text, atMs: nowMs), by: profile.pseudonym, to: peer)
+        try await store.update(profile.pseudonym) {
             try $0.note(peer, at: member, nowMs: nowMs) { $0.lastMs = nowMs }
         }
-        try store.append(PeerMessage(text: text, atMs: nowMs), by: profile.pseudonym, to: peer)
+        return record
     }
 
     /// Both sides' messages. They then count as read.
@@ -104,11 +110,16 @@ final class PeerExchange: Sendable {
             received = answer?.messages ?? []
         }
         if state != .missing, let unreadMs = contact?.unreadMs {
-            try store.update(own) {
-                if $0.contacts[peer]?.unreadMs == unreadMs { $0.contacts[peer]?.unreadMs = nil }
+            do {
+                try await store.update(own) {
+                    if $0.contacts[peer]?.unreadMs == unreadMs { $0.contacts[peer]?.unreadMs = nil }
+                }
+            } catch let error as NodeError where [.unavailable, .storageFull].contains(error.code) {
+                // They can be read while nothing can be written, and stay marked as new.
             }
         }
-        let all = try store.sent(by: own, to: peer).map { (own, $0) } + received.map { (peer, $0) }
+        let all =
+            try await store.sent(by: own, to: peer).map { (own, $0) } + received.map { (peer, $0) }
         return Conversation(
             peer: peer, state: state,
             messages: all.sorted { $0.1.atMs < $1.1.atMs }.map {
@@ -118,7 +129,7 @@ final class PeerExchange: Sendable {
 
     func block(_ isBlocked: Bool, _ peer: String, for profile: Profile) async throws {
         let member = try await member(of: peer, for: profile)
-        try store.update(profile.pseudonym) {
+        try await store.update(profile.pseudonym) {
             try $0.note(peer, at: member, nowMs: access.clock()) {
                 $0.isBlocked = isBlocked
                 if isBlocked { $0.unreadMs = nil }
@@ -187,11 +198,11 @@ final class PeerExchange: Sendable {
         switch question {
         case .peers(let codes):
             let codes = Array(codes.prefix(Profile.codesMax))
-            let found = try store.profiles { $0.shares(codes) }.prefix(Self.peersMax)
-                .compactMap { try store.present($0.pseudonym) }
+            let found = try await store.profiles(sharing: codes, newest: Self.peersMax)
             return Answer(peers: found.map { Peer(pseudonym: $0.pseudonym, about: $0.about) })
         case .announce(let sender, let recipient, let codes, let token):
-            guard let profile = try open(recipient, to: sender, at: member), profile.shares(codes),
+            guard let profile = try await open(recipient, to: sender, at: member),
+                profile.shares(codes),
                 Pseudonym.isValid(sender), Digest(hex: token) != nil,
                 profile.contacts[sender] != nil || profile.contacts.count < Profile.contactsMax,
                 !profile.contacts.values.contains(where: { $0.isBlocked && $0.token == token })
@@ -204,23 +215,25 @@ final class PeerExchange: Sendable {
                 return Answer(isClosed: true)
             }
             let nowMs = access.clock()
-            try store.update(recipient) {
+            try await store.update(recipient) {
                 try $0.note(sender, at: member, nowMs: nowMs) {
                     ($0.token, $0.lastMs, $0.unreadMs) = (token, nowMs, nowMs)
                 }
             }
             return Answer()
         case .messages(let sender, let recipient):
-            guard try open(sender, to: recipient, at: member) != nil else {
+            guard try await open(sender, to: recipient, at: member) != nil else {
                 return Answer(isClosed: true)
             }
-            return Answer(messages: try store.sent(by: sender, to: recipient))
+            return Answer(messages: try await store.sent(by: sender, to: recipient))
         }
     }
 
     /// A profile here, unless it has blocked a peer, or knows them at another member.
-    private func open(_ pseudonym: String, to peer: String, at member: String) throws -> Profile? {
-        let profile = try store.present(pseudonym)
+    private func open(_ pseudonym: String, to peer: String, at member: String) async throws
+        -> Profile?
+    {
+        let profile = try await store.present(pseudonym)
         guard let contact = profile?.contacts[peer] else { return profile }
         return contact.isBlocked || contact.member != member ? nil : profile
     }

@@ -7,140 +7,152 @@ import LedgerCore
 import NodeSupport
 import Notifications
 import RecordStore
-import Synchronization
 
 /// The profiles of this member's patients, and the messages that they sent.
 ///
-/// They are no records: staff cannot read them, and the ledger has no trace of them. A contact is
-/// written before its messages and removed after them, so no file is left without its profile.
+/// A message has its sender's profile as a source, so it is erased with that.
 final class PeerStore: Sendable {
-    static let profilesFolder = "peer-profiles"
-    static let messagesFolder = "peer-messages"
-    /// Of what one patient wrote to another; the oldest messages go. A sealed file holds 256 KiB.
-    static let sentBytesMax = 200_000
+    static let formerProfiles = StoreDeclaration("peer-profiles", .legacy)
+    static let formerMessages = StoreDeclaration("peer-messages", .legacy)
+    /// Of what one patient wrote to another, the newest are shown: this much text, and this many.
+    private static let sentBytesMax = 200_000
+    private static let sentMax = 5_000
 
     private let records: Records
-    private let profiles, messages: SealedFolder
-    /// By pseudonym.
-    private let all: Mutex<[String: Profile]>
+    private let profiles: PatientRecordStore<Profile>
+    private let messages: PatientRecordStore<SentMessage>
+    /// By person, while they join.
+    private let turns = KeyedMutex()
 
     init(_ context: NodeContext) throws {
-        let path = context.access.directory.path
-        let profiles = SealedFolder("\(path)/\(Self.profilesFolder)", context.identity)
-        var all: [String: Profile] = [:]
-        for bytes in try profiles.names().compactMap(profiles.read) {
-            let profile = try JSONDecoder().decode(Profile.self, from: Data(bytes))
-            all[profile.pseudonym] = profile
+        records = context.records
+        (profiles, messages) = (PatientRecordStore(context), PatientRecordStore(context))
+        let sent = try FeatureStore<[PeerMessage]>(Self.formerMessages, context)
+        try profiles.migrate(Self.formerProfiles, context) { [self] (_, profile: Profile) in
+            try await adopt(profile, sent)
+        } finish: {
+            try sent.removeLegacyFolder()
         }
-        (records, self.profiles) = (context.records, profiles)
-        self.all = Mutex(all)
-        messages = SealedFolder("\(path)/\(Self.messagesFolder)", context.identity)
+    }
+
+    private func adopt(_ profile: Profile, _ sent: FeatureStore<[PeerMessage]>) async throws {
+        let record = try await profiles.adopt(profile)
+        var damage: NodeError?
+        for peer in profile.contacts.keys {
+            let digest = Digest.sha256(Array("\(profile.pseudonym)/\(peer)".utf8))
+            let file = try Identifier(field: Data(digest.bytes.prefix(Identifier.size)), of: "file")
+            do {
+                if let record {
+                    for (place, message) in try (sent.read(file) ?? []).enumerated() {
+                        try await messages.adopt(
+                            SentMessage(message, id: "\(place)", by: profile, record, to: peer))
+                    }
+                }
+                try sent.remove(file)
+            } catch let error as NodeError where error.code == .damaged { damage = error }
+        }
+        if let damage { throw damage }
     }
 
     private static let unknown = NodeError(
         .notFound, "you have no such pseudonym", hint: "`cairn peer-support list` shows yours")
 
-    private static func file(_ pseudonyms: String...) throws -> Identifier {
-        let digest = Digest.sha256(Array(pseudonyms.joined(separator: "/").utf8))
-        return try Identifier(field: Data(digest.bytes.prefix(Identifier.size)), of: "file")
+    private func profiles(withKeys keys: [String], newest: Int = .max) async throws -> [Profile] {
+        var found: [String: Profile] = [:]
+        for key in keys {
+            for entry in try await profiles.all(withKey: key, newest: newest) {
+                found[entry.value.pseudonym] = entry.value
+            }
+        }
+        return Array(
+            found.values.sorted { ($0.joinedMs, $0.pseudonym) > ($1.joinedMs, $1.pseudonym) }
+                .prefix(newest))
     }
 
-    /// The newest first.
-    func profiles(where isMeant: (Profile) -> Bool) -> [Profile] {
-        all.withLock { $0.values.filter(isMeant) }
-            .sorted { ($0.joinedMs, $0.pseudonym) > ($1.joinedMs, $1.pseudonym) }
+    /// Those that have one of some codes and that others can reach, the newest first.
+    func profiles(sharing codes: [String], newest: Int) async throws -> [Profile] {
+        try await profiles(withKeys: codes.map(Profile.key(code:)), newest: newest)
+            .filter(isPresent)
     }
 
-    /// The caller's own.
-    func profiles(of caller: Caller) -> [Profile] {
-        let person = "\(caller.person)"
-        return profiles { $0.person == person }
+    /// The caller's own, the newest first.
+    func profiles(of caller: Caller) async throws -> [Profile] {
+        try await profiles(withKeys: [Profile.key(person: "\(caller.person)")])
     }
 
-    func profile(_ pseudonym: String, of caller: Caller) throws -> Profile {
-        guard let profile = all.withLock({ $0[pseudonym] }), profile.person == "\(caller.person)"
+    func profile(_ pseudonym: String, of caller: Caller) async throws -> Profile {
+        guard let profile = try await profiles.get(pseudonym)?.value,
+            profile.person == "\(caller.person)"
         else { throw Self.unknown }
         return profile
     }
 
     /// A profile that others can reach: its Patient has not been deleted.
-    func present(_ pseudonym: String) throws -> Profile? {
-        guard let profile = all.withLock({ $0[pseudonym] }),
-            let record = Identifier(hex: profile.patient),
-            try records.index.current(record: record)?.deleted == false
-        else { return nil }
+    func present(_ pseudonym: String) async throws -> Profile? {
+        guard let profile = try await profiles.get(pseudonym)?.value, try isPresent(profile) else {
+            return nil
+        }
         return profile
     }
 
-    func add(_ profile: Profile) throws {
-        try all.withLock { all in
-            guard
-                !all.values.contains(where: {
-                    $0.person == profile.person && $0.shares(profile.codes)
-                })
-            else { throw NodeError(.conflict, "you have already joined for this condition") }
-            try write(profile, &all)
-        }
+    private func isPresent(_ profile: Profile) throws -> Bool {
+        try Identifier(hex: profile.patient).flatMap { try records.index.current(record: $0) }?
+            .deleted == false
     }
 
-    func update(_ pseudonym: String, _ change: (inout Profile) throws -> Void) throws {
-        try all.withLock { all in
-            guard var profile = all[pseudonym] else { throw Self.unknown }
+    /// - Returns: its record.
+    @discardableResult
+    func add(_ profile: Profile) async throws -> Identifier {
+        let turn = await turns.take([profile.person])
+        defer { turn.end() }
+        let own = try await profiles(withKeys: [Profile.key(person: profile.person)])
+        guard !own.contains(where: { $0.shares(profile.codes) }) else {
+            throw NodeError(.conflict, "you have already joined for this condition")
+        }
+        return try await profiles.put(profile).record
+    }
+
+    func update(_ pseudonym: String, _ change: (inout Profile) throws -> Void) async throws {
+        try await profiles.update(pseudonym) { known in
+            guard var profile = known else { throw Self.unknown }
             try change(&profile)
-            try write(profile, &all)
+            return profile
         }
-    }
-
-    private func write(_ profile: Profile, _ all: inout [String: Profile]) throws {
-        try profiles.write(
-            [UInt8](try JSONEncoder().encode(profile)), as: Self.file(profile.pseudonym))
-        all[profile.pseudonym] = profile
     }
 
     /// Removes a profile with all that it sent.
-    func remove(_ pseudonym: String) throws {
-        try all.withLock { all in
-            guard let profile = all[pseudonym] else { return }
-            for peer in profile.contacts.keys { try messages.remove(Self.file(pseudonym, peer)) }
-            try profiles.remove(Self.file(pseudonym))
-            all[pseudonym] = nil
-        }
-    }
+    func remove(_ pseudonym: String) async throws { try await profiles.remove(pseudonym) }
 
     /// The oldest first.
-    func sent(by pseudonym: String, to peer: String) throws -> [PeerMessage] {
-        try messages.read(Self.file(pseudonym, peer)).map {
-            try JSONDecoder().decode([PeerMessage].self, from: Data($0))
-        } ?? []
-    }
-
-    func append(_ message: PeerMessage, by pseudonym: String, to peer: String) throws {
-        try all.withLock { all in
-            guard all[pseudonym]?.contacts[peer] != nil else { throw Self.unknown }
-            var kept = try sent(by: pseudonym, to: peer) + [message]
-            var bytes = try JSONEncoder().encode(kept)
-            while bytes.count > Self.sentBytesMax {
-                kept.removeFirst(1 + kept.count / 50)
-                bytes = try JSONEncoder().encode(kept)
+    func sent(by pseudonym: String, to peer: String) async throws -> [PeerMessage] {
+        let key = SentMessage.key(from: pseudonym, to: peer)
+        var bytes = 0
+        let newest = try await messages.all(withKey: key, newest: Self.sentMax).reversed()
+            .map(\.value.message).prefix { message in
+                bytes += message.text.utf8.count
+                return bytes <= Self.sentBytesMax
             }
-            try messages.write([UInt8](bytes), as: Self.file(pseudonym, peer))
-        }
+        return newest.reversed()
     }
-}
 
-extension PeerStore: ErasureParticipant {
-    func erase(_ records: [Identifier], for erasure: Digest) throws {
-        let erased = Set(records.map { "\($0)" })
-        let gone = profiles { erased.contains($0.patient) || erased.contains($0.condition) }
-        for profile in gone { try remove(profile.pseudonym) }
+    /// - Returns: its record.
+    func append(_ message: PeerMessage, by pseudonym: String, to peer: String) async throws
+        -> Identifier
+    {
+        guard let sender = try await profiles.get(pseudonym) else { throw Self.unknown }
+        var random = SystemRandomNumberGenerator()
+        let id = "\(Identifier(using: &random))"
+        return try await messages.put(
+            SentMessage(message, id: id, by: sender.value, sender.row.record, to: peer)
+        ).record
     }
 }
 
 extension PeerStore: RecordNoticeSource {
-    func notices(for reader: RecordReader, upTo nowMs: UInt64) -> [Notice] {
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
         let caller = reader.request.caller
-        guard caller.scope == nil else { return [] }
-        return profiles(of: caller).flatMap { profile in
+        guard caller.scope == nil, await profiles.isReady() else { return [] }
+        return try await profiles(of: caller).flatMap { profile in
             profile.contacts.compactMap { peer, contact in
                 contact.unreadMs.map {
                     Notice(kind: .peerMessage, atMs: $0, about: "\(profile.pseudonym)/\(peer)")

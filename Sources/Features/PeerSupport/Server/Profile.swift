@@ -1,3 +1,5 @@
+import FeatureKit
+import LedgerCore
 import NodeSupport
 
 /// A patient's presence among those with one condition. Only their own member has it.
@@ -15,7 +17,7 @@ struct Profile: Codable, Sendable {
         var unreadMs: UInt64?
     }
 
-    /// Of one profile, which must fit a sealed file.
+    /// Of one profile, whose every version has them all.
     static let contactsMax = 500
     /// A line in a list.
     static let aboutCharactersMax = 200
@@ -47,6 +49,20 @@ struct Profile: Codable, Sendable {
     }
 }
 
+extension Profile: PatientRecordValue {
+    static let kind = "peer-profile"
+
+    static func key(person: String) -> String { "person/\(person)" }
+    static func key(code: String) -> String { "code/\(code)" }
+
+    var filing: PatientFiling {
+        PatientFiling(
+            name: pseudonym, patient: Identifier(hex: patient),
+            sources: [Identifier(hex: condition)].compactMap { $0 },
+            keys: [Self.key(person: person)] + codes.map(Self.key(code:)))
+    }
+}
+
 /// What a patient wrote. It is stored at their own member only, so that their erasure is complete.
 struct PeerMessage: Codable, Sendable {
     /// A long paragraph.
@@ -54,6 +70,34 @@ struct PeerMessage: Codable, Sendable {
 
     let text: String
     let atMs: UInt64
+}
+
+/// A message as its sender's member stores it.
+struct SentMessage: PatientRecordValue {
+    static let kind = "peer-message"
+
+    let message: PeerMessage
+    /// Unique in its conversation.
+    private let id: String
+    private let conversation: String
+    /// Ledger ids: of the records of the sender's Patient and profile.
+    private let patient, profile: String
+
+    init(
+        _ message: PeerMessage, id: String, by sender: Profile, _ record: Identifier,
+        to peer: String
+    ) {
+        (self.message, self.id, patient, profile) = (message, id, sender.patient, "\(record)")
+        conversation = Self.key(from: sender.pseudonym, to: peer)
+    }
+
+    static func key(from sender: String, to peer: String) -> String { "\(sender)/\(peer)" }
+
+    var filing: PatientFiling {
+        PatientFiling(
+            name: "\(conversation)/\(id)", patient: Identifier(hex: patient),
+            sources: [Identifier(hex: profile)].compactMap { $0 }, keys: [conversation])
+    }
 }
 
 extension String {

@@ -7,7 +7,8 @@ extension AccessEntry {
         "CarePlan": "care plans", "Condition": "diagnoses", "DiagnosticReport": "reports",
         "DocumentReference": "documents", "Encounter": "visits", "Immunization": "vaccinations",
         "MedicationRequest": "prescriptions", "Observation": "results",
-        "Patient": "personal details", "Procedure": "procedures", "ServiceRequest": "orders",
+        "Patient": "personal details", "PrivateRecord": "requests or reports",
+        "Procedure": "procedures", "ServiceRequest": "orders",
     ]
     private static let purposeWords = [
         "treat": " for treatment", "etreat": " for emergency treatment", "hpaymt": " for billing",

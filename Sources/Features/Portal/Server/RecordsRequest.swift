@@ -3,8 +3,8 @@ import LedgerCore
 
 /// A clinician's request to see a patient's records at another member.
 ///
-/// It grants nothing and is no health record. Both members keep it until it expires, and the
-/// ledger sees only the consent or share that answers it.
+/// It grants nothing. Both members keep it as a private record until it expires, each under its own
+/// Patient, and both erase it with the custodian's Patient.
 struct RecordsRequest: Codable, Sendable {
     enum Answer: String, Codable { case granted, declined }
 
@@ -20,7 +20,9 @@ struct RecordsRequest: Codable, Sendable {
     var path: String { "/access-requests/\(id)" }
 
     /// A request as one of the two members keeps it.
-    struct Kept: Codable, Sendable {
+    struct Kept: PatientRecordValue {
+        static let kind = "access-request"
+
         var request: RecordsRequest
         /// This node's Patient record.
         @HexCoded var patient: Identifier
@@ -29,6 +31,15 @@ struct RecordsRequest: Codable, Sendable {
         var answeredMs: UInt64 = 0
         /// Whether the other member has it as it is here.
         var isDelivered: Bool
+        /// Set where it names a record that is no Patient. Nobody sees it. It is stored all the
+        /// same, or the ledger would tell the asking member which records are Patients.
+        var isVoid: Bool?
+
+        var filing: PatientFiling {
+            PatientFiling(
+                name: "\(request.id)", patient: isVoid == true ? nil : patient,
+                sources: [request.patient])
+        }
     }
 
     /// What somebody has to do with a request.

@@ -3,7 +3,6 @@ import AccessPolicy
 import Consent
 import Contracts
 import FeatureKit
-import FoundationEssentials
 import HTTPKit
 import Identity
 import LedgerCore
@@ -11,110 +10,125 @@ import LedgerRuntime
 import MemberCalls
 import NodeSupport
 import Notifications
-import Ordering
 import RecordStore
+import Synchronization
 import Vault
 
-/// Keeps access requests in `DIR/access-requests`, and delivers them and their answers.
+/// Keeps access requests, and delivers them and their answers.
 final class RecordsRequests: Sendable {
     typealias Kept = RecordsRequest.Kept
 
-    private struct State {
-        var kept: [Identifier: Kept] = [:]
-        var changes = 0
+    static let formerFolder = StoreDeclaration("access-requests", .legacy)
+
+    private enum Job: Hashable {
+        /// Removes what has expired, and finds what is not delivered.
+        case sweep
+        /// Stores the answers that new shares give.
+        case grant
+        case deliver(to: Identifier)
     }
 
     private let access: AccessControl
     private let calls: MemberCalls
-    private let folder: SealedFolder
-    private let state: Watched<State>
+    private let store: PatientRecordStore<Kept>
+    private let jobs: RetryQueue<Job>
+    /// By grantee, while its requests are counted.
+    private let turns = KeyedMutex()
+    /// New shares and when they came, until the requests that they grant are stored as granted.
+    private let shares = Mutex<[Digest: UInt64]>([:])
 
     /// After this a request and its answer are deleted, and the clinician may ask again.
     static let lifetimeDays: UInt64 = 14
     /// Of one member, so that it fills neither the disk nor, for long, the inboxes.
     private static let keptMax = 2_000
-    /// Between two attempts to deliver, and two looks for expired requests.
-    private static let retry = Duration.seconds(5)
+    /// Between two looks for expired requests, which share an erasure.
+    private static let sweepPause = Duration.seconds(3_600)
 
     init(_ context: NodeContext) throws {
-        access = context.access
+        (access, store) = (context.access, PatientRecordStore(context))
         calls = context.services[MemberCalls.self]
-        folder = SealedFolder(
-            context.configuration.directory.path + "/access-requests", context.identity)
-        var state = State()
-        for name in try folder.names() {
-            state.kept[name] = folder.read(name).flatMap {
-                try? JSONDecoder().decode(Kept.self, from: Data($0))
-            }
+        jobs = RetryQueue(
+            "access-requests", context.services, pauses: .milliseconds(250) ... .seconds(5))
+        try store.migrate(Self.formerFolder, context) { [self] (_, kept: Kept) in
+            if !isExpired(kept) { try await store.adopt(kept) }
         }
-        self.state = Watched(state)
     }
 
-    private var all: [Kept] {
-        state.withLock { Array($0.kept.values) }.filter { !isExpired($0) }
+    /// False while the requests of an earlier release cannot be converted.
+    func isReady() async -> Bool { await store.isReady() }
+
+    /// As they are stored, the newest first.
+    private func stored() async throws -> [Kept] {
+        try await store.all().map(\.value).filter { !isExpired($0) }
             .sorted { ($0.askedMs, $0.request.id) > ($1.askedMs, $1.request.id) }
+    }
+
+    /// The same with the answers of shares that came a moment ago.
+    private func all() async throws -> [Kept] {
+        let fresh = shares.withLock { $0 }
+        return try await stored().map { kept in
+            guard let grantedMs = try grantedMs(of: kept, by: fresh) else { return kept }
+            var kept = kept
+            (kept.request.answer, kept.answeredMs) = (.granted, grantedMs)
+            return kept
+        }
     }
 
     private func isExpired(_ kept: Kept) -> Bool {
         kept.askedMs + RecordsRequests.lifetimeDays * 86_400_000 < access.clock()
     }
 
-    /// Changes one request durably; `change` answers `nil` to leave all as they are.
-    private func update(_ change: ([Identifier: Kept]) throws -> Kept?) throws {
-        try state.change { state in
-            Result {
-                guard let kept = try change(state.kept) else { return }
-                try folder.write([UInt8](try JSONEncoder().encode(kept)), as: kept.request.id)
-                state.kept[kept.request.id] = kept
-                state.changes += 1
-            }
-        }.get()
+    private func otherMember(of request: RecordsRequest) -> Identifier {
+        request.custodian == access.member ? request.grantee : request.custodian
     }
 
     /// Adds a request, unless the same one is open or was declined; gives the one that counts.
     @discardableResult
-    func add(_ request: RecordsRequest, patient: Identifier) throws -> RecordsRequest {
-        var current = request
-        try update { all in
-            let ofMember = all.values.map(\.request).filter { $0.grantee == request.grantee }
-            let same = ofMember.first {
-                $0.requester == request.requester && $0.patient == request.patient
-                    && $0.answer != .granted
-            }
-            if let known = all[request.id]?.request ?? same {
-                current = known
-                return nil
-            }
-            guard ofMember.count < RecordsRequests.keptMax else {
-                throw NodeError(.busy, "too many access requests are open", hint: "try again later")
-            }
-            return Kept(
-                request: request, patient: patient, askedMs: access.clock(),
-                isDelivered: request.custodian == access.member)
+    func add(_ request: RecordsRequest, patient: Identifier, isVoid: Bool = false) async throws
+        -> RecordsRequest
+    {
+        let turn = await turns.take(["\(request.grantee)"])
+        defer { turn.end() }
+        let ofMember = try await all().map(\.request).filter { $0.grantee == request.grantee }
+        let same = ofMember.first {
+            $0.requester == request.requester && $0.patient == request.patient
+                && $0.answer != .granted
         }
-        return current
+        if let known = try await store.get("\(request.id)")?.value.request ?? same { return known }
+        guard ofMember.count < RecordsRequests.keptMax else {
+            throw NodeError(.busy, "too many access requests are open", hint: "try again later")
+        }
+        let isOwn = request.custodian == access.member
+        try await store.put(
+            Kept(
+                request: request, patient: patient, askedMs: access.clock(), isDelivered: isOwn,
+                isVoid: isVoid))
+        if !isOwn { jobs.add(.deliver(to: request.custodian)) }
+        return request
     }
 
     /// Answers a request. A consent or share counts also after a refusal.
-    func answer(_ id: Identifier, _ answer: RecordsRequest.Answer, isDelivered: Bool = false) throws
+    func answer(_ id: Identifier, _ answer: RecordsRequest.Answer, isDelivered: Bool = false)
+        async throws
     {
-        try update { all in
-            guard var kept = all[id], kept.request.answer != answer, kept.request.answer != .granted
+        let kept = try await store.update("\(id)") { known in
+            guard var kept = known, kept.request.answer != answer, kept.request.answer != .granted
             else { return nil }
             kept.request.answer = answer
             (kept.answeredMs, kept.isDelivered) = (access.clock(), isDelivered)
             return kept
         }
+        if let kept, !kept.isDelivered { jobs.add(.deliver(to: otherMember(of: kept.request))) }
     }
 
     /// The requests that concern a reader's caller, the newest first.
-    func all(for reader: RecordReader) throws -> [(kept: Kept, party: RecordsRequest.Party)] {
-        try all.compactMap { kept in try party(to: kept, reader).map { (kept, $0) } }
+    func all(for reader: RecordReader) async throws -> [(kept: Kept, party: RecordsRequest.Party)] {
+        try await all().compactMap { kept in try party(to: kept, reader).map { (kept, $0) } }
     }
 
     private func party(to kept: Kept, _ reader: RecordReader) throws -> RecordsRequest.Party? {
         let caller = reader.request.caller
-        guard caller.member == access.member, caller.scope == nil,
+        guard caller.member == access.member, caller.scope == nil, kept.isVoid != true,
             let found = try access.records.index.found(record: kept.patient)
         else { return nil }
         if kept.request.requester == caller.person { return .requester }
@@ -135,7 +149,7 @@ final class RecordsRequests: Sendable {
 }
 
 extension RecordsRequests: MemberCallHandler {
-    func answer(_ call: MemberCall) throws -> (any Encodable)? {
+    func answer(_ call: MemberCall) async throws -> (any Encodable)? {
         guard call.name == PortalCall.request.rawValue else { return nil }
         var request: RecordsRequest = try call.question()
         let told = request.answer
@@ -146,46 +160,51 @@ extension RecordsRequests: MemberCallHandler {
             else { throw NodeError(.forbidden, "only a member's clinicians can request access") }
             // The answer does not tell which records are Patients.
             guard let found = try access.records.index.found(record: request.patient),
-                found.row.type == "Patient", found.data.share == nil
+                found.data.share == nil, try access.state.erasure(of: request.patient) == nil
             else { return true }
             request.answer = nil
-            let known = try add(request, patient: request.patient)
+            let known = try await add(
+                request, patient: request.patient, isVoid: found.row.type != "Patient")
             // The patient may decline at their home member. Only the ledger grants.
             if told == .declined, known.grantee == call.member {
-                try answer(known.id, .declined, isDelivered: true)
+                try await answer(known.id, .declined, isDelivered: true)
             }
         } else if let told,
-            state.withLock({ $0.kept[request.id] })?.request.custodian == call.member
+            try await store.get("\(request.id)")?.value.request.custodian == call.member
         {
-            try answer(request.id, told, isDelivered: true)
+            try await answer(request.id, told, isDelivered: true)
         }
         return true
     }
 }
 
 extension RecordsRequests: BlockObserver {
-    /// Marks the requests that a new consent or share grants, however it was made.
-    func note(_ blocks: [ExecutedBlock]) throws {
-        let waiting = state.withLock { $0.kept }.values.map(\.request).filter {
-            $0.custodian == access.member && $0.answer != .granted
-        }
-        guard !waiting.isEmpty else { return }
-        for outcome in blocks.flatMap(\.outcomes) where outcome.refusal == nil {
-            let id = outcome.transaction.id
-            guard let share = access.shares.share(id), !share.isByEmergency,
-                let terms = try access.consents.keystore.shareTerms(share.terms),
-                terms.records.isEmpty, terms.contexts.isEmpty, share.purposes.contains(.treat)
-            else { continue }
-            let rule = try access.state.basis(id).flatMap { AccessRule(id, $0.opened, terms) }
-            for request in waiting
-            where request.patient == Identifier(terms.patient)
-                && request.grantee == Identifier(share.grantee)
-            {
-                guard try rule.map({ try permits($0, request.requester) }) ?? true else { continue }
-                // A full disk must not stop the node over a status.
-                try? answer(request.id, .granted)
+    /// Takes note of new consents and shares, however they were made.
+    func note(_ blocks: [ExecutedBlock]) {
+        let ids = blocks.flatMap(\.outcomes).filter { $0.refusal == nil }.map(\.transaction.id)
+            .filter {
+                access.shares.share($0).flatMap { Identifier($0.custodian) } == access.member
             }
-        }
+        guard !ids.isEmpty, store.isWritable else { return }
+        let now = access.clock()
+        shares.withLock { for id in ids { $0[id] = now } }
+        jobs.add(.grant)
+    }
+
+    /// When one of some new shares granted a request that is not stored as granted.
+    private func grantedMs(of kept: Kept, by fresh: [Digest: UInt64]) throws -> UInt64? {
+        let request = kept.request
+        guard request.custodian == access.member, request.answer != .granted else { return nil }
+        return try fresh.first { id, atMs in
+            guard kept.askedMs <= atMs, let share = access.shares.share(id), !share.isByEmergency,
+                request.grantee == Identifier(share.grantee), share.purposes.contains(.treat),
+                let terms = try access.consents.keystore.shareTerms(share.terms),
+                terms.records.isEmpty, terms.contexts.isEmpty,
+                request.patient == Identifier(terms.patient)
+            else { return false }
+            let rule = try access.state.basis(id).flatMap { AccessRule(id, $0.opened, terms) }
+            return try rule.map { try permits($0, request.requester) } ?? true
+        }?.value
     }
 
     private func permits(_ rule: AccessRule, _ person: Identifier) throws -> Bool {
@@ -201,49 +220,69 @@ extension RecordsRequests: BlockObserver {
 
 extension RecordsRequests: PrimaryWorker {
     func run(_ environment: WorkerEnvironment) async {
-        while !Task.isCancelled {
-            let changes = state.withLock { $0.changes }
-            if environment.servesRecords() {
-                try? sweep()
-                await deliver()
+        await jobs.run(startingWith: [.sweep, .grant]) { job in
+            guard environment.servesRecords() else {
+                throw NodeError(.unavailable, "the node has not caught up with the ledger yet")
             }
-            await state.wait(atMost: RecordsRequests.retry) { $0.changes == changes }
+            switch job {
+            case .sweep: try await sweep()
+            case .grant: try await grant()
+            case .deliver(let member): try await deliver(to: member)
+            }
         }
     }
 
-    /// Deletes what has expired, or is about an erased patient.
-    private func sweep() throws {
-        for (id, kept) in state.withLock({ $0.kept })
-        where try isExpired(kept) || access.records.index.current(record: kept.patient) == nil {
-            try folder.remove(id)
-            state.withLock { $0.kept[id] = nil }
+    private func sweep() async throws {
+        for kept in try await store.all().map(\.value) {
+            // A Patient that was a copy goes without an erasure.
+            if try isExpired(kept) || access.records.index.current(record: kept.patient) == nil {
+                try await store.remove(kept.filing.name)
+            } else if !kept.isDelivered {
+                jobs.add(.deliver(to: otherMember(of: kept.request)))
+            }
         }
+        jobs.add(.sweep, after: RecordsRequests.sweepPause)
     }
 
-    private func deliver() async {
-        var unreachable = Set<Identifier>()
-        for request in all.filter({ !$0.isDelivered }).map(\.request) {
-            let other = request.custodian == access.member ? request.grantee : request.custodian
-            guard !unreachable.contains(other) else { continue }
+    private func grant() async throws {
+        let fresh = shares.withLock { $0 }
+        for kept in try await stored() where try grantedMs(of: kept, by: fresh) != nil {
+            try await answer(kept.request.id, .granted)
+        }
+        shares.withLock { for id in fresh.keys { $0[id] = nil } }
+    }
+
+    /// A request that is refused keeps back no other.
+    private func deliver(to member: Identifier) async throws {
+        var refusal: NodeError?
+        for entry in try await store.all() where !entry.value.isDelivered {
+            let request = entry.value.request
+            guard otherMember(of: request) == member, !isExpired(entry.value) else { continue }
             do {
-                let _: Bool = try await calls.ask(other, PortalCall.request.rawValue, request)
-                try update { all in
-                    guard var kept = all[request.id], kept.request.answer == request.answer else {
-                        return nil
-                    }
-                    kept.isDelivered = true
-                    return kept
-                }
-            } catch {
-                if (error as? NodeError)?.code == .unavailable { unreachable.insert(other) }
+                let _: Bool = try await calls.ask(member, PortalCall.request.rawValue, request)
+            } catch let error as NodeError where error.code != .unavailable {
+                refusal = error
+                continue
+            }
+            // A grant is in the log with the share that gives it.
+            if request.answer != .granted {
+                try await access.logHandOver(
+                    of: entry.row.record, about: entry.found.data.subject, to: member, for: .treat)
+            }
+            try await store.update("\(request.id)") { known in
+                guard var kept = known, kept.request.answer == request.answer else { return nil }
+                kept.isDelivered = true
+                return kept
             }
         }
+        if let refusal { throw refusal }
     }
 }
 
 extension RecordsRequests: RecordNoticeSource {
-    func notices(for reader: RecordReader, upTo nowMs: UInt64) throws -> [Notice] {
-        try all(for: reader).compactMap { kept, party in
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
+        guard await store.isReady() else { return [] }
+        return try await all(for: reader).compactMap { kept, party in
             let about = "\(kept.request.id)"
             return switch (party == .requester, kept.request.answer) {
             case (false, nil): Notice(kind: .accessRequested, atMs: kept.askedMs, about: about)

@@ -1,7 +1,6 @@
 import AccessAudit
 import AccessPolicy
 import FeatureKit
-import FoundationEssentials
 import Identity
 import LedgerCore
 import NodeSupport
@@ -9,23 +8,29 @@ import Notifications
 import RecordStore
 import Studies
 import StudiesContract
-import Synchronization
 
 /// Where a patient stands with a trial.
 enum TrialStatus: String, Codable, Sendable {
     case candidate, invited, declined, enrolled, withdrawn
 }
 
-/// This member's invitations. They are no records, for a study's queries and extracts reach those.
+/// This member's invitations. No study's query or extract reaches them.
 final class Invitations: Sendable {
-    static let folderName = "trial-invitations"
-    static let formerFolder = StoreDeclaration(folderName, .legacy)
+    static let formerFolder = StoreDeclaration("trial-invitations", .legacy)
 
-    struct Invitation: Codable, Sendable {
+    struct Invitation: PatientRecordValue {
+        static let kind = "trial-invitation"
+
         /// Ledger ids: of the study, the Patient's record and the clinician.
         let study, patient, clinician: String
         let atMs: UInt64
         var declinedMs: UInt64?
+
+        var filing: PatientFiling {
+            PatientFiling(
+                name: "\(study)/\(patient)", patient: Identifier(hex: patient),
+                keys: ["\(study)/\(clinician)"])
+        }
     }
 
     /// What became of one patient's part in a trial.
@@ -38,34 +43,31 @@ final class Invitations: Sendable {
     }
 
     private let access: AccessControl
-    private let folder: SealedFolder
-    private let all: Mutex<[Identifier: Invitation]>
+    private let store: PatientRecordStore<Invitation>
 
     init(_ context: NodeContext) throws {
-        access = context.access
-        let folder = SealedFolder(
-            "\(context.access.directory.path)/\(Self.folderName)", context.identity)
-        var all: [Identifier: Invitation] = [:]
-        for name in try folder.names() {
-            all[name] = folder.read(name).flatMap {
-                try? JSONDecoder().decode(Invitation.self, from: Data($0))
-            }
+        (access, store) = (context.access, PatientRecordStore(context))
+        try store.migrate(Self.formerFolder, context) { [store] (_, invitation: Invitation) in
+            try await store.adopt(invitation)
         }
-        self.folder = folder
-        self.all = Mutex(all)
     }
 
     private var studies: StudyService { access.services[StudyService.self] }
 
     /// The records of the Patients whom a clinician invited to a trial.
-    func patients(of study: Study, invitedBy clinician: Identifier) -> [Identifier] {
-        let ids = ("\(study.id)", "\(clinician)")
-        return all.withLock { $0.values.filter { ($0.study, $0.clinician) == ids } }
-            .compactMap { Identifier(hex: $0.patient) }
+    func patients(of study: Study, invitedBy clinician: Identifier) async throws -> [Identifier] {
+        try await store.all(withKey: "\(study.id)/\(clinician)")
+            .compactMap { Identifier(hex: $0.value.patient) }
     }
 
-    func standing(of patient: FoundRecord, in study: Study) throws -> Standing {
-        let invitation = all.withLock { $0[study.id.derived(patient.row.record.bytes)] }
+    func standings(of patients: [FoundRecord], in study: Study) async throws -> [Standing] {
+        var standings: [Standing] = []
+        for patient in patients { standings.append(try await standing(of: patient, in: study)) }
+        return standings
+    }
+
+    private func standing(of patient: FoundRecord, in study: Study) async throws -> Standing {
+        let invitation = try await store.get("\(study.id)/\(patient.row.record)")?.value
         let signed = try patient.data.subject.flatMap { try studies.enrolment(of: $0, in: study) }
         let status: TrialStatus =
             if let signed {
@@ -85,9 +87,10 @@ final class Invitations: Sendable {
         guard caller.scope == nil else { return [] }
         var standings: [Standing] = []
         for subject in reader.request.own.sorted() {
-            let concerned = try index.records(ofSubject: subject, type: "Patient")
+            let patients = try index.records(ofSubject: subject, type: "Patient")
                 .filter { !$0.deleted }.compactMap { try index.found(record: $0.record) }
-                .map { try standing(of: $0, in: study) }.filter { $0.status != .candidate }
+            let concerned = try await self.standings(of: patients, in: study)
+                .filter { $0.status != .candidate }
             guard !concerned.isEmpty, try await studies.decides(caller.person, for: subject) else {
                 continue
             }
@@ -97,50 +100,30 @@ final class Invitations: Sendable {
     }
 
     /// A patient is invited to a trial once.
-    func invite(_ patient: Identifier, to study: Study, by clinician: Identifier) throws {
-        try update(patient, study) {
-            $0
-                ?? Invitation(
-                    study: "\(study.id)", patient: "\(patient)", clinician: "\(clinician)",
-                    atMs: access.clock())
-        }
+    func invite(_ patient: Identifier, to study: Study, by clinician: Identifier) async throws {
+        let invitation = Invitation(
+            study: "\(study.id)", patient: "\(patient)", clinician: "\(clinician)",
+            atMs: access.clock())
+        try await store.update(invitation.filing.name) { $0 == nil ? invitation : nil }
     }
 
-    func decline(_ patient: Identifier, _ study: Study) throws {
-        try update(patient, study) {
-            var invitation = $0
-            invitation?.declinedMs = $0?.declinedMs ?? access.clock()
+    func decline(_ patient: Identifier, _ study: Study) async throws {
+        try await store.update("\(study.id)/\(patient)") { known in
+            guard var invitation = known, invitation.declinedMs == nil else { return nil }
+            invitation.declinedMs = access.clock()
             return invitation
-        }
-    }
-
-    private func update(
-        _ patient: Identifier, _ study: Study, _ change: (Invitation?) -> Invitation?
-    ) throws {
-        let name = study.id.derived(patient.bytes)
-        try all.withLock { all in
-            guard let invitation = change(all[name]) else { return }
-            try folder.write([UInt8](try JSONEncoder().encode(invitation)), as: name)
-            all[name] = invitation
-        }
-    }
-}
-
-extension Invitations: ErasureParticipant {
-    func erase(_ records: [Identifier], for erasure: Digest) throws {
-        let erased = Set(records.map { "\($0)" })
-        try all.withLock { all in
-            for (name, invitation) in all where erased.contains(invitation.patient) {
-                try folder.remove(name)
-                all[name] = nil
-            }
         }
     }
 }
 
 extension Invitations: RecordNoticeSource {
     func notices(for reader: RecordReader, upTo nowMs: UInt64) async throws -> [Notice] {
-        guard !reader.request.own.isEmpty, all.withLock({ !$0.isEmpty }) else { return [] }
+        guard !reader.request.own.isEmpty, await store.isReady() else { return [] }
+        var isInvited = false
+        for subject in reader.request.own where !isInvited {
+            isInvited = try await !store.all(ofSubject: subject).isEmpty
+        }
+        guard isInvited else { return [] }
         var notices: [Notice] = []
         for study in try studies.all() where study.isEnrolling(at: access.member) {
             notices += try await own(in: study, reader).filter { $0.status == .invited }.map {

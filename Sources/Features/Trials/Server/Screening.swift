@@ -39,12 +39,12 @@ final class Screening: Sendable {
         let (study, index) = (trial.study, access.records.index)
         let eligible = try await eligible(for: trial, reader)
             .flatMap { try index.records(ofSubject: $0, type: "Patient") }.map(\.record)
-        let invited = invitations.patients(of: study, invitedBy: reader.request.caller.person)
-        return try Set(eligible + invited)
+        let invited = try await invitations.patients(
+            of: study, invitedBy: reader.request.caller.person)
+        let found = try Set(eligible + invited)
             .compactMap { try index.current(record: $0) }
             .compactMap { try reader.referenced(type: "Patient", id: $0.fhirID) }
-            .map { try invitations.standing(of: $0, in: study) }
-            .sorted { $0.rank < $1.rank }
+        return try await invitations.standings(of: found, in: study).sorted { $0.rank < $1.rank }
     }
 
     /// Invites nobody unless all are eligible now.
@@ -68,7 +68,7 @@ final class Screening: Sendable {
             return patient.row.record
         }
         for patient in found {
-            try invitations.invite(patient, to: trial.study, by: reader.request.caller.person)
+            try await invitations.invite(patient, to: trial.study, by: reader.request.caller.person)
         }
     }
 

@@ -75,12 +75,9 @@ extension Handlers {
         field.isRequired = true
         let form = Form("Note on a review", action: call.path, fields: [field])
         return try await answer(call, form: form) { values in
-            let text = values["note"] ?? ""
-            guard reviewNotes.note(on: id) ?? text == text else {
-                throw NodeError(.conflict, "this review already has a note")
-            }
             let reads = try await EmergencyReads.find(id, entry, in: node.access.log)
-            try reviewNotes.keep(text, on: id, about: try patients(in: reads).map(\.record))
+            try await reviewNotes.keep(
+                values["note"] ?? "", on: id, about: try patients(in: reads).map(\.record))
             return .saved(next: "/emergencies/\(id)")
         }
     }
@@ -154,7 +151,7 @@ extension Handlers {
             facts.append(("Finding", "\(finding), signed by \(reviewer) on \(when)"))
         }
         if isTracer || Identifier(entry.reviewer) == caller.person,
-            let note = reviewNotes.note(on: id)
+            let note = try await reviewNotes.note(on: id)
         {
             facts.append(("Note", note))
         }

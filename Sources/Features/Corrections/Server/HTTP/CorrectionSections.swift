@@ -38,10 +38,11 @@ extension Handlers {
     fileprivate func correctionsAtHome(_ call: Call) async throws -> PageSection? {
         let caller = try call.requireCaller()
         guard caller.member == node.identity.member,
-            caller.roles.contains(where: Permissions.readers.contains)
+            caller.roles.contains(where: Permissions.readers.contains),
+            await node.access.correctionRequests.isReady()
         else { return nil }
         let (reader, requests) = (try reader(call), node.access.correctionRequests)
-        let waiting = try requests.waiting(for: reader)
+        let waiting = try await requests.waiting(for: reader)
         var items = waiting.prefix(Handlers.requestsAtHome).map { request, row in
             WorkItem(
                 "A patient requests a correction", path: "/corrections/requests/\(request.id)",
@@ -91,7 +92,8 @@ extension Handlers {
         let provenances = row.version > 1 ? try await reader.provenances(of: [row]) : []
         let history = try provenances.reversed().compactMap(CorrectionNote.init)
         let mayCorrect = try reader.mayCorrect(row)
-        let requests = try node.access.correctionRequests.unanswered {
+        guard await node.access.correctionRequests.isReady() else { return nil }
+        let requests = try await node.access.correctionRequests.unanswered {
             $0.record == row.record && (mayCorrect || $0.person == caller.person)
         }
         let mayRequest = try await mayRequestCorrection(of: stored, caller) && requests.isEmpty

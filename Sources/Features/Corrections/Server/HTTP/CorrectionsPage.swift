@@ -49,7 +49,7 @@ extension Handlers {
 
     private func waitingRequests(_ reader: RecordReader) async throws -> [WorkItem] {
         var items: [WorkItem] = []
-        for (request, row) in try node.access.correctionRequests.waiting(for: reader)
+        for (request, row) in try await node.access.correctionRequests.waiting(for: reader)
             .prefix(Handlers.correctionsShown)
         {
             let heading = try await RecordHeading(try reader.readable(row.record), reader)
@@ -63,7 +63,7 @@ extension Handlers {
     }
 
     private func ownRequests(_ reader: RecordReader) async throws -> [WorkItem] {
-        let (open, answers) = try node.access.correctionRequests.own(reader)
+        let (open, answers) = try await node.access.correctionRequests.own(reader)
         var items: [WorkItem] = []
         for request in open.reversed() {
             let heading = try await RecordHeading(try reader.readable(request.record), reader)

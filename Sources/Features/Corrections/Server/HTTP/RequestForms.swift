@@ -66,7 +66,9 @@ extension Handlers {
         try requireNoQuery(call)
         let (reader, requests) = (try reader(call), node.access.correctionRequests)
         let id = Identifier(hex: call.argument(0))
-        guard let (request, row) = try requests.waiting(for: reader, where: { $0.id == id }).first
+        guard
+            let (request, row) = try await requests.waiting(for: reader, where: { $0.id == id })
+                .first
         else {
             reader.noteAbsence()
             throw NodeError(
@@ -99,7 +101,7 @@ extension Handlers {
                 request, outcome: values["outcome"] == "declined" ? nil : "Corrected",
                 reason: values["reason"], by: try await author(call))
             try await reader.write([entry])
-            try requests.remove(request.id)
+            await requests.close([request])
             return .saved(next: "/corrections")
         }
     }

@@ -67,10 +67,10 @@ extension PeerRequest {
     }
 
     func peersPage() async throws -> Response {
-        let profile = try profile
+        let profile = try await profile
         if let values = try await posted {
             guard values["leave"] != nil else { return .saved(next: profile.path) }
-            try exchange.store.remove(profile.pseudonym)
+            try await exchange.store.remove(profile.pseudonym)
             return .saved(next: "/peer-support")
         }
         let (list, path) = (try await exchange.peers(of: profile), profile.path + "/peers/")
@@ -105,13 +105,13 @@ extension PeerRequest {
     }
 
     func conversationPage() async throws -> Response {
-        let profile = try profile
+        let profile = try await profile
         let path = "\(profile.path)/peers/\(peer)"
         if let values = try await posted {
             if let block = values["block"] {
                 try await exchange.block(block == "yes", peer, for: profile)
             } else {
-                try await exchange.send(values["text"] ?? "", as: profile, to: peer)
+                try await send(values["text"] ?? "", as: profile)
             }
             return .saved(next: path)
         }

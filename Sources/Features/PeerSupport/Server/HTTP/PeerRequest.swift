@@ -1,5 +1,7 @@
+import AccessAudit
 import AccessPolicy
 import ConsoleKit
+import Contracts
 import FHIR
 import FHIRAPI
 import FeatureKit
@@ -35,13 +37,15 @@ struct PeerRequest: Sendable {
     var exchange: PeerExchange { handlers.node.services[PeerExchange.self] }
     /// The caller's profile that the path names first.
     var profile: Profile {
-        get throws { try exchange.store.profile(call.argument(0).lowercased(), of: caller) }
+        get async throws {
+            try await exchange.store.profile(call.argument(0).lowercased(), of: caller)
+        }
     }
     /// The pseudonym that the path names second.
     var peer: String { call.argument(1).lowercased() }
 
     func overview() async throws -> PeerOverview {
-        let profiles = exchange.store.profiles(of: caller)
+        let profiles = try await exchange.store.profiles(of: caller)
         var offered = profiles.flatMap(\.codes)
         let conditions = try await diagnoses().filter { diagnosis in
             defer { offered += diagnosis.codes }
@@ -72,8 +76,24 @@ struct PeerRequest: Sendable {
             pseudonym: Pseudonym.random(), person: "\(caller.person)", patient: "\(found.patient)",
             condition: "\(found.row.record)", codes: found.codes, conditionName: found.name,
             about: about, joinedMs: handlers.node.access.clock())
-        try exchange.store.add(profile)
+        try noteDisclosure(of: try await exchange.store.add(profile), by: profile)
         return profile
+    }
+
+    func send(_ text: String, as profile: Profile) async throws {
+        try noteDisclosure(of: try await exchange.send(text, as: profile, to: peer), by: profile)
+    }
+
+    /// Enters into the patient's access log that they gave a record to other patients. It names no
+    /// recipient: a member's name would unmask a pseudonym.
+    private func noteDisclosure(of record: Identifier, by profile: Profile) throws {
+        let reader = try handlers.reader(call)
+        let subject = try Identifier(hex: profile.patient).flatMap {
+            try reader.records.index.subject(of: $0)
+        }
+        var note = AccessNote(.export, of: subject, nil)
+        note.step = .own
+        reader.trail.add(note, record: record)
     }
 
     /// Those that have a code, and were neither refuted nor entered in error.

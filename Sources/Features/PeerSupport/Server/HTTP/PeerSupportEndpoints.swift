@@ -26,7 +26,7 @@ extension PeerSupportFeature: EndpointProvider {
         ) { try await $0.join($1["condition"] ?? "", about: $1["about"] ?? "").report },
         route(.delete, "/{own}", "leavePeerSupport", "Deletes a pseudonym and its messages.") {
             request, _ in
-            try request.exchange.store.remove(request.profile.pseudonym)
+            try await request.exchange.store.remove(request.profile.pseudonym)
             return try await request.overview()
         },
         route(.get, "/{own}/peers", "listPeers", "Others with the condition, at all members.") {
@@ -38,16 +38,16 @@ extension PeerSupportFeature: EndpointProvider {
             try await request.exchange.conversation(of: request.profile, with: request.peer)
         },
         route(.post, conversation, "sendPeerMessage", "Sends a message.", fields: ["text"]) {
-            try await $0.exchange.send($1["text"] ?? "", as: $0.profile, to: $0.peer)
-            return try $0.profile.report
+            try await $0.send($1["text"] ?? "", as: $0.profile)
+            return try await $0.profile.report
         },
         route(.put, conversation + "/block", "blockPeer", "Blocks somebody.") { request, _ in
             try await request.exchange.block(true, request.peer, for: request.profile)
-            return try request.profile.report
+            return try await request.profile.report
         },
         route(.delete, conversation + "/block", "unblockPeer", "Ends a block.") { request, _ in
             try await request.exchange.block(false, request.peer, for: request.profile)
-            return try request.profile.report
+            return try await request.profile.report
         },
     ]
 

@@ -75,13 +75,13 @@ extension Handlers {
                 id: Identifier(using: &random), requester: reader.caller.person,
                 grantee: node.identity.member, custodian: member, patient: patient)
             return Response.saved(
-                next: try node.recordsRequests.add(request, patient: row.record).path)
+                next: try await node.recordsRequests.add(request, patient: row.record).path)
         }
     }
 
     /// GET /access-requests/{id}
     func requestPage(_ call: Call) async throws -> Response {
-        let (kept, party) = try request(call)
+        let (kept, party) = try await request(call)
         let named = try await named(kept, party, call)
         let answering = try answering(named, call)
         return await page(call, title: "Access request", kind: "form") { html in
@@ -99,7 +99,7 @@ extension Handlers {
 
     /// POST /access-requests/{id}/decline
     func declineRequest(_ call: Call) async throws -> Response {
-        let (kept, party) = try request(call)
+        let (kept, party) = try await request(call)
         _ = try await FormValues(call)
         guard party != .requester else {
             throw NodeError(.forbidden, "only the patient or the holding member can decline")
@@ -108,13 +108,14 @@ extension Handlers {
             throw NodeError(
                 .conflict, "this request was already granted", hint: "end the consent or share")
         }
-        try node.recordsRequests.answer(kept.request.id, .declined)
+        try await node.recordsRequests.answer(kept.request.id, .declined)
         return Response.saved(next: kept.request.path)
     }
 
     /// Open requests for those who can answer them, and a clinician's own.
     func requestSections(_ call: Call) async throws -> [PageSection] {
-        let shown = try node.recordsRequests.all(for: reader(call)).filter {
+        guard await node.recordsRequests.isReady() else { return [] }
+        let shown = try await node.recordsRequests.all(for: reader(call)).filter {
             $0.party == .requester || $0.kept.request.answer == nil
         }
         var items: [WorkItem] = []
@@ -137,15 +138,13 @@ extension Handlers {
         ]
     }
 
-    private func request(_ call: Call) throws -> (RecordsRequest.Kept, RecordsRequest.Party) {
+    private func request(_ call: Call) async throws -> (RecordsRequest.Kept, RecordsRequest.Party) {
         try requireNoQuery(call)
-        let (id, all) = (call.argument(0), try node.recordsRequests.all(for: reader(call)))
+        let (id, all) = (call.argument(0), try await node.recordsRequests.all(for: reader(call)))
         guard let found = all.first(where: { "\($0.kept.request.id)" == id }) else {
             throw NodeError(
                 .notFound, "you have no access request with this id",
-                hint: node.role?.isPrimary == false
-                    ? "open it in the console of this member's primary node"
-                    : "requests expire after \(RecordsRequests.lifetimeDays) days")
+                hint: "requests expire after \(RecordsRequests.lifetimeDays) days")
         }
         return found
     }

@@ -84,7 +84,7 @@ struct TrialRequest: Sendable {
                 .conflict, "this invitation was already accepted",
                 hint: "an enrolment ends with `cairn trial withdraw`")
         }
-        try node.trialInvitations.decline(meant.patient.record, trial.study)
+        try await node.trialInvitations.decline(meant.patient.record, trial.study)
     }
 
     private func reports(_ standings: [Invitations.Standing]) async throws -> [PatientReport] {
