@@ -8,6 +8,7 @@ import FeatureKit
 import LedgerCore
 import NodeSupport
 @testable import NodeTestSupport
+import RecordStore
 import Studies
 import StudiesContract
 import Testing
@@ -183,8 +184,10 @@ private struct TrialStage {
     func keepingAndErasing() async throws {
         try await network.restart(hospital)
         #expect(try await candidates(doctor) == ["ann withdrawn", "bob declined"])
+        let index = hospital.node.records.index
+        #expect(try index.privateRecords(withKeys: ["trial-invitation"]).count == 2)
         try await hospital.erase(patient: "bob")
-        #expect(try FileSystem.names(in: hospital.directory.path + "/trial-invitations").count == 1)
+        #expect(try index.privateRecords(withKeys: ["trial-invitation"]).count == 1)
         try await network.stop(network[1])
         #expect(try await ann.get(api + "/protocol").bytes == Self.file)
         let folder = hospital.directory.path + "/trials"
