@@ -4,19 +4,21 @@ import NodeSupport
 /// Case reports and syndromic surveillance.
 package enum PublicHealthFeature: NodeFeature {
     package static func open(_ context: NodeContext) throws {
-        let duties = ReportingDuties(context)
+        let duties = try ReportingDuties(context)
+        let register = try CaseRegister(context, duties)
         context.services.add(duties)
         context.services.add(CaseReporter(context, duties))
-        context.services.add(try CaseRegister(context, duties))
+        context.services.add(register)
+        context.services.add(try CaseReceiver(context, register))
         context.services.add(SyndromeCounter(context, duties))
         context.services.add(try Surveillance(context, duties))
     }
 }
 
-extension PublicHealthFeature: BackupParticipant {
-    package static let backupFolders = StoredKind.allCases.map {
-        BackupFolder($0.rawValue, filesMayVanish: true)
-    }
+extension PublicHealthFeature: StoreOwner {
+    package static let stores = [
+        ReportingDuties.store, CaseRegister.store, CaseReceiver.legacyStore, Surveillance.store,
+    ]
 }
 
 extension PublicHealthFeature: NoticeKindProvider {

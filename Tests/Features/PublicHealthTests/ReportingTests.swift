@@ -10,6 +10,7 @@ import LedgerRuntime
 import NodeSupport
 @testable import NodeTestSupport
 @testable import PublicHealth
+import RecordStore
 import Testing
 
 /// Two members and an authority. The steps share one network, since starting it costs most.
@@ -20,24 +21,30 @@ import Testing
             try await story.start()
             try await story.reportsDespiteAnObjection()
             try await story.onlyOfficersSeeReports()
+            try await story.readsAreInHerAccessLog()
             try await story.reportsWaitAndAreNotRepeated()
+            try await story.labelsFollowTheSource()
             try await story.outbreak()
             try await story.countsAreLoggedOnce()
             try await story.retractions()
+            try await story.earlierReportsAreMigrated()
+            try await story.erasureOutlastsARestore()
             try await story.silence()
         }
     }
 }
 
-private struct ReportingStory {
+struct ReportingStory {
     let network: TestNetwork
     let hospital, clinic, office: TestMember
     let privacy, officer, ada: TestPerson
 
-    private let api = PublicHealthFeature.api
-    private let measles = "14189004"
-    private let pertussis = "27836007"
-    private let diarrhoea = "62315008"
+    let api = PublicHealthFeature.api
+    let measles = "14189004"
+    let pertussis = "27836007"
+    let diarrhoea = "62315008"
+    /// What `retractions` leaves at the authority.
+    let retracted = ["refuted", "recoded", "entered-in-error", "erased"]
 
     init(_ network: TestNetwork) async throws {
         self.network = network
@@ -50,11 +57,11 @@ private struct ReportingStory {
                 + #""maritalStatus":{"text":"private"},"address":[{"state":"North"}]"#)
     }
 
-    private func concept(_ code: String, _ system: String = CodeList.snomed) -> String {
+    func concept(_ code: String, _ system: String = CodeList.snomed) -> String {
         #"{"coding":[{"system":"\#(system)","code":"\#(code)"}],"text":"private"}"#
     }
 
-    private func diagnose(
+    func diagnose(
         _ id: String, _ code: String, of patient: String = "ada", at member: TestMember? = nil,
         _ more: String = ""
     ) async throws {
@@ -63,12 +70,12 @@ private struct ReportingStory {
             #","code":\#(concept(code)),"subject":{"reference":"Patient/\#(patient)"}"# + more)
     }
 
-    private func verified(_ status: String) -> String {
+    func verified(_ status: String) -> String {
         let system = "http://terminology.hl7.org/CodeSystem/condition-ver-status"
         return #","verificationStatus":\#(concept(status, system))"#
     }
 
-    private func test(_ id: String, result: String) async throws {
+    func test(_ id: String, result: String) async throws {
         try await hospital.put(
             "Observation", id,
             #","status":"final","code":\#(concept("48508-6", CodeList.loinc)),"#
@@ -77,13 +84,16 @@ private struct ReportingStory {
         )
     }
 
-    private func get<Answer: Decodable>(_ path: String) async throws -> Answer {
+    func get<Answer: Decodable>(_ path: String) async throws -> Answer {
         try JSONDecoder().decode(Answer.self, from: Data(try await officer.page(api + path).utf8))
     }
 
     /// Waits until the authority has exactly these: a source and its status, or a reason.
     @discardableResult
-    private func expect(_ cases: String...) async throws -> [CaseRegister.Entry] {
+    func expect(_ cases: String...) async throws -> [CaseRegister.Entry] { try await expect(cases) }
+
+    @discardableResult
+    func expect(_ cases: [String]) async throws -> [CaseRegister.Entry] {
         var found: [String] = []
         return try await TestNetwork.value("the cases are \(cases), not \(found)") {
             let reports = (try await get("/cases") as CaseRegister.Page).reports
@@ -92,14 +102,16 @@ private struct ReportingStory {
         }
     }
 
-    /// A patient's audit events: of case reports, or of counts.
-    private func disclosures(of patient: String = "ada", counts: Bool = false) async throws -> Int {
+    /// A patient's audit events for public health, of one kind.
+    func events(_ kind: String, of patient: String = "ada") async throws -> [JSONView] {
         let reader = patient == "ada" ? ada : privacy
-        return try await reader.find("AuditEvent?patient=\(patient)&_count=100").count {
+        return try await reader.find("AuditEvent?patient=\(patient)&_count=1000").filter {
             $0.at("purposeOfEvent.coding.code") == "PUBHLTH"
-                && ($0.at("subtype.code")?.hasPrefix("search") == true) == counts
+                && $0.at("entity.detail.valueString") == kind
         }
     }
+
+    func disclosures() async throws -> Int { try await events("export").count }
 
     /// The hospital by the console with the default list, the clinic by the API with its own.
     func start() async throws {
@@ -163,6 +175,11 @@ private struct ReportingStory {
             for path in paths { #expect(try await person.get(path).status == 403, "\(path)") }
             #expect(try await !person.page("/api/v1/inbox").contains("case-reported"))
         }
+        let copy = try required(try copies().first).row
+        for path in ["/fhir/\(copy.reference)", "/fhir/\(copy.type)"] {
+            #expect(try await officer.get(path).status >= 400, "\(path)")
+        }
+        #expect(try await !officer.page("/fhir/_history").contains("\(copy.record)"))
         let looks = try office.node.access.log.receipts(after: 0, limit: 1_000)
             .filter { $0.purpose == "pubhlth" }
         #expect(Set(looks.map { Identifier($0.person) }) == [officer.id])
@@ -178,6 +195,7 @@ private struct ReportingStory {
         try await network.restart(hospital)
         try await diagnose("rash", measles, #","note":[{"text":"still private"}]"#)
         try await privacy.wait(api + "/reporting", for: #""reported":2"#)
+        #expect(try await disclosures() == 2)
         try await diagnose("rash", measles, verified("confirmed"))
         try await expect("Condition/rash amended", "Observation/positive active")
         #expect(try await disclosures() == 3)
@@ -212,13 +230,13 @@ private struct ReportingStory {
 
     /// The patient has a Condition and an Encounter, which were counted several times.
     func countsAreLoggedOnce() async throws {
-        #expect(try await disclosures(of: "p0", counts: true) == 2)
+        #expect(try await events("listing", of: "p0").count == 2)
         try await network.restart(hospital)
         try await diagnose("fever", "386661006", of: "p0")
         try await network.eventually("the hospital answers") {
             (try await get("/counts") as Dashboard).missing.isEmpty
         }
-        #expect(try await disclosures(of: "p0", counts: true) == 3)
+        #expect(try await events("listing", of: "p0").count == 3)
     }
 
     func retractions() async throws {
@@ -229,6 +247,7 @@ private struct ReportingStory {
         try await diagnose("typo", measles)
         try await officer.wait(api + "/cases", for: "Condition/typo")
         try await diagnose("typo", "44054006")
+        try await aMovedCaseIsFiledAnew()
         try await clinic.erase(patient: "p2")
         #expect(try await officer.get(api + "/cases").shows("erased"))
         // After the duty's end nothing new is reported, and mistakes are still retracted.
@@ -239,8 +258,11 @@ private struct ReportingStory {
             "Observation", "positive",
             #","status":"entered-in-error","code":{"text":"x"},"#
                 + #""subject":{"reference":"Patient/ada"}"#)
-        let entries = try await expect("refuted", "recoded", "entered-in-error", "erased")
-        #expect(entries.allSatisfy { $0.report == nil })
+        let entries = try await expect(retracted + ["Condition/moved amended"])
+        #expect(entries.allSatisfy { ($0.report == nil) == ($0.status == "retracted") })
+        try await network.eventually("the retracted copies are destroyed") {
+            try copies().count == 1
+        }
     }
 
     func silence() async throws {

@@ -16,6 +16,12 @@ extension AccessControl {
         if kind == .shared {
             let basis = try Digest(hex: about).flatMap(state.basis)
             if basis?.opened.kind == AccessRule.Kind.duty.rawValue { return true }
+            // A case report, which a node shares under a standing duty.
+            if basis?.opened.capacity == Capacity.node.rawValue,
+                basis?.opened.purposes == [PurposeOfUse.pubhlth.rawValue]
+            {
+                return true
+            }
         }
         guard let classes = request.unseen[subject] else { return false }
         switch kind {

@@ -1,16 +1,17 @@
+import Contracts
 import FHIR
 import LedgerCore
+import LedgerRuntime
 import NodeSupport
 import RecordStore
 import SearchIndex
 
-/// Compares this member's records with what one authority has of them.
+/// Decides which of this member's records are cases for one authority.
 struct CaseFinder: Sendable {
-    /// An update, with what the patient's access log says of it.
-    struct Finding: Sendable {
-        var update: CaseMessage.Update
-        var subject: Identifier?
-        var records: [Identifier] = []
+    enum Finding: Sendable {
+        /// What the authority is to have, which may be what it has.
+        case report(FiledReport)
+        case retraction(String)
     }
 
     let records: Records
@@ -32,43 +33,57 @@ struct CaseFinder: Sendable {
         }.map(\.row.record)
     }
 
-    /// What the authority must be told of a record; `nil` for nothing.
-    func finding(_ record: Identifier, held: CaseMessage.Held?, erased: Set<Identifier>)
-        async throws -> Finding?
-    {
-        let found = erased.contains(record) ? nil : try records.index.found(record: record)
-        var finding = Finding(
-            update: CaseMessage.Update(
-                record: "\(record)", version: max(found?.row.version ?? 0, held?.version ?? 0),
-                duty: "\(duty.id)"))
-        func retracting(_ reason: String) -> Finding? {
-            finding.update.retraction = reason
-            return held?.digest == nil ? nil : finding
+    /// The records whose reports may change with a record: itself, or those of a Patient.
+    func candidates(changedBy record: Identifier) throws -> [Identifier] {
+        guard let found = try records.index.found(record: record) else { return [] }
+        guard found.row.type == "Patient", let subject = found.data.subject else {
+            return Self.types.contains(found.row.type) ? [record] : []
         }
-        guard let found else { return retracting("erased") }
+        return try Self.types.flatMap { try records.index.records(ofSubject: subject, type: $0) }
+            .map(\.record)
+    }
+
+    /// What follows from a record and its report so far; `nil` for nothing.
+    func finding(_ record: Identifier, known: FiledReport?) async throws -> Finding? {
+        func retracting(_ reason: String) -> Finding? { known == nil ? nil : .retraction(reason) }
+        guard try records.state.erasure(of: record) == nil,
+            let found = try records.index.found(record: record)
+        else { return retracting("erased") }
         // After a restore from a backup, the authority may know of a later version.
         guard found.data.share == nil, Self.types.contains(found.row.type),
-            found.row.version >= held?.version ?? 0
+            found.row.version >= known?.version ?? 0
         else { return nil }
         guard !found.row.deleted else { return retracting("deleted") }
-        guard try held?.digest != nil || isListed(found) else { return nil }
+        guard try known != nil || isListed(found) else { return nil }
         guard let subject = found.data.subject, let row = try records.ownPatient(subject),
-            !erased.contains(row.record), let patient = try await records.resource(row),
+            try records.state.erasure(of: row.record) == nil,
+            let patient = try await records.resource(row),
             let resource = try await records.resource(found.row)
         else { return retracting("erased") }
+        // No version of a report may be about another patient than the one it is filed under.
+        if let former = known?.patient, former != "\(row.record)" { return retracting("moved") }
         if let reason = CaseReport.objection(to: resource) { return retracting(reason) }
         let codes = [CodeList.Code](concept: resource["code"])
-        guard found.row.lastUpdatedMs >= sinceMs, let condition = conditions?.match(codes) else {
+        var filed = known
+        if found.row.lastUpdatedMs >= sinceMs, let condition = conditions?.match(codes) {
+            if known == nil, CaseReport.isHistory(resource, beforeMs: sinceMs - Self.historyMs) {
+                return nil
+            }
+            let report = CaseReport(resource, condition, patient: patient)
+            if report != known?.report {
+                filed = FiledReport(
+                    authority: "\(duty.authority)", source: "\(record)", version: found.row.version,
+                    duty: "\(duty.id)", report: report,
+                    amendedMs: known == nil ? nil : records.clock())
+            }
+        } else if let known, CodeList(included: [known.report.condition]).match(codes) == nil {
             // A case stays when only the list or the duty has changed.
-            let reported = CodeList(included: [held?.condition].compactMap { $0 })
-            return reported.match(codes) == nil ? retracting("recoded") : nil
+            return retracting("recoded")
         }
-        if held == nil, CaseReport.isHistory(resource, beforeMs: sinceMs - Self.historyMs) {
-            return nil
-        }
-        finding.update.report = CaseReport(resource, condition, patient: patient)
-        (finding.subject, finding.records) = (subject, [record, row.record])
-        return try finding.update.held.digest == held?.digest ? nil : finding
+        let ofPatient = try records.index.found(record: row.record)?.data.sensitivity.bits ?? 0
+        filed?.labels = found.data.sensitivity.bits | ofPatient
+        filed?.patient = "\(row.record)"
+        return filed.map(Finding.report)
     }
 
     /// Decides by the index, so that other records are not decrypted.

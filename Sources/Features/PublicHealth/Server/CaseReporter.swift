@@ -7,65 +7,55 @@ import LedgerCore
 import LedgerRuntime
 import MemberCalls
 import NodeSupport
-import Ordering
 import RecordStore
+import Sharing
 import Synchronization
 
-/// Keeps each authority's case reports in step with this member's records.
-///
-/// It stores nothing. It asks what the authority holds and sends the difference, so a restart or a
-/// lost answer neither drops a report nor repeats one.
+/// Files a report for each of this member's cases, shares it with the authority, and keeps it in
+/// step with its source. Every step may be repeated, so a restart neither drops nor doubles one.
 final class CaseReporter: Sendable {
-    /// How reporting to one authority is going.
-    struct Progress: Sendable {
-        /// Cases that the authority holds; `nil` until it has answered.
-        var reported: Int?
-        var problem: String?
+    private enum Job: Hashable {
+        /// Schedules the others for every authority.
+        case everything
+        case report(to: Identifier)
+        case migrate(from: Identifier)
     }
 
-    private struct Backlog: Sendable {
-        var records = Set<Identifier>()
-        var erased = Set<Identifier>()
-        /// Whether to compare everything, as after a start.
-        var isEverything = false
-
-        var isEmpty: Bool { records.isEmpty && !isEverything }
-
-        mutating func add(_ other: Backlog) {
-            erased.formUnion(other.erased)
-            records.formUnion(other.records)
-            isEverything = isEverything || other.isEverything || records.count > recordsMax
-            if isEverything { records = [] }
-        }
-    }
-
-    private typealias Holdings = [Identifier: CaseMessage.Held]
-
+    let reports: PatientRecordStore<FiledReport>
     private let access: AccessControl
     private let duties: ReportingDuties
     private let calls: MemberCalls
-    private let backlog = Watched(Backlog(isEverything: true))
-    private let progress = Mutex<[Identifier: Progress]>([:])
-    /// Erasures are counted, and how many of them all authorities have heard of. A start counts as
-    /// one, since a crash may have interrupted it.
-    private let erasures = Mutex((noted: 1, told: 0))
+    private let disclosures: Disclosures
+    private let queue: RetryQueue<Job>
+    /// By authority, the records that changed since its last job. Without an entry all may have.
+    private let changed = Mutex<[Identifier: Set<Identifier>]>([:])
+    /// By authority, why its last job failed.
+    private let problems = Mutex<[Identifier: String]>([:])
 
     /// With more changes than this it is quicker to search the index.
-    private static let recordsMax = 5_000
-    /// Between two attempts; it doubles up to the last.
-    private static let pauses = (first: Duration.milliseconds(250), last: Duration.seconds(30))
-    /// Between two full comparisons, which refill an authority that was restored from a backup.
+    private static let changesMax = 5_000
+    /// Between two full comparisons, which find what no block tells, such as a copied Patient.
     private static let comparisonInterval = Duration.seconds(6 * 3_600)
     /// A duty's time is the ordering node's, and a record's is this node's.
     private static let skewMs: Int64 = 60_000
 
     init(_ context: NodeContext, _ duties: ReportingDuties) {
         (access, self.duties) = (context.access, duties)
+        reports = PatientRecordStore(context)
         calls = context.services[MemberCalls.self]
+        disclosures = context.services[ShareExchange.self].disclosures
+        queue = RetryQueue("case-reports", context.services)
     }
 
-    func progress(with authority: Identifier) -> Progress {
-        progress.withLock { $0[authority] } ?? Progress()
+    /// Asks an authority how many reports it holds, and says why that is not all of them.
+    func progress(with authority: Identifier) async throws -> (reported: Int?, problem: String?) {
+        let filed = try reports.rows(withKey: "\(authority)").count
+        let problem = problems.withLock { $0[authority] }
+        do {
+            let held: Int = try await calls.ask(authority, CaseMessage.received, true)
+            let waiting = held < filed ? "the authority holds \(held) of \(filed)" : nil
+            return (held, problem ?? waiting)
+        } catch let error as NodeError { return (nil, problem ?? error.message) }
     }
 
     /// One for each authority that this member has ever reported to.
@@ -88,132 +78,152 @@ final class CaseReporter: Sendable {
         }
     }
 
-    // MARK: Sending
-
-    /// Returns whether every record could be read.
-    private func reconcile(_ finder: CaseFinder, _ work: Backlog, _ held: inout Holdings?)
-        async throws -> Bool
-    {
-        var records = work.records
-        if held == nil || work.isEverything {
-            held = try await holdings(of: finder.duty.authority)
-            records = Set(try finder.candidates()).union((held ?? [:]).keys)
-        } else {
-            for record in work.records { records.formUnion(try cases(ofPatient: record)) }
-        }
-        var (batch, isComplete) = ([CaseFinder.Finding](), true)
-        for (place, record) in records.enumerated() {
-            try Task.checkCancellation()
+    /// A record that fails keeps no other back.
+    ///
+    /// - Parameter changed: `nil` compares everything.
+    private func reconcile(_ finder: CaseFinder, changed: Set<Identifier>?) async throws {
+        let authority = "\(finder.duty.authority)"
+        var sources = Set(
+            try changed?.flatMap(finder.candidates(changedBy:)) ?? finder.candidates())
+        let erased = try changed?.filter { try access.state.erasure(of: $0) != nil }
+        let keys = erased?.map { FiledReport.key(authority, "\($0)") } ?? [authority]
+        var problem: (any Error)?
+        for found in try keys.flatMap({ try reports.rows(withKey: $0) }) {
             do {
-                let finding = try await finder.finding(
-                    record, held: held?[record], erased: work.erased)
-                if let finding { batch.append(finding) }
-            } catch { isComplete = false }
-            guard batch.count == CaseMessage.updatesMax || place == records.count - 1 else {
-                continue
-            }
-            for update in try await send(batch, finder.duty) {
-                if let record = Identifier(hex: update.record) { held?[record] = try update.held }
-            }
-            batch = []
-        }
-        return isComplete
-    }
-
-    /// The records whose reports change with a Patient; none for any other record.
-    private func cases(ofPatient record: Identifier) throws -> [Identifier] {
-        let index = access.records.index
-        guard let found = try index.found(record: record), found.row.type == "Patient",
-            let subject = found.data.subject
-        else { return [] }
-        return try CaseFinder.types.flatMap { try index.records(ofSubject: subject, type: $0) }
-            .map(\.record)
-    }
-
-    private func holdings(of authority: Identifier) async throws -> Holdings {
-        var (all, page) = (Holdings(), CaseMessage.Page())
-        while true {
-            let some: [CaseMessage.Held] = try await calls.ask(authority, CaseMessage.held, page)
-            for held in some {
-                if let record = Identifier(hex: held.record) { all[record] = held }
-            }
-            guard some.count == CaseMessage.heldMax, let last = some.last, last.record > page.after
-            else { return all }
-            page.after = last.record
-        }
-    }
-
-    /// The audit events are durable before a report leaves.
-    private func send(_ batch: [CaseFinder.Finding], _ duty: ReportingDuty) async throws
-        -> [CaseMessage.Update]
-    {
-        guard !batch.isEmpty else { return [] }
-        // So that no access log tells of a report to an authority that is away or behind.
-        let _: Bool = try await calls.ask(duty.authority, CaseMessage.ready, "\(duty.id)")
-        try await access.log.keep(
-            batch.compactMap { finding in
-                guard let subject = finding.subject else { return nil }
-                var receipt = duty.receipt(
-                    .export, of: subject, finding.records, atMs: access.clock())
-                receipt.evidence = Digest.sha256(try encoded(finding.update)).bytes.field
-                return receipt
-            })
-        let updates = batch.map(\.update)
-        let _: Bool = try await calls.ask(duty.authority, CaseMessage.deliver, updates)
-        return updates
-    }
-
-    /// Returns whether all is done. An authority that was not is compared in full the next time.
-    private func carryOut(_ work: Backlog, _ held: inout [Identifier: Holdings]) async -> Bool {
-        guard let finders = try? finders() else {
-            held = [:]
-            return false
-        }
-        var isDone = true
-        for finder in finders {
-            let authority = finder.duty.authority
-            var problem: String?
-            do {
-                if try await !reconcile(finder, work, &held[authority]) {
-                    problem = "a record cannot be read"
+                if let filed = try await reports.open([found]).first?.value {
+                    sources.formUnion(filed.filing.sources)
+                } else {
+                    // The authority's copy goes, also while a legal hold keeps this record.
+                    try await disclosures.end(topic: found.row.record, because: "source-erased")
                 }
-            } catch { problem = (error as? NodeError)?.message ?? "the node failed" }
-            let reported = held[authority]?.values.count { $0.digest != nil }
-            progress.withLock { [problem] in
-                $0[authority] = Progress(
-                    reported: reported ?? $0[authority]?.reported, problem: problem)
-            }
-            if problem != nil { (held[authority], isDone) = (nil, false) }
+            } catch { problem = problem ?? error }
         }
-        return isDone
+        for source in sources {
+            try Task.checkCancellation()
+            do { try await update(source, finder) } catch { problem = problem ?? error }
+        }
+        if let problem { throw problem }
+    }
+
+    /// - Parameter unshared: what the authority has from Cairn 0.5.0.
+    private func update(_ source: Identifier, _ finder: CaseFinder, unshared: FiledReport? = nil)
+        async throws
+    {
+        let authority = finder.duty.authority
+        let entry = try await reports.get(FiledReport.key("\(authority)", "\(source)"))
+        switch try await finder.finding(source, known: entry?.value ?? unshared) {
+        case nil: return
+        case .report(let filed):
+            if let entry, entry.value.report != filed.report, let subject = entry.found.data.subject
+            {
+                // A share's hand-over is logged once, and an amendment is a further disclosure.
+                let receipt = finder.duty.receipt(
+                    .export, of: subject, [source], atMs: access.clock())
+                try await access.log.keep([receipt])
+            }
+            let record =
+                if let entry, entry.value == filed { entry.row.record } else {
+                    try await reports.put(filed).record
+                }
+            // The audience is no person's id, so no rule opens the copy: `CaseRegister` alone does.
+            try await disclosures.open(
+                Disclosure(
+                    [record], to: .person(authority), at: authority, for: .pubhlth, on: .required,
+                    topic: record, duty: Digest(hex: filed.duty)))
+        case .retraction(let reason):
+            try await announceRetraction(of: "\(source)", to: authority, because: reason)
+            guard let entry else { return }
+            try await disclosures.end(topic: entry.row.record, because: "retracted")
+            try await reports.remove(entry.value.filing.name)
+            // It may be another patient's case now.
+            try await update(source, finder)
+        }
+    }
+
+    private func announceRetraction(
+        of source: String, to authority: Identifier, because reason: String
+    )
+        async throws
+    {
+        let retraction = CaseMessage.Retraction(source: source, reason: reason)
+        let _: Bool = try await calls.ask(authority, CaseMessage.retract, retraction)
+    }
+
+    /// Files and shares, or retracts, the reports that only the authority has.
+    private func migrate(_ finder: CaseFinder) async throws {
+        let authority = finder.duty.authority
+        var (after, problem) = ("", (any Error)?.none)
+        while true {
+            let page: [FiledReport] = try await calls.ask(authority, CaseMessage.unshared, after)
+            guard let last = page.last, last.source > after else { break }
+            after = last.source
+            for unshared in page where unshared.authority == "\(authority)" {
+                do {
+                    if let source = Identifier(hex: unshared.source),
+                        try wasReported(source, to: authority)
+                    {
+                        try await update(source, finder, unshared: unshared)
+                    } else {
+                        try await announceRetraction(
+                            of: unshared.source, to: authority, because: "unconfirmed")
+                    }
+                } catch { problem = problem ?? error }
+            }
+        }
+        if let problem { throw problem }
+    }
+
+    /// By the patient's access log, so that an authority cannot ask for a record of its choice.
+    private func wasReported(_ source: Identifier, to authority: Identifier) throws -> Bool {
+        guard let subject = try access.records.index.subject(of: source) else { return false }
+        let found = try access.log.receipts(
+            of: subject, newest: 1,
+            where: {
+                Identifier($0.member) == authority && !$0.hasTold
+                    && $0.kind == AccessNote.Kind.export.rawValue
+                    && $0.rule == AccessStep.duty.rawValue
+                    && $0.records.contains(source.bytes.field)
+            })
+        return !found.receipts.isEmpty
+    }
+
+    private func perform(_ job: Job) async throws {
+        switch job {
+        case .everything:
+            changed.withLock { $0 = [:] }
+            for authority in try finders().map(\.duty.authority) {
+                queue.add(.report(to: authority))
+                queue.add(.migrate(from: authority))
+            }
+            queue.add(.everything, after: Self.comparisonInterval)
+        case .migrate(let authority):
+            for finder in try finders() where finder.duty.authority == authority {
+                try await migrate(finder)
+            }
+        case .report(let authority):
+            let records = changed.withLock { $0.updateValue([], forKey: authority) }
+            do {
+                for finder in try finders() where finder.duty.authority == authority {
+                    try await reconcile(finder, changed: records)
+                }
+                problems.withLock { $0[authority] = nil }
+            } catch {
+                changed.withLock { $0[authority] = nil }
+                let problem = (error as? NodeError)?.message ?? "the node failed"
+                problems.withLock { $0[authority] = problem }
+                throw error
+            }
+        }
     }
 }
 
 extension CaseReporter: PrimaryWorker {
     func run(_ environment: WorkerEnvironment) async {
-        var held: [Identifier: Holdings] = [:]
-        var (pause, comparedAt) = (Self.pauses.first, ContinuousClock.now)
-        var erased = Set<Identifier>()
-        while !Task.isCancelled {
-            let noted = erasures.withLock { $0.noted }
-            var work = backlog.withLock { backlog in
-                defer { backlog = Backlog() }
-                return backlog
+        await queue.run(startingWith: [.everything]) { job in
+            guard job == .everything || environment.servesRecords() else {
+                throw NodeError(.unavailable, "the node has not caught up with the ledger yet")
             }
-            work.erased.formUnion(erased)
-            let serves = environment.servesRecords()
-            if !serves || comparedAt + Self.comparisonInterval <= .now {
-                (held, comparedAt) = ([:], .now)
-            }
-            if serves, await carryOut(work, &held) {
-                erasures.withLock { $0.told = noted }
-                (pause, erased) = (Self.pauses.first, [])
-                await backlog.wait(atMost: Self.comparisonInterval) { $0.isEmpty }
-            } else {
-                erased = work.erased
-                try? await Task.sleep(for: pause)
-                pause = min(pause * 2, Self.pauses.last)
-            }
+            try await perform(job)
         }
     }
 }
@@ -222,42 +232,31 @@ extension CaseReporter: BlockObserver {
     var stage: BlockStage { .workers }
 
     func note(_ blocks: [ExecutedBlock]) throws {
-        // The worker has yet to look at everything, as it always has at a replica.
-        guard !backlog.withLock({ $0.isEverything }) else { return }
-        let own = try duties.all().filter { $0.member == access.member }.map(\.id)
+        let own = try duties.all().filter { $0.member == access.member }
         guard !own.isEmpty else { return }
-        var work = Backlog()
+        var (records, isEverything) = (Set<Identifier>(), false)
         for outcome in blocks.lazy.flatMap(\.outcomes) where outcome.refusal == nil {
             let intent = outcome.transaction.intent
             if intent.contract == Contracts.Name.records.rawValue {
-                work.records.formUnion(try RecordsCommand.writes(intent.command).map(\.record))
-            } else if let id = try ShareTable.changed(outcome.transaction), own.contains(id) {
-                work.isEverything = true
+                records.formUnion(try RecordsCommand.writes(intent.command).map(\.record))
+            } else if let id = try ShareTable.changed(outcome.transaction) {
+                isEverything = isEverything || own.contains { $0.id == id }
             }
         }
-        if !work.isEmpty { backlog.change { [work] in $0.add(work) } }
-    }
-}
-
-extension CaseReporter: ErasureParticipant {
-    func erase(_ records: [Identifier], for erasure: Digest) throws {
-        guard try !finders().isEmpty else { return }
-        // In one step: the worker must not see the count without the records.
-        backlog.change { backlog in
-            backlog.add(Backlog(erased: Set(records), isEverything: true))
-            erasures.withLock { $0.noted += 1 }
+        for key in blocks.lazy.flatMap(\.writes).map(\.key)
+        where key.starts(with: StateKey.erasurePrefix) {
+            let erasure = try Digest(key.dropFirst()).flatMap { try access.state.erasure($0) }
+            records.formUnion(erasure?.records.compactMap { Identifier($0) } ?? [])
+        }
+        guard isEverything || !records.isEmpty else { return }
+        for authority in Set(own.map(\.authority)) {
+            changed.withLock { [records, isEverything] all in
+                all[authority]?.formUnion(records)
+                if isEverything || all[authority]?.count ?? 0 > Self.changesMax {
+                    all[authority] = nil
+                }
+            }
+            queue.add(.report(to: authority))
         }
     }
-
-    func confirmErased() async throws {
-        guard try !finders().isEmpty else { return }
-        for _ in 0..<Self.confirmationPolls {
-            if erasures.withLock({ $0.told == $0.noted }) { return }
-            try await Task.sleep(for: .milliseconds(50))
-        }
-        throw ErasurePending("the public-health authority has not confirmed the retraction yet")
-    }
-
-    /// An authority that is there answers within these two seconds.
-    private static let confirmationPolls = 40
 }

@@ -15,7 +15,7 @@ import Synchronization
 ///
 /// Only a privacy officer can sign a duty, so one is signed for all future cases. It is an ordinary
 /// basis of the kind `duty`. Its terms are the list of conditions, and its handle names no key, so
-/// nothing can be read under it.
+/// nothing can be read under it. Each report has a share of its own, which names the duty.
 struct ReportingDuty: Sendable {
     let id: Digest
     let member, authority: Identifier
@@ -65,16 +65,17 @@ struct ReportingDuty: Sendable {
 /// The reporting duties on the ledger that concern this member, and the lists that they name.
 final class ReportingDuties: Sendable {
     private let access: AccessControl
-    private let lists: JSONFolder<CodeList>
+    private let lists: FeatureStore<CodeList>
     /// `nil` until the ledger has been searched.
     private let ids = Mutex<Set<Digest>?>(nil)
 
+    static let store = StoreDeclaration("notifiable-conditions")
     /// Lists that were prepared and never signed; beyond this many they are removed.
     private static let unsignedMax = 16
 
-    init(_ context: NodeContext) {
+    init(_ context: NodeContext) throws {
         access = context.access
-        lists = JSONFolder(.conditions, context)
+        lists = try FeatureStore(Self.store, context)
     }
 
     /// Ended ones too, the oldest first.
@@ -136,11 +137,11 @@ final class ReportingDuties: Sendable {
             .forbidden, "public-health data needs a clinical role, and is closed to researchers")
     }
 
-    /// `nil` at a node that has not got the list, such as a replica that took over.
+    /// `nil` at a node that has not got the list, such as one restored from an older backup.
     func conditions(of duty: ReportingDuty) throws -> CodeList? {
         guard let terms = Digest(duty.basis.opened.terms) else { return nil }
         if terms == Digest.sha256(try encoded(CodeList.standard)) { return .standard }
-        return lists.read(try Identifier(truncating: terms))
+        return try lists.read(Identifier(truncating: terms))
     }
 
     /// Keeps a list, and gives the commands that start reporting in place of earlier settings.
@@ -157,8 +158,8 @@ final class ReportingDuties: Sendable {
         }
         let signed = try all().compactMap { Digest($0.basis.opened.terms) }
             .map { try Identifier(truncating: $0) }
-        let unsigned = Set(try lists.files.names()).subtracting(signed)
-        if unsigned.count > Self.unsignedMax { try unsigned.forEach(lists.files.remove) }
+        let unsigned = Set(try lists.names()).subtracting(signed)
+        if unsigned.count > Self.unsignedMax { try unsigned.forEach(lists.remove) }
         try lists.write(
             conditions, as: Identifier(truncating: Digest.sha256(try encoded(conditions))))
         return [try ReportingDuty.opening(to: authority, statute: statute, conditions)]

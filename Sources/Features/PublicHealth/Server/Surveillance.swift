@@ -11,7 +11,7 @@ import Synchronization
 /// Gathers the members' counts at an authority, and tells its officers of outbreaks.
 final class Surveillance: Sendable {
     /// An alert of which officers were told.
-    private struct Raised: Codable {
+    private struct Raised: Codable, Sendable {
         let alert: Dashboard.Alert
         let atMs: UInt64
     }
@@ -19,26 +19,39 @@ final class Surveillance: Sendable {
     private let access: AccessControl
     private let duties: ReportingDuties
     private let calls: MemberCalls
-    private let folder: JSONFolder<Raised>
-    private let raised: Mutex<[Identifier: Raised]>
+    private let raised: FeatureStore<Raised>
+    /// Held while alerts are raised, so that each is raised once.
+    private let raising = Mutex(())
+    private let queue: RetryQueue<Int>
 
+    static let store = StoreDeclaration("outbreak-alerts")
     /// An alert is current for this many days, in which its series raises no second notice.
     static let currentDays = 7
-    /// Between two looks at the counts. While a member is missing it doubles from the first.
-    private static let pauses = (first: Duration.seconds(1), last: Duration.seconds(300))
+    /// Between two looks at the counts.
+    private static let interval = Duration.seconds(300)
     /// More patients than a region has in a day; sums cannot overflow.
     private static let countMax = 10_000_000
 
     init(_ context: NodeContext, _ duties: ReportingDuties) throws {
         (access, self.duties) = (context.access, duties)
         calls = context.services[MemberCalls.self]
-        folder = JSONFolder(.alerts, context)
-        raised = Mutex(try folder.all())
+        raised = try FeatureStore(Self.store, context)
+        queue = RetryQueue(
+            "syndrome-counts", context.services, pauses: .seconds(1)...Self.interval,
+            warnsAfter: Self.interval * 3)
+    }
+
+    /// The counts now, whose alerts are raised.
+    func dashboard() async throws -> Dashboard {
+        let dashboard = try await gather()
+        // A full disk must not hide the dashboard. The worker tries again, and reports the error.
+        do { try raise(dashboard) } catch { queue.add(0) }
+        return dashboard
     }
 
     /// Asks every reporting member now. One that does not answer is left out of all days, so that
     /// the baseline and the latest days cover the same members.
-    func dashboard() async throws -> Dashboard {
+    private func gather() async throws -> Dashboard {
         let today = Int64(clamping: access.clock()) / Dashboard.dayMs
         let firstDay = today + 1 - Int64(Dashboard.countedDays)
         let members = try duties.reporters()
@@ -50,19 +63,16 @@ final class Surveillance: Sendable {
             }
             return await group.reduce(into: []) { $0.append($1) }.sorted { $0.name < $1.name }
         }
-        let dashboard = Dashboard(
+        return Dashboard(
             answers.flatMap { $0.parts ?? [] }, firstDay: firstDay,
             members: answers.filter { $0.parts != nil }.map(\.name),
             missing: answers.filter { $0.parts == nil }.map(\.name))
-        // A full disk must not hide the dashboard, and the next look tries again.
-        try? raise(dashboard)
-        return dashboard
     }
 
     /// The current alerts that were raised, without asking the members.
-    var latestAlerts: [Dashboard.Alert] {
+    func latestAlerts() throws -> [Dashboard.Alert] {
         let sinceMs = Int64(clamping: access.clock()) - Int64(Self.currentDays) * Dashboard.dayMs
-        return raised.withLock { $0.values.map(\.alert) }
+        return try raised.all().values.map(\.alert)
             .filter { $0.date > FHIRTime.date(sinceMs) }
             .sorted { ($0.date, $0.title) > ($1.date, $1.title) }
     }
@@ -80,20 +90,16 @@ final class Surveillance: Sendable {
 
     private func raise(_ dashboard: Dashboard) throws {
         let current = dashboard.dates.suffix(Self.currentDays)
-        try raised.withLock { raised in
-            for (id, old) in raised where old.alert.date < dashboard.dates[0] {
-                try folder.files.remove(id)
-                raised[id] = nil
+        try raising.withLock { _ in
+            var known = Set<String>()
+            for (id, old) in try raised.all() {
+                if old.alert.date < dashboard.dates[0] { try raised.remove(id) }
+                if current.contains(old.alert.date) { known.insert(old.alert.title) }
             }
-            for alert in dashboard.current {
-                let isKnown = raised.values.contains {
-                    $0.alert.title == alert.title && current.contains($0.alert.date)
-                }
-                guard !isKnown else { continue }
-                let id = try Identifier(hashing: alert.title + alert.date)
-                let new = Raised(alert: alert, atMs: access.clock())
-                try folder.write(new, as: id)
-                raised[id] = new
+            for alert in dashboard.current where !known.contains(alert.title) {
+                try raised.write(
+                    Raised(alert: alert, atMs: access.clock()),
+                    as: Identifier(hashing: alert.title + alert.date))
             }
         }
     }
@@ -110,19 +116,22 @@ extension Dashboard {
 
 extension Surveillance: PrimaryWorker {
     func run(_ environment: WorkerEnvironment) async {
-        var pause = Self.pauses.first
-        while !Task.isCancelled {
-            let isComplete = (try? await dashboard())?.missing.isEmpty == true
-            try? await Task.sleep(for: isComplete ? Self.pauses.last : pause)
-            pause = isComplete ? Self.pauses.first : min(pause * 2, Self.pauses.last)
+        await queue.run(startingWith: [0]) { job in
+            let dashboard = try await gather()
+            try raise(dashboard)
+            guard dashboard.missing.isEmpty else {
+                let names = dashboard.missing.joined(separator: ", ")
+                throw NodeError(.unavailable, "no syndrome counts from \(names)")
+            }
+            queue.add(job, after: Self.interval)
         }
     }
 }
 
 extension Surveillance: RecordNoticeSource {
-    func notices(for reader: RecordReader, upTo nowMs: UInt64) -> [Notice] {
+    func notices(for reader: RecordReader, upTo nowMs: UInt64) throws -> [Notice] {
         guard duties.isOfficer(reader.request.caller) else { return [] }
-        return raised.withLock { $0 }.map {
+        return try raised.all().map {
             Notice(kind: .outbreakSuspected, atMs: $0.value.atMs, about: "\($0.key)")
         }
     }

@@ -100,7 +100,8 @@ extension WireAccessReceipt {
     /// `extract`, or a `count` for a health authority.
     var use: String {
         if StudyQueries(self) != nil { return kind == "export" ? "extract" : "statistics" }
-        return kind == "listing" && rule == AccessStep.duty.rawValue && person.isEmpty
+        // An officer's list is reported by the authority, which may leave out the person.
+        return kind == "listing" && rule == AccessStep.duty.rawValue && person.isEmpty && !hasTold
             ? "count" : kind
     }
 }

@@ -17,7 +17,8 @@ extension PublicHealthFeature: EndpointProvider {
 
     private static let memberRoutes: [Endpoint] = [
         get("/reporting", "reportingStatus", privacyOfficers, "The authorities that get reports.") {
-            handlers, _, _ in try encoded(["reporting": ReportingStatus.all(at: handlers.node)])
+            handlers, _, _ in
+            try encoded(["reporting": await ReportingStatus.all(at: handlers.node)])
         },
         Endpoint(
             .post, api + "/reporting", name: "prepareReporting", permission: privacyOfficers,

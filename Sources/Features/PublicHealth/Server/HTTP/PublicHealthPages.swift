@@ -100,7 +100,7 @@ struct PublicHealthPages {
     // MARK: The reporting member
 
     private func reportingForm() async throws -> Response {
-        let all = try ReportingStatus.all(at: handlers.node)
+        let all = try await ReportingStatus.all(at: handlers.node)
         let others = try PeerDirectory(state: handlers.records.state).members().filter {
             $0.until == nil && $0.id != handlers.node.identity.member
         }
@@ -191,7 +191,8 @@ extension HTML {
 
 extension CaseRegister.Entry {
     var title: String {
-        report.map { "\($0.title): \($0.name ?? "unnamed patient")" } ?? "Retracted report"
+        report.map { "\($0.title): \($0.name ?? "unnamed patient")" }
+            ?? (status == "retracted" ? "Retracted report" : "Unavailable report")
     }
 
     var detail: String {
@@ -240,7 +241,9 @@ extension PublicHealthFeature: PageContributor {
         guard case .home = slot, let caller = call.caller, node.reportingDuties.isOfficer(caller),
             node.reportingDuties.isAuthority
         else { return nil }
-        let items = node.surveillance.latestAlerts.map { $0.item(on: PublicHealthPages.dashboard) }
+        let items = try node.surveillance.latestAlerts().map {
+            $0.item(on: PublicHealthPages.dashboard)
+        }
         return { html in
             html.section("Outbreak alerts", id: "outbreak-alerts") {
                 $0.worklist(items, empty: "No alert was raised in the last seven days.")
