@@ -53,7 +53,8 @@ import Testing
             let reply = try await doctor.post(
                 "/api/v1/corrections",
                 json: #"{"action":"move","record":"ImagingStudy/\#(studies[0].at("id") ?? "")","#
-                    + #""version":\#(studies[0].at("meta.versionId") ?? ""),"patient":"ben","reason":"x"}"#
+                    + #""version":\#(studies[0].at("meta.versionId") ?? ""),"#
+                    + #""patient":"ben","reason":"x"}"#
             )
             try #require(reply.status == 201, "\(reply.text)")
             try await expectBens(moved, count: 53, doctor, ben, ada)

@@ -37,7 +37,8 @@ struct Misfiling {
         }
         return
             ([
-                "MSH|^~\\&|LIS|LAB|CAIRN|HOSP|20260301120000+0100||ORU^R01|\(numbers[0])\(status)|P|2.5.1",
+                "MSH|^~\\&|LIS|LAB|CAIRN|HOSP|20260301120000+0100||ORU^R01|"
+                    + "\(numbers[0])\(status)|P|2.5.1",
                 "PID|1||A-470011^^^&1.2.3&ISO^MR||Okafor^Ada||19800203|F",
                 "PV1|1|O" + String(repeating: "|", count: 17) + "VISIT-9",
             ] + orders).map { $0 + "\r" }.joined()

@@ -20,6 +20,7 @@ import Testing
             try await oneOfTwoReportsIsErased(stage)
             try await aRowGoesWithItsResult(stage)
             try await documentsMove(stage)
+            try await submittedDocumentsFollowTheirEntries(stage)
             try await aRecordingGetsAnotherHeader(stage)
             try await aGenomeMovesAsItIs(stage)
             let gained = try await stage.ben.get("/fhir/_history?_count=200").text
@@ -118,7 +119,8 @@ import Testing
 
     private static func document(_ patient: String, problem: String) -> String {
         """
-        <ClinicalDocument xmlns="urn:hl7-org:v3" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance">
+        <ClinicalDocument xmlns="urn:hl7-org:v3"
+        xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance">
         <title>Note</title><effectiveTime value="202403011430+0100"/>
         <recordTarget><patientRole>\(patient)</patientRole></recordTarget>
         <component><structuredBody><component><section><title>Problems</title><text/><entry>
@@ -151,6 +153,54 @@ import Testing
         #expect(try await stage.ben.get("/fhir/\(copy)", headers: ["Accept": "*/*"]).text == text)
         let gone = try await stage.erase(try chosen.records.first("Condition"))
         #expect(gone.isSuperset(of: [chosen.file, copy]))
+    }
+
+    /// Provides a C-CDA document about Ada by MHD; gives its DocumentReference and its file.
+    private func submit(_ number: Int, _ stage: Misfiling) async throws -> [String] {
+        let text = Self.document(#"<id root="1.2.3" extension="A-470011"/>"#, problem: "44054006")
+        let urls = (1...3).map { "urn:uuid:00000000-0000-4000-8000-0000000000\(number)\($0)" }
+        let about = #""status":"current","subject":{"reference":"Patient/ada"}"#
+        let members = [
+            "List": """
+            \(about),"mode":"working","entry":[{"item":{"reference":"\(urls[1])"}}],
+            "identifier":[{"use":"usual","value":"urn:oid:2.999.3.\(number)"}],
+            "code":{"coding":[{"code":"submissionset",
+            "system":"https://profiles.ihe.net/ITI/MHD/CodeSystem/MHDlistTypes"}]}
+            """,
+            "DocumentReference": """
+            \(about),"content":[{"attachment":{"contentType":"text/xml","url":"\(urls[2])"}}],
+            "masterIdentifier":{"system":"urn:ietf:rfc:3986","value":"urn:oid:2.999.2.\(number)"}
+            """,
+            "Binary": #""contentType":"text/xml","data":"\#(Base64.encode(Array(text.utf8)))""#,
+        ]
+        let entries = zip(["List", "DocumentReference", "Binary"], urls).map { type, url in
+            #"{"fullUrl":"\#(url)","request":{"method":"POST","url":"\#(type)"},"#
+                + #""resource":{"resourceType":"\#(type)",\#(members[type] ?? "")}}"#
+        }.joined(separator: ",")
+        let reply = try await stage.doctor.post(
+            "/fhir/mhd",
+            json: #"{"resourceType":"Bundle","type":"transaction","entry":[\#(entries)]}"#)
+        try #require(reply.status == 200, "\(reply.text)")
+        let stored = try await stage.doctor.find(
+            "DocumentReference?identifier=urn:oid:2.999.2.\(number)")[0]
+        return [
+            "DocumentReference/\(stored.at("id") ?? "")", stored.at("content.attachment.url") ?? "",
+        ]
+    }
+
+    /// The second document only repeats the problem that the first one brought.
+    private func submittedDocumentsFollowTheirEntries(_ stage: Misfiling) async throws {
+        let files = [try await submit(1, stage)[1], try await submit(2, stage)[1]]
+        let id = try await stage.doctor.find("Condition?code=44054006")[0].at("id") ?? ""
+        for file in files { #expect(try await stage.status(of: file) == [200, 200, 404]) }
+        try await stage.move("Condition/\(id)")
+        for file in files { #expect(try await stage.status(of: file) == [404, 404, 404]) }
+        #expect(try await stage.erase("Condition/\(id)").isSuperset(of: files))
+
+        let moved = try await submit(3, stage)
+        try await stage.move(moved[0])
+        #expect(try await stage.status(of: moved[1]) == [404, 404, 404])
+        #expect(try await stage.ada.find("Condition?code=44054006").isEmpty)
     }
 
     private func aRecordingGetsAnotherHeader(_ stage: Misfiling) async throws {

@@ -15,6 +15,12 @@ extension ClinicalDocument {
         try resources(patient: patient, attachment: ("", "", 0), digest: Self.id).dropLast()
             .filter { try $0.stored(in: records) == nil }
     }
+
+    /// `Type/id` of its other entries, unless they were deleted.
+    package func storedEntries(of patient: String, in records: Records) throws -> [String] {
+        try resources(patient: patient, attachment: ("", "", 0), digest: Self.id).dropLast()
+            .filter { try $0.stored(in: records)?.deleted == false }.map(\.reference)
+    }
 }
 
 extension ClinicalDocument.Resource {

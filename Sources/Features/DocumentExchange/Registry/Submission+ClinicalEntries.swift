@@ -58,7 +58,9 @@ extension Submission {
         }
         let labels = stored.json.items("securityLabel").flatMap { $0.items("coding") }
             .filter { !Self.ordinary.contains($0["code"]?.string ?? "") }
-        var (writes, targets) = ([JSONObject](), [patient])
+        // The document follows the entries that it repeats, too, when they are moved or erased.
+        let repeated = try document.storedEntries(of: patient, in: reader.records)
+        var (writes, targets) = ([JSONObject](), [patient] + repeated)
         for resource in try document.newEntries(of: patient, in: reader.records) {
             let json = try JSONDocument(parsing: resource.json.bytes).root
             let request = JSONObject(["method": "PUT", "url": resource.reference])
@@ -66,7 +68,10 @@ extension Submission {
                 JSONObject(["resource": Self.adding(labels, to: json), "request": request]))
             targets.append(resource.reference)
         }
-        guard !writes.isEmpty else { return }
+        let needsLink =
+            try !repeated.isEmpty && mayWrite(.create, "Provenance")
+            && reader.records.provenances("entity", stored.row).isEmpty
+        guard !writes.isEmpty || needsLink else { return }
         writes.append(provenance(of: targets, from: [stored.row.reference], labels: labels))
         let bundle = JSONObject(["resourceType": "Bundle", "type": "transaction", "entry": writes])
         _ = try await reader.records.bundle(
