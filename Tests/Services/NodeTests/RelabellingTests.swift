@@ -105,10 +105,9 @@ struct RelabellingTests {
         let patient = try await hospital.create("Patient")
         let about = #","subject":{"reference":"Patient/\#(patient)"}"#
         let plain = about + #","status":"final","code":{"text":"x"}"#
-        let hiv =
-            about + #","status":"final","code":{"coding":[{"system":"http://loinc.org","#
-            + #""code":"7917-8"}]}"#
-        let finding = try await hospital.put("Observation", "o", plain)
+        try await hospital.put("Observation", "source", plain)
+        let finding = try await hospital.put(
+            "Observation", "o", plain + #","derivedFrom":[{"reference":"Observation/source"}]"#)
         // What comes after it goes with another message.
         let scan = String(repeating: "A", count: 5 << 20)
         let letter = try await hospital.create(
@@ -121,7 +120,10 @@ struct RelabellingTests {
         // The clinic hears of the mistake when it is corrected already.
         nodes.link.isSilent = true
         try await TwoNodes.eventually("the clinic asks") { nodes.link.isWaitedFor }
-        for content in [hiv, plain] { try await hospital.put("Observation", "o", content) }
+        for classes in [Choice([Sensitivity.hiv]), .none] {
+            _ = try await hospital.node.access.relabel(
+                type: "Observation", id: "source", as: classes, by: hospital.caller)
+        }
         let places = try hospital.records.index.places(of: finding)
         let height = try required(places.first).place.height
         nodes.link.isSilent = false
