@@ -156,8 +156,10 @@ import Testing
     }
 
     /// Provides a C-CDA document about Ada by MHD; gives its DocumentReference and its file.
-    private func submit(_ number: Int, _ stage: Misfiling) async throws -> [String] {
-        let text = Self.document(#"<id root="1.2.3" extension="A-470011"/>"#, problem: "44054006")
+    private func submit(_ number: Int, problem: String = "44054006", _ stage: Misfiling)
+        async throws -> [String]
+    {
+        let text = Self.document(#"<id root="1.2.3" extension="A-470011"/>"#, problem: problem)
         let urls = (1...3).map { "urn:uuid:00000000-0000-4000-8000-0000000000\(number)\($0)" }
         let about = #""status":"current","subject":{"reference":"Patient/ada"}"#
         let members = [
@@ -197,10 +199,10 @@ import Testing
         for file in files { #expect(try await stage.status(of: file) == [404, 404, 404]) }
         #expect(try await stage.erase("Condition/\(id)").isSuperset(of: files))
 
-        let moved = try await submit(3, stage)
+        let moved = try await submit(3, problem: "13645005", stage)
         try await stage.move(moved[0])
         #expect(try await stage.status(of: moved[1]) == [404, 404, 404])
-        #expect(try await stage.ada.find("Condition?code=44054006").isEmpty)
+        #expect(try await stage.ben.find("Condition?code=13645005").count == 1)
     }
 
     private func aRecordingGetsAnotherHeader(_ stage: Misfiling) async throws {
