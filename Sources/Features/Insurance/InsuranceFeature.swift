@@ -7,7 +7,9 @@ package import SearchIndex
 /// Policies, claims and payments between providers, patients and insurers.
 package enum InsuranceFeature: NodeFeature {
     package static func open(_ context: NodeContext) {
-        context.services.add(InsuranceService(context))
+        let service = InsuranceService(context)
+        context.services.add(service)
+        context.services.add(UnmigratedFiles(service: service))
     }
 }
 

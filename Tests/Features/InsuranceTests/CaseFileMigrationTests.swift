@@ -11,6 +11,7 @@ import Sharing
 import Testing
 import Vault
 
+@testable import Erasure
 @testable import Insurance
 @testable import InsuranceContract
 @testable import NodeTestSupport
@@ -38,12 +39,19 @@ struct CaseFileMigrationTests {
             }
             try await expectShown("appealed")
             #expect(try await stage.file(claim).contains("note on viral"))
+            var (erased, erasure) = (ErasedSet(subjects: []), WireErasureState())
+            erasure.records = [try stage.record("Condition", "viral").bytes.field]
+            erased.insert(erasure, .zero)
+            let unmigrated = insurer.node.services[UnmigratedFiles.self]
+            #expect(try await unmigrated.remainders(after: erased).count == 1)
 
             try await activate(network)
             try await network.eventually("every version of the old file is destroyed") {
                 try insurer.node.records.vault.remains(of: old).isEmpty
+                    && insurer.node.insurance.store.row(id.fileName(isInsurers: true)) == nil
             }
             #expect(try await !stage.file(claim).contains("viral"))
+            #expect(try await unmigrated.remainders(after: erased).isEmpty)
             try await expectShown("appealed")
             try await stage.officer.step(claim.path + "/decision")
             try await expectShown("approved")

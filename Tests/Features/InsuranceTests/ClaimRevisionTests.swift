@@ -110,16 +110,45 @@ struct ClaimRevisionTests {
                     try await pharmacy.administrator.submit(
                         body.replacing(#""reference":"Patient/41""#, with: patient)))
             }
+            try await billDrugs(stage, under: policy, for: record)
             try await hospital.erase(patient: "41")
             let names = claims.compactMap { Identifier(hex: $0.id)?.fileName(isInsurers: true) }
             try await stage.network.eventually("the pharmacy's claims are erased") {
                 try names.map { try insurer.node.insurance.store.row($0) != nil }
                     == [false, false, true] && pharmacy.node.engine.state.openErasures().isEmpty
+                    && pharmacy.node.insurance.entries(where: pharmacy.node.insurance.isErased)
+                        .count == 4
             }
             for type in ["Claim", "ClaimResponse", "ExplanationOfBenefit"] {
                 let left = try await pharmacy.administrator.find(type)
                 #expect(left.map { $0.at("id") } == [claims[2].id])
             }
+        }
+    }
+
+    /// The pharmacy has no Patient, and only the insurer knows the policy. Both claims are erased
+    /// with the patient.
+    private func billDrugs(_ stage: Stage, under policy: String, for patient: Identifier)
+        async throws
+    {
+        let pharmacy = stage.network[2]
+        let system = "http://terminology.hl7.org/CodeSystem/v3-Confidentiality"
+        let label = #","meta":{"security":[{"system":"\#(system)","code":"R"}]}"#
+        for (id, meta) in [("ordinary", ""), ("restricted", label)] {
+            try await pharmacy.put(
+                "MedicationDispense", id,
+                #","status":"completed","medicationCodeableConcept":{"text":"drug \#(id)"},"#
+                    + #""subject":{"reference":"Patient/\#(patient)"}\#(meta)"#)
+            let cited = """
+                ,"supportingInfo":[{"sequence":1,"category":{"text":"dispense"},\
+                "valueReference":{"reference":"MedicationDispense/\(id)"}}]
+                """
+            let claim = try await pharmacy.administrator.submit(
+                Stage.claim(Stage.line("C", "5"), visit: nil, more: cited).replacing(
+                    #""reference":"Patient/41""#,
+                    with: #""identifier":{"value":"\#(policy)"},"display":"Ada Reed""#))
+            #expect(claim.isHeld == !meta.isEmpty)
+            #expect(try await stage.officer.get(claim.path).shows("drug \(id)") == meta.isEmpty)
         }
     }
 

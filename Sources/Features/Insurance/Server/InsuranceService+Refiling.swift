@@ -1,4 +1,5 @@
 import AccessPolicy
+import CLIKit
 import Contracts
 import Erasure
 import FoundationEssentials
@@ -73,6 +74,35 @@ extension InsuranceService {
             try await store.write([write], by: try responsibleOfficer(entry.officer))
         }
         return old.record
+    }
+}
+
+/// Names the files that still hold an erased record, since they have not been migrated yet.
+struct UnmigratedFiles: RemainderSource {
+    let service: InsuranceService
+
+    func remainders(after erased: ErasedSet) async throws -> [Remainder] {
+        var count = 0
+        for (id, entry) in try service.entries(where: { service.isOwn($0.insurer) })
+        where !entry.isPolicy {
+            let name = id.fileName(isInsurers: true)
+            guard let row = try service.store.row(name), try service.store.isUnfiled(name) else {
+                continue
+            }
+            var cited = [Identifier]()
+            for version in 1...row.version {
+                let file: ClaimFile? = try await service.store.read(name, version: version)
+                cited += file?.submission.cited.compactMap { Identifier(hex: $0.record) } ?? []
+            }
+            if !erased.records.isDisjoint(with: cited) { count += 1 }
+        }
+        guard count > 0 else { return [] }
+        return [
+            Remainder(
+                "cited records in \(Counted.text(count, "insurance file")) of release 0.5.0",
+                because: "nobody can read them; they are erased after cairn network activate, "
+                    + "unless a legal hold keeps them")
+        ]
     }
 }
 

@@ -219,7 +219,17 @@ extension InsuranceService {
                 try await self.sources(of: claim, reader)
             }
         if entry.status == .submitted {
-            guard let answer = try await deliver(id, entry, claim, reader) else { return report }
+            guard let answer = try await deliver(id, entry, claim, reader) else {
+                // It follows its patient's erasure also while it is held.
+                if report.sources == nil, !sources.isEmpty {
+                    report.sources = sources
+                    try await store.write(
+                        [try store.file(name, report, keys: Self.searchKeys(sources))],
+                        by: reader.request.caller)
+                    jobs.add(.erase)
+                }
+                return report
+            }
             report = answer
             entry = try await self.entry(id, revision: report.revision)
         }
