@@ -172,6 +172,7 @@ extension Handlers {
     private func person(_ field: some Collection<UInt8>, _ call: Call) async throws -> String {
         guard let id = Identifier(field) else { return "" }
         if id == call.caller?.person { return "You" }
+        if try records.state.node(id) != nil { return "The node" }
         if let name = await name(of: id, isOwn: false) { return name }
         let roles = (try records.state.person(id)?.roles ?? []).joined(separator: ", ")
         return roles.isEmpty ? "A former account" : "The " + roles.replacing("-", with: " ")
