@@ -5,12 +5,14 @@ package import RecordStore
 package import SearchIndex
 
 /// Counts, means and histograms over the patients of a study, without moving their records.
-package enum CohortsFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {
+package enum CohortsFeature: NodeFeature, StoreOwner {
+    package static let stores = [CohortService.declaration]
+
+    package static func open(_ context: NodeContext) throws {
         let sums = SecureSums(context)
         context.services.add(sums)
         context.services.add(SumResponder(context))
-        context.services.add(CohortService(context, sums))
+        context.services.add(try CohortService(context, sums))
     }
 }
 

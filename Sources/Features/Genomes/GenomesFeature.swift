@@ -3,10 +3,12 @@ import FoundationEssentials
 import NodeSupport
 
 /// Patients' variants from VCF files, and a GA4GH Beacon that counts their carriers.
-package enum GenomesFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {
+package enum GenomesFeature: NodeFeature, StoreOwner {
+    package static let stores = [BeaconService.declaration]
+
+    package static func open(_ context: NodeContext) throws {
         context.services.add(GenomeService())
-        context.services.add(BeaconService(context))
+        context.services.add(try BeaconService(context))
     }
 }
 

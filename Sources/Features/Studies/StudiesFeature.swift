@@ -3,17 +3,20 @@ import NodeSupport
 
 /// Studies that members approve, and patients' choices about research.
 package enum StudiesFeature: NodeFeature {
-    package static func open(_ context: NodeContext) {
-        let service = StudyService(context)
+    package static func open(_ context: NodeContext) throws {
+        let service = try StudyService(context)
         context.services.add(service)
         context.services.add(service.roster)
         context.services.add(service.uses)
     }
 }
 
-extension StudiesFeature: BackupParticipant {
-    /// Before the chain, so that the copy has the study of every use.
-    package static let backupFolders = [BackupFolder(UseLog.folderName, precedesChain: true)]
+extension StudiesFeature: StoreOwner, BackupParticipant {
+    package static let stores = [UseFiles.declaration]
+    /// Until they are migrated, and so that an old backup is restored.
+    package static let backupFolders = [
+        BackupFolder(UseFiles.formerFolderName, precedesChain: true)
+    ]
 }
 
 extension CairnNode {

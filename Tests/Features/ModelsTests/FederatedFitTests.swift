@@ -35,7 +35,7 @@ import Testing
                 .init(
                     family: "linear", outcome: "Observation?code=4548-4",
                     covariates: ["age@30..80", Self.diabetes, "8480-6@90..437"],
-                    criteria: ["Patient?gender=male"], exclude: ["MedicationRequest?code=310490"])),
+                    criteria: ["Patient?gender=male"], exclude: ["Observation?value-quantity=280"])),
             try await people.fit(
                 .init(
                     outcome: "4548-4", covariates: ["age"], treatment: "Metformin=860975",
@@ -43,7 +43,7 @@ import Testing
         ]
         let men = people.rows {
             [
-                $0.isMale && !$0.takesSecond ? $0.level : nil,
+                $0.isMale && $0.pressure != 280 ? $0.level : nil,
                 min(max($0.age, 30), 80),
                 $0.hasDiabetes.number, $0.pressure,
             ]

@@ -9,11 +9,11 @@ import FeatureKit
 import LedgerCore
 import NodeSupport
 import RecordStore
-import Studies
 import StudiesContract
 import Testing
 
 @testable import NodeTestSupport
+@testable import Studies
 
 /// A hospital and a research institute, over HTTP.
 struct StudyFlowTests {
@@ -202,7 +202,7 @@ struct StudyFlowTests {
             try await stage.choose("out")
             await expect("0.2 of 1 is left") { try await stage.query(3, 400, of: study) }
             try await stage.query(3, 200, of: study)
-            try await stage.network.restart(hospital)
+            try await restartWithTheFilesOfVersion050(stage)
             for (patient, queries) in [("ann", ["1", "2"]), ("bob", ["2"]), ("cy", [])] {
                 for _ in 1...2 { #expect(try await stage.logged(patient, by: officer) == queries) }
             }
@@ -217,7 +217,46 @@ struct StudyFlowTests {
             await expect("declined") { try await stage.query(1, 400, of: study) }
             try await stage.act("close", study, by: stage.researcher)
             await expect("is closed") { try await stage.query(1, 400, of: study) }
+
+            let (log, index) = (hospital.node.studies.uses, hospital.node.records.index)
+            let subjects = try ["ann", "bob"].compactMap {
+                try index.found(type: "Patient", fhirID: $0)?.data.subject
+            }
+            try await hospital.erase(patient: "ann")
+            #expect(try subjects.map { try log.uses(of: $0)[study]?.count } == [nil, 2])
         }
+    }
+
+    /// Puts the log of uses where and as Cairn 0.5.0 kept it, and waits for its migration.
+    private func restartWithTheFilesOfVersion050(_ stage: Stage) async throws {
+        let seal = AccessSeal(stage.hospital.node.identity)
+        let path = stage.hospital.directory.path
+        let (former, current) = (path + "/study-uses", path + "/study-queries")
+        try await stage.network.stop(stage.hospital)
+        try FileSystem.makeDirectory(former, mode: 0o700)
+        for name in try FileSystem.names(in: current).compactMap({ Identifier(hex: $0) }) {
+            let bytes = try seal.open(
+                FileSystem.read("\(current)/\(name)", limitBytes: 1_000),
+                number: AccessSeal.number(name))
+            let atMs = name.bytes.prefix(8).reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+            try FileSystem.write(
+                try seal.seal(bytes, number: atMs | 1 << 62), to: "\(former)/\(atMs)", mode: 0o600)
+        }
+        FileSystem.removeTree(current)
+        try await stage.network.start(stage.hospital)
+        try await stage.network.eventually("the files are migrated") {
+            try FileSystem.names(in: former).isEmpty
+        }
+        #expect(try FileSystem.names(in: current).count == 4)
+    }
+
+    @Test func aUseOfMorePatientsThanAFileHoldsIsSplit() {
+        var use = WireStudyUse()
+        use.query = Digest.zero.bytes.field
+        use.added = Array(repeating: 1, count: UseFiles.marksMax - 1)
+        use.removed = [2, 3, 4]
+        #expect(use.parts.map(\.isPart) == [true, false])
+        #expect(use.parts.map(\.removed) == [[2], [3, 4]])
     }
 
     @Test func membersVoteOnTheYearlyCapAndEverybodyReadsWhatABudgetPermits() async throws {

@@ -1,7 +1,6 @@
 import Contracts
 import FHIR
 import FeatureKit
-import FoundationEssentials
 import Identity
 import LedgerCore
 import LedgerRuntime
@@ -26,21 +25,23 @@ final class CohortService: Sendable {
         var estimates: [Estimate] = []
     }
 
+    static let declaration = StoreDeclaration("cohorts")
+
     let protection = Mutex(Protection())
     let records: Records
     private let sums: SecureSums
     private let clock: @Sendable () -> UInt64
     private unowned let services: FeatureServices
-    /// A `NoisyVector` for each statistic. It is a released result, and no patient's data.
-    private let kept: SealedFolder
+    /// One for each statistic. It is a released result, and no patient's data.
+    private let kept: FeatureStore<NoisyVector>
     /// So that a query sent twice at once is paid for once.
     private let turns = KeyedMutex()
 
-    init(_ context: NodeContext, _ sums: SecureSums) {
+    init(_ context: NodeContext, _ sums: SecureSums) throws {
         (records, self.sums, clock, services) = (
             context.records, sums, context.clock, context.services
         )
-        kept = SealedFolder(context.configuration.directory.path + "/cohorts", context.identity)
+        kept = try FeatureStore(Self.declaration, context)
     }
 
     func count(_ request: CohortRequest, by caller: Caller) async throws -> CohortResult {
@@ -103,8 +104,7 @@ final class CohortService: Sendable {
     private func earlier(_ statistic: Statistic, _ milliEpsilon: Int, _ round: SumRound) throws
         -> NoisyVector?
     {
-        guard let bytes = kept.read(try name(of: statistic, round.study, round.members)),
-            let vector = try? JSONDecoder().decode(NoisyVector.self, from: Data(bytes)),
+        guard let vector = try kept.read(try name(of: statistic, round.study, round.members)),
             vector.dataVersion == round.dataVersion, vector.milliEpsilon >= milliEpsilon,
             vector.values.count == statistic.length
         else { return nil }
@@ -129,8 +129,7 @@ final class CohortService: Sendable {
                 labels: sum.labels)
             values = values.dropFirst(statistic.length)
             vectors[statistic] = vector
-            try kept.write(
-                try canonicalJSON(vector), as: try name(of: statistic, round.study, round.members))
+            try kept.write(vector, as: try name(of: statistic, round.study, round.members))
         }
         return vectors
     }

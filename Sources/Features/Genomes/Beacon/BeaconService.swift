@@ -53,12 +53,13 @@ struct CarrierCount: Codable, Sendable {
 /// Counts carriers over a study's members, and computes this member's part of anybody's count.
 final class BeaconService: Sendable {
     /// A sum as it is kept for repeated queries. It is a released result, and no patient's data.
-    private struct Answer: Codable {
+    private struct Answer: Codable, Sendable {
         let dataVersion: String
         let milliEpsilon: UInt64
         let sum: Int64
     }
 
+    static let declaration = StoreDeclaration("beacon")
     /// As for cohorts.
     static let milliEpsilons: ClosedRange<UInt64> = 1...1_000
     private static let milliEpsilonDefaultMax: UInt64 = 500
@@ -69,13 +70,13 @@ final class BeaconService: Sendable {
     let addsNoise = Mutex(true)
     let records: Records
     private unowned let services: FeatureServices
-    private let kept: SealedFolder
+    private let kept: FeatureStore<Answer>
     /// So that a query sent twice at once is paid for once.
     private let turns = KeyedMutex()
 
-    init(_ context: NodeContext) {
+    init(_ context: NodeContext) throws {
         (records, services) = (context.records, context.services)
-        kept = SealedFolder(context.configuration.directory.path + "/beacon", context.identity)
+        kept = try FeatureStore(Self.declaration, context)
     }
 
     static func requireGenomes(in study: Study) throws {
@@ -108,16 +109,15 @@ final class BeaconService: Sendable {
             }
             let input = study.id.bytes + question.body.utf8 + round.members.flatMap(\.bytes)
             let name = Identifier(Digest.sha256(input).bytes.prefix(Identifier.size)) ?? study.id
-            if let known = kept.read(name).flatMap({
-                try? JSONDecoder().decode(Answer.self, from: Data($0))
-            }), known.dataVersion == round.dataVersion, known.milliEpsilon >= question.milliEpsilon
+            if let known = try kept.read(name), known.dataVersion == round.dataVersion,
+                known.milliEpsilon >= question.milliEpsilon
             {
                 return try result(known, round, try studies.study(study.id), spent: spent)
             }
             do {
                 spent += question.milliEpsilon
                 let answer = try await ask(question, round)
-                try kept.write(try answer.jsonBytes, as: name)
+                try kept.write(answer, as: name)
                 return try result(answer, round, try studies.study(study.id), spent: spent)
             } catch let dropout as SumDropout {
                 absent.formUnion(dropout.members)

@@ -25,10 +25,10 @@ package final class StudyService: Sendable {
     /// Fewer digits of an id could be the title of another study.
     private static let prefixDigitsMin = 4
 
-    package init(_ context: NodeContext) {
+    package init(_ context: NodeContext) throws {
         access = context.access
         roster = Roster(context.access)
-        uses = UseLog(context.access)
+        uses = try UseLog(context)
     }
 
     var member: Identifier { access.member }

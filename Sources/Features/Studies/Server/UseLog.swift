@@ -2,25 +2,26 @@ import AccessAudit
 import AccessPolicy
 import AuditReports
 import Contracts
+import FeatureKit
 import LedgerCore
 import LedgerRuntime
 import NodeSupport
 import RecordStore
 import StudiesContract
 import Synchronization
+import Threads
 
-/// Which queries used which patients' data at this node.
+/// Which queries used which patients' data at this member.
 ///
 /// A query writes one encrypted file, with the patients who joined or left since the study's last
 /// query, and one audit event about nobody that has the file's digest. A patient's own audit events
 /// follow from the files when their access log is opened.
 final class UseLog: Sendable {
-    static let folderName = "study-uses"
-    /// Eight bytes each for 30 million patients.
-    private static let fileBytesMax = 256 << 20
     private static let dayMs: UInt64 = 86_400_000
 
     private struct Contents {
+        /// Of the files.
+        var revision: UInt64
         /// By study, the oldest first.
         var uses: [Identifier: [WireStudyUse]] = [:]
         var newestMs: UInt64 = 0
@@ -29,16 +30,15 @@ final class UseLog: Sendable {
     }
 
     private let access: AccessControl
-    private let folder: String
-    private let seal: AccessSeal
+    private let files: UseFiles
+    private let migration: RetryQueue<Bool>
     /// Read when it is first needed.
     private let contents = Mutex<Contents?>(nil)
     private let turns = KeyedMutex()
 
-    init(_ access: AccessControl) {
-        self.access = access
-        folder = access.directory.path + "/" + Self.folderName
-        seal = AccessSeal(access.identity)
+    init(_ context: NodeContext) throws {
+        (access, files) = (context.access, try UseFiles(context))
+        migration = RetryQueue("study-uses-migration", context.services)
     }
 
     func record(_ participants: Participants, query: Digest, isExport: Bool) async throws {
@@ -56,11 +56,11 @@ final class UseLog: Sendable {
                 use.added = participants.selection.marks.filter { before.remove($0) == nil }
                 use.removed = before.sorted()
             }
-            let bytes = Wire.encode(use)
-            try write(bytes, number: use.atMs)
+            try files.write(use)
+            contents.revision = files.revision
             contents.uses[study.id, default: []].append(use)
             (contents.newestMs, contents.versions[study.id]) = (use.atMs, participants.version)
-            return bytes
+            return Wire.encode(use)
         }
         var receipt = receipt(of: study.id, study.entry, isExport: isExport)
         receipt.evidence = Digest.sha256(bytes).bytes.field
@@ -74,7 +74,9 @@ final class UseLog: Sendable {
             var isIn = false
             for use in study.value {
                 isIn = isIn ? !use.removed.hasSorted(mark) : use.added.hasSorted(mark)
-                if isIn { found[study.key, default: []].append((use.atMs, use.isExport)) }
+                if isIn, !use.isPart {
+                    found[study.key, default: []].append((use.atMs, use.isExport))
+                }
             }
         }
     }
@@ -96,6 +98,7 @@ final class UseLog: Sendable {
 
     private func withContents<Result>(_ body: (inout Contents) throws -> Result) throws -> Result {
         try contents.withLock { kept in
+            if kept?.revision != files.revision { kept = nil }
             // After a failed write, only the disk knows whether the file is there.
             var contents = try kept.take() ?? read()
             let result = try body(&contents)
@@ -105,37 +108,47 @@ final class UseLog: Sendable {
     }
 
     private func read() throws -> Contents {
-        var contents = Contents()
-        guard FileSystem.exists(folder) else { return contents }
-        for number in try FileSystem.names(in: folder).compactMap({ UInt64($0) }).sorted() {
-            let sealed = try FileSystem.read("\(folder)/\(number)", limitBytes: Self.fileBytesMax)
-            guard let bytes = try? seal.open(sealed, number: Self.binding(number)),
-                let use = try? Wire.decode(
-                    WireStudyUse.self, from: bytes, what: "use", limitBytes: Self.fileBytesMax),
-                let study = Identifier(use.study)
-            else {
-                throw NodeError(
-                    .damaged, "the file \(Self.folderName)/\(number) cannot be decrypted",
-                    hint: "restore it to the node's data directory from a backup")
-            }
-            contents.uses[study, default: []].append(use)
-            contents.newestMs = number
+        var contents = Contents(revision: files.revision)
+        for use in try files.all() {
+            contents.uses[try Identifier(field: use.study, of: "study"), default: []].append(use)
+            contents.newestMs = use.atMs
         }
         return contents
     }
+}
 
-    private func write(_ bytes: [UInt8], number: UInt64) throws {
-        if !FileSystem.exists(folder) {
-            try FileSystem.makeDirectory(folder, mode: 0o700)
-            try FileSystem.syncParent(of: folder)
+extension UseLog: PrimaryWorker {
+    func run(_ environment: WorkerEnvironment) async {
+        await migration.run(startingWith: [true]) { _ in
+            try await BlockingPool.run {
+                try self.contents.withLock { _ in try self.files.migrate() }
+            }
         }
-        try FileSystem.write(
-            try seal.seal(bytes, number: Self.binding(number)), to: "\(folder)/\(number)",
-            mode: 0o600)
     }
+}
 
-    /// No batch of audit events has such a number.
-    private static func binding(_ number: UInt64) -> UInt64 { number | 1 << 62 }
+extension UseLog: ErasureParticipant {
+    /// Takes erased Patients out of all uses.
+    func erase(_ records: [Identifier], for erasure: Digest) throws {
+        let index = access.records.index
+        let subjects = try records.filter { try index.current(record: $0)?.type == "Patient" }
+            .compactMap(index.subject(of:))
+        guard !subjects.isEmpty else { return }
+        let isPrimary = access.services.all((any NodeRole).self).allSatisfy(\.isPrimary)
+        try contents.withLock { kept in
+            kept = nil
+            try files.rewrite(isPrimary: isPrimary) { use in
+                let study = try Identifier(field: use.study, of: "study")
+                let marks = try subjects.map {
+                    ResearchToken.mark(try ResearchToken.choice($0, study))
+                }
+                var use = use
+                use.added.removeAll(where: marks.contains)
+                use.removed.removeAll(where: marks.contains)
+                return use
+            }
+        }
+    }
 }
 
 extension UseLog: DeferredAuditSource {
