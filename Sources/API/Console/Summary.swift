@@ -39,6 +39,8 @@ struct Summary {
     private(set) var problems: [Line] = []
     private(set) var medication: [Line] = []
     private(set) var news: [Line] = []
+    /// Types of which the reader's roles show none.
+    let hiddenTypes: [String]
     /// Since when somebody waits for it.
     private let start = ContinuousClock.now
 
@@ -57,6 +59,7 @@ struct Summary {
     ]
 
     init(of patient: Identifier, in reader: RecordReader) async throws {
+        hiddenTypes = Summary.newsTypes.filter(reader.rolesHide)
         try await readAllergies(patient, reader)
         try await readProblems(patient, reader)
         try await readMedication(patient, reader)

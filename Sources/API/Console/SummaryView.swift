@@ -63,17 +63,24 @@ struct SummaryView {
             }
             group(
                 &html, "Allergies", "allergies", disputed + summary.allergies,
-                empty: "No allergies are recorded here. The patient may still have some.")
+                empty: hidden("AllergyIntolerance")
+                    ?? "No allergies are recorded here. The patient may still have some.")
             group(
                 &html, "Problems", "problems", summary.problems,
-                empty: "No active problem is recorded here.")
+                empty: hidden("Condition") ?? "No active problem is recorded here.")
             group(
                 &html, "Medication", "medication", summary.medication,
-                empty: "No current medication is recorded here.")
+                empty: hidden("MedicationRequest") ?? "No current medication is recorded here.")
             group(
                 &html, "New", "new", summary.news,
-                empty: "Nothing yet. New records will appear here.")
+                empty: hidden("Observation") ?? "Nothing yet. New records will appear here.")
         }
+    }
+
+    /// An empty list must not say that there is nothing where a role hides it.
+    private func hidden(_ type: String) -> String? {
+        summary.hiddenTypes.contains(type)
+            ? "Your role does not show these records. The patient may have some." : nil
     }
 
     private func group(

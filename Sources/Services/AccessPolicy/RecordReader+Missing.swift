@@ -127,7 +127,7 @@ extension RecordReader {
     private func readsWholeRecord(of patient: FoundRecord) throws -> Bool {
         if try doing(.read).judge(patient, .read).decision.step == .emergency { return true }
         guard let subject = patient.data.subject else { return false }
-        var person = self
+        var person = withoutRoleLimits()
         person.steps.removeAll { $0 == .scope }
         var probe = AccessedData(
             record: subject, type: "Condition", subject: subject,

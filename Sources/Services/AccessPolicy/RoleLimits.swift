@@ -11,7 +11,7 @@ enum RoleLimits {
     /// For registering, booking and billing.
     private static let administrative: Set<String> = [
         "Account", "Appointment", "AppointmentResponse", "CareTeam", "Consent", "Coverage",
-        "Encounter", "Patient", "Person", "RelatedPerson",
+        "Encounter", "Linkage", "Patient", "Person", "RelatedPerson",
     ]
     private static let billing: Set<String> = [
         "ChargeItem", "Claim", "ClaimResponse", "CoverageEligibilityRequest",
@@ -77,6 +77,11 @@ enum RoleLimits {
         return fits.min() ?? .beyond
     }
 
+    /// Whether any of the caller's roles reads the ordinary records of a type.
+    static func reach(_ type: String, for caller: AccessCaller) -> Bool {
+        caller.roles.contains { types[$0]?.contains(type) == true }
+    }
+
     private static func fit(_ data: AccessedData, _ role: Role) -> RoleFit {
         guard let types = types[role] else { return .beyond }
         // A label such as `hiv` is a diagnosis.
@@ -94,6 +99,11 @@ enum RoleLimits {
 
 extension RecordReader {
     var isLimitedByRole: Bool { house.limitsRoles && RoleLimits.apply(to: caller) }
+
+    /// Whether the caller's roles keep a type from them, so that an empty list says nothing.
+    package func rolesHide(_ type: String) -> Bool {
+        isLimitedByRole && !RoleLimits.reach(type, for: caller)
+    }
 
     /// The same without least privilege, for records that the node passes on and does not show to
     /// the caller, such as those that a claim cites. All other rules apply.

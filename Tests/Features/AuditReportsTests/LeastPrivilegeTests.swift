@@ -38,6 +38,11 @@ struct LeastPrivilegeTests {
         ("Condition", "unfiled", #","subject":{"display":"Ann"},"code":\#(diagnosis)"#, "p"),
         ("Observation", "plain", final, "lrp"),
         ("Observation", "genetic", final + label("GDIS"), "l"),
+        (
+            "Linkage", "l",
+            #","item":[{"type":"source","resource":{"reference":"Patient/ann"}},"#
+                + #"{"type":"alternate","resource":{"display":"Anne"}}]"#, "clrp"
+        ),
         ("ImagingStudy", "i", about + #","status":"available""#, "r"),
         ("Binary", "note", #","contentType":"text/plain","data":"Wnltb3Npcw==""#, ""),
         (
@@ -77,7 +82,7 @@ struct LeastPrivilegeTests {
             let (reads, what) = (readers.contains(letter), "\(letter): \(type)/\(id)")
             let status = try await person.get("/fhir/\(type)/\(id)").status
             #expect(status == (reads ? 200 : 404), "\(what)")
-            guard more.contains("Patient/ann") else { continue }
+            guard more.contains("Patient/ann"), type != "Linkage" else { continue }
             #expect(everything.contains([type, id]) == reads, "\(what)")
             let total = try await person.get("/fhir/\(type)?_summary=count").json["total"]
             let expected = Self.records.count { $0.type == type && $0.readers.contains(letter) }
@@ -114,6 +119,9 @@ struct LeastPrivilegeTests {
         ] {
             #expect(try await !clerk.page(path).contains("Zymosis"), "\(path)")
         }
+        let chart = try await clerk.page("/patients/ann")
+        #expect(chart.contains("Your role does not show") && !chart.contains("No active problem"))
+        #expect(try await clerk.page("/fhir/Patient/ann/$summary").contains("only part of"))
         let billing = try await clerk.page("/billing/ann")
         #expect(billing.contains("/bill-visit/billed") && !billing.contains("/bill-visit/labelled"))
         let letter =

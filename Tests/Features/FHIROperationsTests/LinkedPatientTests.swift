@@ -76,6 +76,9 @@ struct LinkedPatientTests {
             }
             #expect(
                 try await doctor.json("/fhir/Patient?_summary=count")["total"]?.numberText == "2")
+            // The clerk's purpose, not her role, is to hide the copies.
+            try await home.enrol(.privacyOfficer).stamp(
+                "settings", LedgerSetting.leastPrivilege(false).bytes)
             // The link grants nothing, and a copy that is hidden displaces no record.
             #expect(
                 try await clerk.ids("Observation?patient=m") == ["imported", "outdated", "own"])

@@ -35,7 +35,8 @@ import Testing
                 .init(
                     family: "linear", outcome: "Observation?code=4548-4",
                     covariates: ["age@30..80", Self.diabetes, "8480-6@90..437"],
-                    criteria: ["Patient?gender=male"], exclude: ["Observation?value-quantity=280"])),
+                    criteria: ["Patient?gender=male"],
+                    exclude: ["Observation?value-quantity=280"])),
             try await people.fit(
                 .init(
                     outcome: "4548-4", covariates: ["age"], treatment: "Metformin=860975",

@@ -37,9 +37,12 @@ extension Handlers {
         try await set.reserve(reader)
         let records = try set.records.map { try $0.referring(to: patient, for: person.ids) }
         let missing = try await reader.missingMembers(asking: patient.row.record)
+        let isPartial = SummarySection.all.flatMap(\.types).contains(where: reader.rolesHide)
         var document = SummaryDocument(
             patient: patient, records: records, base: call.fhirBase,
-            timeMs: Int64(clamping: clock()), missing: missing.map(\.sentence))
+            timeMs: Int64(clamping: clock()),
+            missing: missing.map(\.sentence)
+                + (isPartial ? ["The reader's role shows only part of the record."] : []))
         if !missing.isEmpty || records.contains(where: { $0.custodian != nil }) {
             for member in try node.peers.members() {
                 document.sources[member.id == node.identity.member ? nil : member.id] = member.name

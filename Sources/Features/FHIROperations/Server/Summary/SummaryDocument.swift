@@ -14,7 +14,7 @@ struct SummaryDocument {
     private let byReference: [String: Record]
     private let base: String
     private let time: String
-    /// A sentence for each member whose records are missing.
+    /// A sentence for each reason why records are missing.
     private let missing: [String]
     /// Members' names by `Record.custodian`; empty if everything is this member's.
     var sources: [Identifier?: String] = [:]
