@@ -6,7 +6,7 @@ import NodeSupport
 extension CodeList {
     /// One query of the index holds them all.
     static let codesMax = 2_000
-    /// The list is kept in one `SealedFolder` file.
+    /// The list is kept in one `FeatureStore` file.
     private static let storedBytesMax = 250 * 1_024
     /// Of a ValueSet with its descriptions and designations.
     static let valueSetBytesMax = 2 << 20
