@@ -21,9 +21,9 @@ import Testing
                 "valueQuantity-value": "6.50", "interpretation": "H", "note-0": "a", "note-1": "b",
                 "version": "1", "reason": markup,
             ]
-            for user in [clerk, stage.ada] {
-                #expect(try await user.post(path, fields).status == 403)
-            }
+            // A clerk may not know of results.
+            #expect(try await clerk.post(path, fields).status == 404)
+            #expect(try await stage.ada.post(path, fields).status == 403)
             #expect(try await doctor.post(path, fields).text.contains("Change at least one"))
             fields["valueQuantity-value"] = "4,50"
             let refused = try await doctor.post(path, fields)
