@@ -31,7 +31,13 @@ extension InsuranceService {
     /// Returns whether all copies came in time.
     func awaitCopies(_ evidence: Evidence, of entry: WireInsuranceEntry) async throws -> Bool {
         func isHere() throws -> Bool {
-            try evidence.all.allSatisfy { try copy($0, of: entry) != nil }
+            try evidence.all.allSatisfy { citation in
+                // A copy under an ended share, as of a corrected claim, is about to be destroyed.
+                guard let row = try copy(citation, of: entry),
+                    let share = try records.index.found(record: row.record)?.data.share
+                else { return false }
+                return try state.basis(share)?.endedBy.isEmpty ?? true
+            }
         }
         guard !isOwn(entry.member), try !isHere() else { return true }
         return try await services[ShareExchange.self].awaitCopies(
@@ -68,7 +74,11 @@ extension InsuranceService {
         -> [JSONView]
     {
         func open(_ citation: Citation?) async throws -> JSONView? {
-            guard let row = try citation.flatMap({ try copy($0, of: entry) }) else { return nil }
+            guard let citation else { return nil }
+            guard let row = try copy(citation, of: entry) else {
+                if entry.status != .submitted || isOwn(entry.member) { return nil }
+                throw NodeError(.unavailable, "a record that the claim cites is not here")
+            }
             return try JSONDocument(parsing: try await records.open(row).content).root
         }
         var all = [JSONView]()

@@ -50,9 +50,16 @@ extension InsuranceService {
         else { throw NodeError(.unprocessable, "the claim does not match its commitment") }
         let file = ClaimFile(
             submission: submission, verified: submission.cited.map { opens($0, of: provider) })
+        let shared: [JSONView]
+        do {
+            shared = try await resources(evidence, of: entry, bill: submission.claim)
+        } catch let error as NodeError where error.code != .unprocessable {
+            // An earlier share has ended meanwhile, and its copies come again under this claim's.
+            return ClaimReport(revision: entry.revision)
+        }
         // A provider of release 0.5.0 sends the records along. They are used, and not kept.
         let cited =
-            try await resources(evidence, of: entry, bill: submission.claim)
+            try shared
             + submission.claim.content.json.items("contained")
             + zip(submission.cited, file.verified).filter(\.1).map { try $0.0.content.json }
         return try await adjudicate(id, file.withoutRecords, citing: cited, review: nil, by: nil)
