@@ -172,6 +172,8 @@ import Testing
         "<div>&nbsp;x</div>", "<div>x & y</div>", "<div>x < y</div>", "<div a>x</div>",
         "<div a='1'b='2'>x</div>", "<div><!-- x</div>", "<!DOCTYPE x><div>x</div>",
         "<div><![CDATA[x]]></div>", "x", "<div><iframe src='x'/>y</div>",
+        "<div>x<!--><img onerror='x'>--></div>", "<div>x<!---><img onerror='x'>--></div>",
+        "<div>x<!-- a --!><img onerror='x'>--></div>",
     ])
     func refusesNarrative(_ div: String) {
         var writer = JSONWriter()

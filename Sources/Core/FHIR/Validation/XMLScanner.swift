@@ -129,8 +129,12 @@ struct XMLScanner {
     private mutating func skipComments() -> Bool {
         while bytes[min(position, bytes.endIndex)...].starts(with: "<!--".utf8) {
             var at = position + 4
-            while at < bytes.endIndex, !bytes[at...].starts(with: "-->".utf8) { at += 1 }
-            guard at < bytes.endIndex else {
+            while at < bytes.endIndex, !bytes[at...].starts(with: "--".utf8) { at += 1 }
+            // HTML also ends a comment at `<!-->`, `<!--->` and `--!>`, and runs what follows.
+            let text = bytes[(position + 4)...]
+            guard bytes[at...].starts(with: "-->".utf8), !text.starts(with: ">".utf8),
+                !text.starts(with: "->".utf8)
+            else {
                 isMalformed = true
                 return false
             }
