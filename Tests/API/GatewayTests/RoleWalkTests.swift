@@ -21,7 +21,9 @@ import Testing
             for (route, row) in PermissionTests.rows {
                 // Streams that end by themselves.
                 let ends = ["events": "?blocks=1", "inboxEvents": "?seconds=0"]
-                let path = Self.path(route.pattern) + (ends[route.operation] ?? "")
+                var path = Self.path(route.pattern) + (ends[route.operation] ?? "")
+                // A file that another person wrote may be hidden from this role.
+                if row.route == "PUT /fhir/Binary/{id}" { path += role.rawValue }
                 let method = route.method.rawValue
                 // It takes a device's signature in the body, and no person's credential.
                 let isForDevices = route.operation == "sendDeviceReadings"

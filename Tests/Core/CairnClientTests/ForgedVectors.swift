@@ -85,7 +85,7 @@ enum ForgedVectors {
         }
         try intent("another-network") { $0.network = Fresh.digest() }
         try intent("another-channel") { $0.channel = "other" }
-        try intent("another-contract-version") { $0.contractVersion = 4 }
+        try intent("another-contract-version") { $0.contractVersion = 99 }
         try intent("window-is-over") { $0.notAfterMs = ProofLedger.startMs }
         try intent("window-has-not-begun") { $0.notBeforeMs = $0.notAfterMs }
         try intent("window-too-long") { $0.notBeforeMs -= 600_000 }

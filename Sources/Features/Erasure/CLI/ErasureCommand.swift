@@ -147,7 +147,7 @@ struct ErasureCertificateCommand: AsyncParsableCommand {
             var outcome = try await ErasureOutcome(fetching: id, client)
             try await outcome.saveFollowUps(beside: out, client)
             if !erasing.output.json { Output.line(saved) }
-            try outcome.print(erasing.output)
+            try outcome.show(erasing.output)
         } catch let error as ClientError {
             erasing.output.tell(saved, [("erasure", "\(id)"), ("file", out)])
             let note =

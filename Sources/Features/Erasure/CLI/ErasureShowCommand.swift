@@ -21,7 +21,7 @@ struct ErasureShowCommand: AsyncParsableCommand {
     func run() async throws {
         let (id, output) = (try which.digest(), output)
         try await server.withClient { client, _ in
-            try await ErasureOutcome(fetching: id, client).print(output)
+            try await ErasureOutcome(fetching: id, client).show(output)
         }
     }
 }
@@ -63,7 +63,7 @@ extension ErasureOutcome {
             + [Self.caveat]
     }
 
-    func print(_ output: OutputOptions) throws {
+    func show(_ output: OutputOptions) throws {
         guard output.json else { return lines.forEach(Output.line) }
         Output.json(try json)
     }
