@@ -137,7 +137,8 @@ import Testing
         try await console.logIn(officer)
         try await PersonKeyTests.register("#keep", line, browser, server, with: officer)
         try await console.open("/home")
-        try await console.click("Erasure of 4 records")
+        // The correction request is a record too.
+        try await console.click("Erasure of 5 records")
         try await console.look("erasure-review", at: "Ngozi Okafor")
         for text in ["Approve", "Continue", "Sign and save"] { try await console.click(text) }
         try await Network.eventually("the records are erased") {
