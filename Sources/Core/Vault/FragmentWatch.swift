@@ -2,34 +2,33 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// Keeps an eye on the fragments of packs that are read, also while the cache answers, and makes
-/// those that a put left behind.
+/// Checks and repairs the fragments of packs that are read, even on cache hits, and writes the
+/// fragments that a put left missing.
 ///
-/// The first read of a pack has its fragments looked over in the background; every later one only
-/// compares the sizes and times of those on the vault's own disk with what they were then. One of
-/// these found missing, or changed, is made again under its name before the read returns, unless
-/// its disk hangs. What rots below an unchanged file, or goes from another disk, is found at the
-/// next start's first read, or by a scrub.
+/// A pack's first read triggers a background check. Later reads only compare the size and times of
+/// its fragments on the vault's own disk. A missing or changed one is rebuilt before the read
+/// returns, unless the disk hangs. Silent corruption, or loss on another disk, is found by the
+/// first read after a restart or by a scrub.
 final class FragmentWatch: Sendable {
     private struct Watched: Sendable {
         let record: PackRecord
         /// The fragments on the vault's own disk.
         let files: [String]
         let data: OwnFragments?
-        /// Looks that found these unchanged, and when the last one was.
+        /// How many checks found `files` unchanged, and when the last one ran.
         var looks = (count: 0, last: ContinuousClock.now)
-        /// What these looked like when all were last good; `nil` until then.
+        /// A hash of the files' metadata when they were last verified; `nil` until then.
         var look: Int?
-        /// When a mend failed last, and how many did one after the other.
+        /// The time of the last failed repair, and the number of consecutive failures.
         var failedAt: ContinuousClock.Instant?
         var failures = 0
 
-        /// Whether a mend failed less than so many seconds ago.
+        /// Whether a repair failed within the last `seconds`.
         func hasFailed(within seconds: Int) -> Bool {
             failedAt.map { ContinuousClock.now < $0 + .seconds(seconds) } ?? false
         }
 
-        /// Whether it is time to try again though nobody asks.
+        /// Whether the backoff for a background retry has elapsed.
         var isDue: Bool {
             let doublings = min(max(failures, 1) - 1, Limits.mendRetryDoublings)
             return !hasFailed(within: Limits.mendRetrySeconds << doublings)
@@ -38,9 +37,9 @@ final class FragmentWatch: Sendable {
 
     private struct State {
         var packs: [Identifier: Watched] = [:]
-        /// Packs to look over, the next one first.
+        /// Packs queued for a check.
         var waiting: [Identifier] = []
-        /// Packs that lack fragments: they are mended though nobody reads them.
+        /// Packs with missing fragments, repaired even if they are not read.
         var lacking: Set<Identifier> = []
     }
 
@@ -49,7 +48,7 @@ final class FragmentWatch: Sendable {
     private let mending = PackTurns()
     private let mendWaitSeconds: Int
 
-    /// - Parameter mendWaitSeconds: how long a read waits for fragments to be made again.
+    /// - Parameter mendWaitSeconds: how long a read waits for a repair.
     init(_ inUse: StoreInUse, mendWaitSeconds: Int) {
         self.inUse = inUse
         self.mendWaitSeconds = mendWaitSeconds
@@ -57,7 +56,7 @@ final class FragmentWatch: Sendable {
 
     private var fragments: FragmentStore { inUse.now }
 
-    /// Does what waits, until its task is cancelled.
+    /// Runs queued checks and repairs until cancelled.
     func run() async {
         while !Task.isCancelled {
             if await checkNext() { continue }
@@ -65,7 +64,7 @@ final class FragmentWatch: Sendable {
         }
     }
 
-    /// Looks one pack over that waits for it. Returns whether there was one.
+    /// Checks the next due pack. Returns whether there was one.
     func checkNext() async -> Bool {
         let next = state.withLock { state -> PackRecord? in
             while !state.waiting.isEmpty {
@@ -79,12 +78,12 @@ final class FragmentWatch: Sendable {
         return true
     }
 
-    /// How a pack is read in place, if it can be; `nil` for one that is not watched.
+    /// A reader for a pack's local fragments, if it has one; the outer `nil` means not watched.
     func ownFragments(of pack: Identifier) -> OwnFragments?? {
         state.withLock { $0.packs[pack].map(\.data) }
     }
 
-    /// Called with every read of a pack; `record` is asked for once.
+    /// Checks a pack on every read. `record` is called only if the pack is not yet watched.
     func look(_ pack: Identifier, record: () throws -> PackRecord) async {
         let watched: Watched
         if let known = state.withLock({ $0.packs[pack] }) {
@@ -103,7 +102,7 @@ final class FragmentWatch: Sendable {
         } else {
             return
         }
-        // A disk that hangs holds no read for long.
+        // The timeout keeps a hung disk from stalling the read.
         let isDone = await StorageThreads.run {
             await Limited.run(seconds: mendWaitSeconds) { [self] in
                 await check(watched.record)
@@ -111,7 +110,7 @@ final class FragmentWatch: Sendable {
             }
         }
         guard isDone == nil else { return }
-        // As it is known: that a mend failed spares the next reads the wait.
+        // Keep the existing entry: its recorded failure spares later reads the wait.
         state.withLock { state in
             guard state.packs[pack] != nil, state.lacking.count < Limits.lackingPacks else {
                 return
@@ -120,8 +119,7 @@ final class FragmentWatch: Sendable {
         }
     }
 
-    /// The same for whoever reads on meanwhile: what is missing, or changed, is made again in the
-    /// background.
+    /// Like `look`, but repairs in the background instead of waiting.
     func lookLater(_ record: PackRecord) {
         guard let known = state.withLock({ $0.packs[record.pack] }) else {
             let isThere = Self.look(of: remember(record)) != nil
@@ -135,7 +133,7 @@ final class FragmentWatch: Sendable {
         owe(record)
     }
 
-    /// Has the fragments made that a pack lacks. Beyond a bound that is left to reads and scrubs.
+    /// Queues a pack for repair. If the queue is full, reads and scrubs repair it instead.
     func owe(_ record: PackRecord) {
         guard state.withLock({ $0.lacking.count < Limits.lackingPacks }) else { return }
         _ = remember(record)
@@ -154,18 +152,18 @@ final class FragmentWatch: Sendable {
         return done != nil
     }
 
-    /// Runs `body` while nobody else makes the pack's fragments or removes them; `nil` where the
-    /// task was cancelled before.
+    /// Runs `body` with no concurrent repair or removal of the pack's fragments; `nil` if the task
+    /// was cancelled while waiting.
     func alone<Value>(
         with pack: Identifier, _ body: () async throws -> Value
     ) async rethrows -> Value? {
         try await mending.withTurn(pack, body)
     }
 
-    /// Whether a put has left fragments of a pack to be made.
+    /// Whether a pack is queued for repair.
     func isLacking(_ pack: Identifier) -> Bool { state.withLock { $0.lacking.contains(pack) } }
 
-    /// Takes note that a pack is whole, perhaps in other places: its next read looks at it anew.
+    /// Resets the state of a complete, possibly moved pack, so that its next read checks it again.
     func renew(_ pack: Identifier) {
         state.withLock { state in
             state.packs[pack] = nil
@@ -191,14 +189,14 @@ final class FragmentWatch: Sendable {
             if state.waiting.count < Limits.waitingChecks {
                 state.waiting.append(pack)
             } else if !state.lacking.contains(pack) {
-                // Its next read begins anew.
+                // The queue is full; the pack's next read tries again.
                 state.packs[pack] = nil
             }
         }
     }
 
-    /// Looks all fragments of a pack over, makes bad ones again, and remembers how good ones look.
-    /// Nothing is done where somebody else just did it.
+    /// Verifies and repairs a pack's fragments and records their metadata, unless another task just
+    /// did.
     private func check(_ record: PackRecord) async {
         await mending.withTurn(record.pack) {
             guard let watched = state.withLock({ $0.packs[record.pack] }) else { return }

@@ -1,12 +1,11 @@
 import LedgerCore
 import Synchronization
 
-/// Reading a small part of a pack out of the fragments that hold it: the data shards are the pack,
-/// cut in order. What was altered does not open, and then the whole pack is put together as usual.
+/// Small range reads straight from the data fragments, which are consecutive slices of the pack. If
+/// decryption fails, the caller reassembles the whole pack.
 extension Vault {
-    /// A part of a version's content that lies in one segment. `nil` where a copy of the pack is
-    /// kept, where a part of it was read before (then a copy is worth having), or where anything is
-    /// not as it should be.
+    /// Reads a range of content within one segment. `nil` if the pack is cached, was read this way
+    /// before (so caching it pays off), or on any failure.
     func glance(
         _ part: Range<Int>, of location: Location, _ keys: VersionKeys
     ) async -> [UInt8]? {

@@ -1,12 +1,11 @@
 import LedgerCore
 import Threads
 
-/// A pack in the midst of a large file, whose data lie on disks of this machine.
+/// A middle pack of a large file, with its data fragments on local disks.
 ///
-/// No copy of it is kept beside its fragments: ranges are read out of these. The data shards are
-/// the pack, cut in order, and a lost one's range follows from the same range of others. Nothing is
-/// compared with digests, for each chunk's seal says whether its bytes are the right ones. Where
-/// one does not open, the pack is put together like any other.
+/// It is not cached: ranges are read from the fragments, and a lost shard's range is rebuilt from
+/// the same range of the others. Digests are not checked, because each chunk is authenticated. If
+/// decryption fails, the pack is reassembled as usual.
 struct InnerPack: Sendable {
     let record: PackRecord
     /// Where the file's segment begins, and its salt.
@@ -14,7 +13,7 @@ struct InnerPack: Sendable {
 }
 
 extension PackEntry {
-    /// In the midst of a version that spans packs.
+    /// Whether this is a middle segment of a version that spans packs.
     var isInner: Bool { kind == .content && segment > 0 && !isFinal }
 }
 
@@ -31,18 +30,17 @@ extension Vault {
         return InnerPack(record: record, salt: (entry.offset, salt))
     }
 
-    /// Has a pack's lost fragments made again while it is read. Returns `false`, and lets them be,
-    /// where the catalogue has let go of it meanwhile: they are being removed for good.
+    /// Schedules repair of a pack's lost fragments during a read. Returns `false`, without repair,
+    /// if the pack has left the catalogue and is being deleted.
     func watchOver(_ record: PackRecord) async -> Bool {
         watch.lookLater(record)
-        // Whoever removes them has it forgotten after the catalogue let go: one of both comes last.
+        // Deletion unwatches a pack after it leaves the catalogue; this check closes the race.
         if (try? catalogue.keeps(record.pack)) == true { return true }
         _ = await watch.forget(record.pack)
         return false
     }
 
-    /// Opens a part of a version's content that lies in an inner pack; `nil` where it does not come
-    /// or open.
+    /// Decrypts a range of content in an inner pack; `nil` if reading or decryption fails.
     func open(
         _ part: Range<Int>, of entry: PackEntry, _ keys: VersionKeys, in pack: InnerPack
     ) async -> [UInt8]? {
@@ -71,8 +69,8 @@ extension FragmentStore {
         (0..<record.code.dataShards).allSatisfy { localFile(record, $0) != nil }
     }
 
-    /// Bytes of a pack as its data fragments have them, or else as others give them, unchecked;
-    /// `nil` where too few come.
+    /// Reads an unverified range of a pack from its data fragments, rebuilding lost parts; `nil` if
+    /// too few fragments are readable.
     fileprivate func readAround(_ record: PackRecord, _ range: Range<Int>) async -> [UInt8]? {
         let size = record.code.shardSize(of: record.size)
         var bytes: [UInt8] = []
@@ -102,7 +100,7 @@ extension FragmentStore {
         return record.code.rebuild([lost], from: found, header: 0)
     }
 
-    /// A range of a shard as its fragment has it, unchecked; `nil` where it does not come.
+    /// Reads an unverified range of a shard; `nil` on failure.
     private func shard(_ record: PackRecord, _ index: Int, _ range: Range<Int>) async -> [UInt8]? {
         let name = record.name(index)
         let (start, end) = (

@@ -1,9 +1,8 @@
 import Synchronization
 
-/// A bounded number of places for packs in memory. Whoever finds none free waits in line, for a
-/// while.
+/// A semaphore, with a timeout, that bounds the number of packs in memory.
 final class PackMemoryBudget: Sendable {
-    /// A place that is held until this is let go.
+    /// A permit, released on deinitialisation.
     final class Place: Sendable {
         private let room: PackMemoryBudget
 
@@ -31,7 +30,7 @@ final class PackMemoryBudget: Sendable {
         self.waitSeconds = waitSeconds
     }
 
-    /// Takes a place, first come, first served. Throws `busy` where none came free in time.
+    /// Acquires a permit in FIFO order. Throws `busy` on a timeout.
     func enter() async throws -> Place {
         let ticket: Int? = state.withLock { state in
             if state.free > 0 {
@@ -78,7 +77,7 @@ final class PackMemoryBudget: Sendable {
         waiter?.continuation.resume(returning: false)
     }
 
-    /// Hands the place to the one that waits longest.
+    /// Passes the permit to the first waiter.
     private func leave() {
         let next: Waiter? = state.withLock { state in
             guard !state.waiting.isEmpty else {

@@ -6,7 +6,7 @@ extension Vault {
         try keystore.keeps(locator) && catalogue.containsWhole(locator)
     }
 
-    /// Whether too few fragments are left of a version that does not open, whatever comes back.
+    /// Whether an unreadable version has too few fragments even if all backends come back.
     package func isLost(_ locator: Identifier) async throws -> Bool {
         for pack in try catalogue.packs(holding: locator) {
             let record = try catalogue.record(of: pack)
@@ -17,10 +17,10 @@ extension Vault {
         return false
     }
 
-    /// So many others tell whether a provider has lost a fragment, or is away itself.
+    /// Packs sampled to tell a lost fragment from an unavailable backend.
     private static let othersMax = 8
 
-    /// Some other packs, from any time: their ids are random.
+    /// A sample of other packs; ids are random, so it spans all ages.
     private func packs(beside pack: Identifier) throws -> [PackRecord] {
         let next = try catalogue.packs(after: pack, limit: Vault.othersMax)
         let first = try catalogue.packs(after: nil, limit: Vault.othersMax)
@@ -31,7 +31,7 @@ extension Vault {
 }
 
 extension FragmentStore {
-    /// How many fragments of a pack are good, or may come back with their providers.
+    /// How many fragments of a pack are good, or may come back with their backends.
     fileprivate func countLeft(of record: PackRecord, beside others: [PackRecord]) async -> Int {
         await withTaskGroup(of: Bool.self) { group in
             for index in record.fragments.indices {
@@ -52,8 +52,8 @@ extension FragmentStore {
         }
     }
 
-    /// Whether a provider has most of what it should have of some packs. Where a disk is not
-    /// mounted, nothing is there, or what was written since.
+    /// Whether a backend has most of its fragments of these packs. An unmounted disk shows none, or
+    /// only those written since.
     private func hasMost(of packs: [PackRecord], _ provider: any StorageBackend) async -> Bool {
         var (found, missing) = (0, 0)
         for pack in packs {

@@ -59,7 +59,7 @@ package final class Upload: Sendable {
         }
     }
 
-    /// Seals the rest; what the content is committed to is known from here on.
+    /// Encrypts the remaining content and returns the commitment.
     package func seal(sidecar: [UInt8] = []) async throws -> SealedVersion {
         guard sidecar.count <= Limits.sidecarBytes else {
             throw VaultError.refused("the sidecar exceeds \(Limits.sidecarBytes) bytes")
@@ -110,8 +110,8 @@ package final class Upload: Sendable {
         }
     }
 
-    /// Runs one call with the state to itself; a failure ends the upload and cleans up. With
-    /// `slot` the call ends the upload anyhow.
+    /// Runs a call with exclusive access to the state. A failure ends the upload and cleans up;
+    /// with `slot`, success ends it too.
     private func step(
         ending slot: Keystore.NewSlot? = nil, _ body: (inout State) async throws -> Void
     ) async throws {
@@ -143,8 +143,8 @@ extension Vault {
     }
 }
 
-/// The commitment over content that passes by: HMAC-SHA-256 as `Commitment.Hasher`, copyable, so
-/// that it can rest between calls.
+/// Computes a commitment incrementally with HMAC-SHA-256, like `Commitment.Hasher`, but copyable so
+/// that it can be stored between calls.
 struct ContentHasher: Sendable {
     private var hmac: HMAC<SHA256>
 

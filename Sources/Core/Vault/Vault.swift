@@ -4,11 +4,11 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// Sealed versions, spread over providers, with a local copy of what lies on other disks.
+/// Sealed versions, spread over backends, with a local copy of what lies on other disks.
 ///
 /// Contract:
 /// - When `put` or `Upload.finish` returns, the version survives a crash and the loss of as many
-///   providers as the erasure code allows: at least k + margin fragments of its packs, its slot and
+///   backends as the erasure code allows: at least k + margin fragments of its packs, its slot and
 ///   the catalogue records are on disk. When it throws, the version is not readable, except after a
 ///   `damaged` or `full` from the catalogue's device, where it may come back at the next open;
 ///   the ledger MUST NOT name it.
@@ -16,7 +16,7 @@ import Threads
 ///   and fragments that no record names, which a `FragmentSweep` finds.
 /// - A read returns what was put, or throws; it never returns other bytes. Reads repair what they
 ///   find missing or damaged.
-/// - One vault at a time may hold a directory and its providers open.
+/// - One vault at a time may hold a directory and its backends open.
 /// - All methods MAY be called from any tasks at once.
 package final class Vault: Sendable {
     package let keystore: Keystore
@@ -27,14 +27,14 @@ package final class Vault: Sendable {
     let cache: PackCache
     let watch: FragmentWatch
     let moves = PackMoves()
-    /// Locators that are being put: one is put once.
+    /// Locators being written, to refuse duplicates.
     let incoming = Mutex<Set<Identifier>>([])
     /// Packs whose fragments are being written and which the catalogue does not name yet, and
     /// whether all fragments are there.
     let spreading = Mutex<[Identifier: Bool]>([:])
-    /// Reasons to look for fragments that nothing names.
+    /// Counts the events that call for a fragment sweep.
     let untidiness: Mutex<Int>
-    /// Places for the packs of uploads.
+    /// Memory permits for the packs of uploads.
     let growing = PackMemoryBudget(
         places: Limits.growingPacks, waitSeconds: Limits.placeWaitSeconds)
     let storing = PackMemoryBudget(
@@ -43,16 +43,16 @@ package final class Vault: Sendable {
     let glanced = Mutex<Set<Identifier>>([])
     /// One fetch from fragments at a time for each pack.
     let fetching = PackTurns()
-    /// Held while packs are noted that will be removed from where they lie now: they do not move.
+    /// Held while packs are marked for deletion, so that they are not moved meanwhile.
     let noting = Mutex(())
-    /// One at a time writes packs anew: a merge, or an erasure that removes bytes.
+    /// Serialises pack rewrites by merges and erasures.
     let rewriting = PackTurns()
-    /// Whose turn that is.
+    /// The single lock key used with `rewriting`.
     static let anyPack = Identifier.random()
-    /// Packs that were read, where it matters.
+    /// Recently read packs, tracked only if there is a cold tier.
     let uses = PackUses()
-    /// Packs that a restored vault found, with versions in them that newer keys may open: until the
-    /// next start none is merged into another.
+    /// Packs adopted after a restore whose versions may need newer keys. They are not merged until
+    /// the next start.
     let younger = Mutex<Set<Identifier>>([])
     /// Packs that were merged into others, since the start.
     let merged = Atomic(0)
@@ -104,7 +104,7 @@ package final class Vault: Sendable {
 
     package static func keyrings(_ directory: String) -> String { "\(directory)/keys/keyrings" }
 
-    /// The providers as they are now.
+    /// The backends as they are now.
     var fragments: FragmentStore { inUse.now }
 
     /// Releases the stores. Calls after it throw.
@@ -116,8 +116,8 @@ package final class Vault: Sendable {
 
     /// Throws `full` before a device is so full that the stores beside the packs could not go on.
     ///
-    /// - Parameter isUrgent: whether that may take half of what others' writes leave free. With
-    ///   less than a quarter the node takes no block.
+    /// - Parameter isUrgent: allows using half of the reserve. Below a quarter the node accepts no
+    ///   block.
     func checkFreeSpace(isUrgent: Bool = false) throws(VaultError) {
         try catalogue.slot.requirePrimary()
         let reserveBytes = configuration.freeReserveBytes / (isUrgent ? 2 : 1)
@@ -140,10 +140,9 @@ package final class Vault: Sendable {
         guard isFresh else { throw VaultError.refused("a locator is already being written") }
     }
 
-    /// Looks after fragments in the background until its task is cancelled: those of packs that are
-    /// read for the first time, and those that a put left behind. Packs are safe without it, with
-    /// fewer fragments. It also merges small packs, moves those that nobody uses, and removes local
-    /// copies where the disk runs out of space.
+    /// Runs background maintenance until cancelled: checks packs on their first read, writes
+    /// fragments that a put left missing, merges small packs, moves idle ones, and evicts cached
+    /// copies when the disk is short of space. Without it, packs may have fewer fragments.
     package func tend() async {
         async let arranged: Void = PackArranger.run(self)
         async let spared: Void = spareSpace()
@@ -165,10 +164,10 @@ package final class Vault: Sendable {
     /// Fragments that were found missing or damaged and made again, since the start.
     package var mendedFragments: Int { fragments.standings.mended }
 
-    /// How packs are cut now.
+    /// The erasure code for new packs.
     package var code: ErasureCode { fragments.code }
 
-    /// How the providers have answered since the start.
+    /// The backends' health statistics since startup.
     package var providers: [ProviderStanding] { fragments.standings.all }
 
     func release(_ locators: [Identifier]) { incoming.withLock { $0.subtract(locators) } }

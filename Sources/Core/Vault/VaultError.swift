@@ -1,24 +1,24 @@
 package import LedgerCore
 
-/// What can go wrong in the vault. Texts name places (provider, pack, fragment, locator, file and
+/// What can go wrong in the vault. Texts name places (backend, pack, fragment, locator, file and
 /// offset) and never content or keys, so they may be logged.
 package enum VaultError: Error, Hashable, Sendable {
     /// No slot is kept for the locator: it was never put here, or it was erased.
     case unknown(locator: Identifier)
     /// The caller asked for something that the vault does not take; nothing was changed.
     case refused(String)
-    /// Too much is under way; nothing was changed, and later it works.
+    /// The vault is overloaded; nothing was changed, and a retry may succeed.
     case busy(String)
     /// A device has no room left. Nothing was changed, reads go on.
     case full(place: String)
-    /// Too few providers made their fragment durable. What was written has been removed again as
-    /// far as the providers allowed; leftovers are orphans that nothing refers to.
+    /// Too few backends made their fragment durable. What was written has been removed again as
+    /// far as the backends allowed; leftovers are orphans that nothing refers to.
     case providersUnavailable(durable: Int, needed: Int, failures: [String])
     /// Too few good fragments are left to rebuild a pack.
     case unrecoverable(pack: Identifier, good: Int, needed: Int, failures: [String])
     /// Bytes that must be there are wrong or missing.
     case damaged(place: String, reason: String)
-    /// A provider could not be asked, or refused: what lies there is not known.
+    /// A backend was unreachable or refused the request, so its contents are unknown.
     case away(place: String, reason: String)
     /// The content opened, but is not what the commitment names.
     case commitmentMismatch(locator: Identifier)

@@ -3,9 +3,9 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// A version with what can be sealed before it is known which pack it comes into.
+/// A version with the parts that can be encrypted before its pack is chosen.
 ///
-/// One reference, for it passes through many hands.
+/// A class, because it is passed around often.
 final class SealingVersion: Sendable {
     let version: VersionToSeal
     let keys: VersionKeys
@@ -25,15 +25,14 @@ final class SealingVersion: Sendable {
 }
 
 extension Vault {
-    /// Seals versions and makes them durable, all or none, in the order given. Calls that meet
-    /// share a pack and its disk writes.
+    /// Encrypts versions and stores them durably, all or none, in order. Concurrent calls share a
+    /// pack and its disk writes.
     ///
     /// Throws `refused` for a locator used before, a sidecar beyond its limit or too many versions;
     /// `busy`; `full`; `providersUnavailable`.
     ///
-    /// - Parameter isUrgent: for copies that somebody needs in an emergency: they wait for no other
-    ///   writes, take of the space that those leave free, and begin with as many fragments as open
-    ///   them.
+    /// - Parameter isUrgent: for copies needed in an emergency: they skip the group commit, may use
+    ///   half of the space reserve, and need only k durable fragments.
     package func put(
         _ versions: [VersionToSeal], isUrgent: Bool = false
     ) async throws -> [SealedVersion] {
@@ -88,17 +87,17 @@ extension Vault {
         }
     }
 
-    /// Writes a pack's fragments. It counts as under way until `record` or `undo`.
+    /// Writes a pack's fragments. The pack is in flight until `record` or `undo`.
     ///
     /// - Parameters:
-    ///   - tier: where they go; without it, where new ones do.
-    ///   - isUrgent: whether as many as open it are enough; the others follow.
+    ///   - tier: the target tier; by default that of new packs.
+    ///   - isUrgent: whether k durable fragments suffice; the others follow.
     func spread(
         _ pack: Pack, into tier: FragmentStore? = nil, isUrgent: Bool = false
     ) async throws -> PackRecord {
         spreading.withLock { $0[pack.id] = true }
         do {
-            // As it is now: providers may have come and gone while packs were read to be merged.
+            // Use the current store: backends may have changed while a merge read its packs.
             let now = fragments
             var store = tier?.isCold == true ? now.cold ?? now : now
             if isUrgent { store.margin = 0 }
@@ -106,26 +105,26 @@ extension Vault {
             spreading.withLock { $0[pack.id] = stored.isWhole }
             return stored.record
         } catch {
-            // Providers that failed a write may have failed to remove it, too.
+            // Backends that failed a write may have failed to remove it, too.
             untidiness.withLock { $0 += 1 }
             spreading.withLock { $0[pack.id] = nil }
             throw error
         }
     }
 
-    /// Appends packs to the catalogue. Fragments that they lack are made from now on.
+    /// Appends packs to the catalogue and queues their missing fragments for repair.
     func record(_ records: [PackRecord]) async throws {
         try await BlockingPool.run { [catalogue, keystore] in
             let count = try catalogue.append(records)
-            // They are durable: a note that fails is no reason to take them back.
+            // The records are durable, so a failure here must not undo them.
             try? keystore.remember(catalogueRecords: count)
         }
         for record in records { tend(record) }
     }
 
-    /// Has fragments made that a pack of the catalogue lacks.
+    /// Ends a pack's write and queues its missing fragments for repair.
     func tend(_ record: PackRecord) {
-        // In this order: a scrub sees at any time that they are owed, and not lost.
+        // In this order, so that a scrub never mistakes pending fragments for lost ones.
         if spreading.withLock({ $0[record.pack] }) == false { watch.owe(record) }
         endSpreading(record)
     }
@@ -148,7 +147,7 @@ extension Vault {
             return
         }
         for record in records {
-            // What was given up may still arrive at its provider.
+            // An abandoned write may still reach its backend.
             let isGone = await fragments.remove(record).isEmpty
             let isWhole = endSpreading(record)
             if isWhole == false || !isGone { untidiness.withLock { $0 += 1 } }
@@ -159,7 +158,7 @@ extension Vault {
         }
     }
 
-    /// Keeps a copy of a pack that cannot be read in place, as if it had been used then, or now.
+    /// Caches a pack that cannot be read in place. `usedNanoseconds` defaults to now.
     func keepCopy(_ pack: Pack, as record: PackRecord, usedNanoseconds: Int? = nil) async {
         guard fragments.ownFragments(record) == nil else { return }
         _ = try? await BlockingPool.run { [cache] in

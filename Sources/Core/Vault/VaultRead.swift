@@ -3,7 +3,7 @@ package import LedgerCore
 import Threads
 
 /// Reading. A read from the vault's own disk takes microseconds and does not suspend; one that has
-/// to fetch fragments waits for the providers without holding a thread.
+/// to fetch fragments waits for the backends without holding a thread.
 extension Vault {
     /// A version found: its keys and packs.
     package struct Located: Sendable {
@@ -14,8 +14,8 @@ extension Vault {
         var contentSize: Int { locations.last?.content.contentRange.upperBound ?? 0 }
     }
 
-    /// Opens a whole version; with `commitment`, one to bytes, also checks that the content is what
-    /// it names. What commits to elements is for those to check who know them.
+    /// Opens a whole version; with `commitment`, also verifies the content against it. Only
+    /// commitments to bytes are supported; callers verify element-wise ones.
     ///
     /// Throws `unknown` without a slot, `unrecoverable` where too few fragments are left, `damaged`
     /// where bytes do not open though their fragments are as they were written.
@@ -88,9 +88,8 @@ extension Vault {
         return output
     }
 
-    /// Fetches packs that these versions lie in and that no copy is kept of, side by side: a
-    /// service takes its time for each. A failure shows when a version is opened. What spans packs
-    /// is left out, for nobody reads all of it at once.
+    /// Prefetches the uncached packs of these versions concurrently, to hide backend latency.
+    /// Failures surface when a version is opened. Versions that span packs are skipped.
     package func bring(_ locators: [Identifier]) async {
         guard fragments.providers.contains(where: { !$0.isNear }) else { return }
         var packs: Set<Identifier> = []
@@ -206,13 +205,13 @@ extension Vault {
             guard let value else { throw CancellationError() }
             return value
         } catch {
-            // Another may have taken its place just now.
+            // The pack may just have been replaced.
             guard let move = try moved(pack) else { throw error }
             return try await withPack(move.pack) { try body(.moved($0, move)) }
         }
     }
 
-    /// Where a pack's versions went, if another has taken its place.
+    /// The new location of a pack's versions, if the pack was replaced.
     private func moved(_ pack: Identifier) throws -> PackMoves.Move? {
         guard let move = moves.find(pack), try !catalogue.keeps(pack) else { return nil }
         return move
@@ -231,7 +230,7 @@ extension Vault {
     func fetch(_ pack: Identifier) async throws -> [UInt8] {
         let record = try catalogue.record(of: pack)
         let fetched = try await fragments.fetch(record)
-        // A read does not wait until a cloud has its fragment again.
+        // Repair only local fragments now; remote ones are queued.
         let near = fetched.bad.filter { fragments.provider(record.fragments[$0])?.isNear == true }
         let mended = await Limited.run(seconds: configuration.patience.mendSeconds) { [fragments] in
             await fragments.repair(record, fetched.pack, near)

@@ -23,7 +23,7 @@ package struct VersionStream: AsyncSequence, Sendable {
         private var index = 0
         private var source: PackSource?
         private var inner: InnerPack?
-        /// A small part, which may be all that anybody wants of its pack.
+        /// Whether the range is small enough to read without fetching the whole pack.
         private let isGlance: Bool
 
         init(vault: Vault, located: Vault.Located, rest: Range<Int>) {
@@ -51,7 +51,7 @@ package struct VersionStream: AsyncSequence, Sendable {
                     end, rest.upperBound, location.content.contentRange.upperBound)
             let (piece, used) = try await read(part, of: location)
             source = used
-            // Whoever takes long to read on holds no pack meanwhile.
+            // Drop the pack from memory, so that a slow reader does not pin it.
             if case .memory = used, vault.cache.holds(location.pack) { source = nil }
             rest = part.upperBound..<rest.upperBound
             return piece

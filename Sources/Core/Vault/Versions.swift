@@ -5,7 +5,7 @@ package struct VersionToSeal: Sendable {
     package let locator: Identifier
     package let compartment: KeyScope
     package let secret: LedgerCore.Digest
-    /// To the content, under the secret; `nil` where nobody has made it yet.
+    /// The commitment to the content under `secret`; `nil` if not yet computed.
     package let commitment: Commitment?
     package let content: [UInt8]
     package let sidecar: [UInt8]

@@ -2,55 +2,53 @@ import Glibc
 import LedgerCore
 import Synchronization
 
-/// Sealed local copies of packs: `DIR/cache/ab/<pack id>`. Reads that they answer ask no provider,
-/// and go on while none answers.
+/// Encrypted local copies of packs: `DIR/cache/ab/<pack id>`. Cache hits need no backend.
 ///
 /// Contract:
-/// - Nothing depends on a copy: any of them, or the whole folder, MAY vanish or go bad at any time.
-///   Copies are written without fsync; what does not open is fetched from fragments again.
-/// - A name shows a whole copy or none (except after a power cut, see above). Copies outlive the
-///   process, however it ended.
-/// - The folder never takes more than `sizeMaxBytes` on the disk, also at the start and while
-///   copies are written. Beyond it those go that were not used for longest, until a tenth is free.
-/// - Where less than `sparedBytes` is free on its disk, no copy is written, and `giveWay` removes
-///   some: they are the first to go, and nothing else is refused for the space that they take.
+/// - Any copy, or the whole folder, MAY vanish or be corrupt at any time. Copies are written
+///   without fsync; one that fails to decrypt is fetched from fragments again.
+/// - Copies appear atomically (except after a power cut) and survive restarts and crashes.
+/// - The folder never exceeds `sizeMaxBytes` on disk, even at startup or during writes. At the
+///   limit, the least recently used copies are evicted until a tenth is free.
+/// - If the disk has less than `sparedBytes` free, no copy is written and `giveWay` evicts some, so
+///   the cache never causes other writes to be refused.
 final class PackCache: Sendable {
     private struct Room: Sendable {
-        /// What the copies take, or more where someone else removed some.
+        /// Disk usage of the copies; an overestimate if some were deleted externally.
         var keptBytes = 0
-        /// What is being written takes.
+        /// Bytes reserved for writes in progress.
         var comingBytes = 0
     }
 
-    /// Copies whose use was noted, and when the last one was. Each is noted once while a tenth of
-    /// the room is written, which is what goes at once: so no copy in use is among those that go.
+    /// Copies recently marked as used. Each is marked at most once per tenth of the capacity
+    /// written. An eviction frees a tenth, so copies in use are not evicted.
     private struct Uses: Sendable {
         var noted: Set<Identifier> = []
         var writtenBytes = 0
         var lastNanoseconds = 0
 
-        /// Takes note of a new copy, beside `sizeMaxBytes` of room.
+        /// Counts the bytes of a new copy.
         mutating func write(_ bytes: Int, of sizeMaxBytes: Int) {
             writtenBytes += bytes
             guard writtenBytes >= sizeMaxBytes / 10 else { return }
             (writtenBytes, noted) = (0, [])
         }
 
-        /// Later than any before.
+        /// A strictly increasing timestamp.
         mutating func now() -> Int {
             lastNanoseconds = max(lastNanoseconds + 1, Posix.nowNanoseconds())
             return lastNanoseconds
         }
     }
 
-    /// What a disk gives a file at least.
+    /// The disk's allocation unit.
     private static let blockBytes = 4096
     private static let notedMax = 65_536
 
     let directory: String
     private let sizeMaxBytes: Int
     private let sparedBytes: Int
-    /// Held while copies get their names and lose them.
+    /// Held while copies are renamed or deleted.
     private let room = Mutex(Room())
     private let uses = Mutex(Uses())
 
@@ -68,7 +66,7 @@ final class PackCache: Sendable {
         giveWay()
     }
 
-    /// What the disk lacks of the space that copies leave free.
+    /// How far the disk's free space is below `sparedBytes`.
     private var lackedBytes: Int {
         guard sparedBytes > 0, let free = try? Posix.freeBytes(directory) else { return 0 }
         return max(0, sparedBytes - free)
@@ -79,7 +77,7 @@ final class PackCache: Sendable {
         let lacked = lackedBytes
         guard lacked > 0 else { return }
         room.withLock { room in
-            // Some more, so that not every new copy costs a look at all others.
+            // Free extra, so that not every new copy causes a directory scan.
             if room.keptBytes > 0 { evict(&room, freeing: lacked + sparedBytes / 8) }
         }
     }
@@ -92,7 +90,7 @@ final class PackCache: Sendable {
 
     func holds(_ pack: Identifier) -> Bool { Posix.exists(path(pack)) }
 
-    /// The copy of a pack, for a reader; `nil` where none can be opened.
+    /// Opens a pack's copy and marks it as used; `nil` if it cannot be opened.
     func open(_ pack: Identifier) -> FileHandle? {
         guard let file = peek(pack) else { return nil }
         let now = uses.withLock { uses -> Int? in
@@ -103,20 +101,19 @@ final class PackCache: Sendable {
         return file
     }
 
-    /// The copy of a pack, which is no use of it.
+    /// Opens a pack's copy without marking it as used.
     func peek(_ pack: Identifier) -> FileHandle? {
         (try? Posix.openIfPresent(path(pack), O_RDONLY)) ?? nil
     }
 
-    /// When the copy of a pack was used last, as far as it matters (nanoseconds since 1970); `nil`
-    /// where there is none.
+    /// The approximate last use of a pack's copy (nanoseconds since 1970); `nil` if not cached.
     func usedNanoseconds(_ pack: Identifier) -> Int? {
         Posix.status(path(pack))?.changedNanoseconds
     }
 
     /// Keeps a copy, if there is room for it; failures are ignored. Blocking.
     ///
-    /// - Parameter usedNanoseconds: when it was used last; now, where that is not said.
+    /// - Parameter usedNanoseconds: the time of last use; defaults to now.
     func put(_ pack: Identifier, _ bytes: [UInt8], usedNanoseconds: Int? = nil) {
         guard lackedBytes == 0 else { return }
         let size = Self.taken(bytes.count)
@@ -168,7 +165,7 @@ final class PackCache: Sendable {
         }
     }
 
-    /// What a file of so many bytes takes.
+    /// Rounds a file size up to whole blocks.
     private static func taken(_ bytes: Int) -> Int {
         (bytes + blockBytes - 1) / blockBytes * blockBytes
     }
@@ -189,7 +186,7 @@ final class PackCache: Sendable {
         }
     }
 
-    /// The paths of those files whose names are as asked for.
+    /// The paths of the files whose names match.
     private func files(_ isOne: (String) -> Bool) throws -> [String] {
         try Posix.names(in: directory).flatMap { folder in
             // A stray file is no folder and holds no copies.

@@ -1,12 +1,12 @@
 import LedgerCore
 import Synchronization
 
-/// Packs that are written anew: which may be, and what takes whose place.
+/// Catalogue support for rewriting packs: finding candidates and recording replacements.
 extension Catalogue {
-    /// Puts a pack in the place of others, durably and in one step. Does nothing, and returns
-    /// `false`, where one of them is not kept any more. Blocking.
+    /// Replaces packs with a merged one, durably and atomically. Does nothing and returns `false`
+    /// if one of them has left the catalogue. Blocking.
     func merge(_ packs: [Identifier], into record: PackRecord) throws -> Bool {
-        // Before writes wait: it takes a while to read and check hundreds of records.
+        // Read before locking: verifying hundreds of records would stall writes.
         var old = try packs.compactMap(newest)
         return try order.withLock { _ in
             guard old.count == packs.count else { return false }
@@ -34,10 +34,10 @@ extension Catalogue {
         return (row, try log.record(file: row.file, offset: row.offset))
     }
 
-    /// Where a part of a version lies now; `nil` where it is not kept.
+    /// The current location of a version's segment; `nil` if it is not in the catalogue.
     func location(of part: PackEntry) throws -> Location? { try locations.location(of: part) }
 
-    /// Takes note of a pack that may be merged.
+    /// Registers a pack as a merge candidate if it is small and not cold.
     func note(_ record: PackRecord, at position: CataloguePosition) {
         guard !locations.isCold(record) else { return }
         small.withLock {
@@ -45,8 +45,8 @@ extension Catalogue {
         }
     }
 
-    /// Looks for small packs among all that are kept, and weighs those that an earlier version did
-    /// not weigh. Blocking; writes go on meanwhile.
+    /// Scans the catalogue for small packs and fills in weights that older releases did not store.
+    /// Blocking; writes continue meanwhile.
     func findSmall() throws {
         small.withLock { $0 = SmallPacks() }
         var last: Identifier?
@@ -55,7 +55,7 @@ extension Catalogue {
         } while last != nil
     }
 
-    /// One step of it; returns where the next one begins.
+    /// Scans one batch of rows; returns the cursor for the next.
     private func findSmall(after pack: Identifier?) throws -> Identifier? {
         var rows: [(pack: Identifier, row: PackRow)] = []
         try locations.rows(after: pack) {
@@ -79,7 +79,7 @@ extension Catalogue {
         return rows.count < Limits.packRows ? nil : rows.last?.pack
     }
 
-    /// Packs of one kind, at most `limit`, the oldest first. Blocking.
+    /// At most `limit` matching packs, oldest first. Blocking.
     func packs(
         limit: Int, where isOne: (PackRow.State) -> Bool
     ) throws -> [MergePlan.Candidate] {
@@ -110,8 +110,8 @@ extension Catalogue {
         }
     }
 
-    /// Packs that wait for a provider to let go of them, or with an empty name those about which
-    /// nobody was asked yet; at most `limit`, without their entries.
+    /// Up to `limit` replaced packs, without entries, that await deletion from a backend. An empty
+    /// name selects those whose deletion has not been attempted.
     func replaced(at provider: String, limit: Int) throws -> [PackRecord] {
         var records: [PackRecord] = []
         try locations.replaced(at: provider) {
@@ -121,7 +121,7 @@ extension Catalogue {
         return records
     }
 
-    /// Notes that fragments may be left of a pack that never came into the catalogue.
+    /// Queues for deletion the fragments of a pack that never entered the catalogue.
     func leave(_ record: PackRecord) throws {
         try locations.leave(record)
         hasReplaced.store(true, ordering: .releasing)
@@ -136,10 +136,10 @@ struct SmallPacks: Sendable {
     }
 
     private var entries: [Identifier: Entry] = [:]
-    /// There were more than are remembered.
+    /// Whether small packs were omitted because of `Limits.smallPacks`.
     private(set) var lacksSome = false
 
-    /// `place`: of its record, which tells its age.
+    /// `place` is the position of the catalogue record, which orders packs by age.
     mutating func note(_ pack: Identifier, weight: Int, at place: (file: UInt64, offset: Int)) {
         guard weight < Limits.smallPackBytes else { return }
         guard entries.count < Limits.smallPacks else {
@@ -159,7 +159,7 @@ struct SmallPacks: Sendable {
         }.map { MergePlan.Candidate(pack: $0.key, weight: $0.value.weight) }
     }
 
-    /// Whether it is worth while to look: there are many, or much in them.
+    /// Whether the packs' count or total weight is enough to plan a merge.
     var mayMerge: Bool {
         entries.count >= Limits.tinyPacks
             || entries.values.reduce(0) { $0 + $1.weight } >= Limits.mergedBytes

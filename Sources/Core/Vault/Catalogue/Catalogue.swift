@@ -12,19 +12,18 @@ package final class Catalogue: Sendable {
     let order = Mutex(())
     /// Packs that may be merged.
     let small = Mutex(SmallPacks())
-    /// Whether something may be left of packs whose place others have taken.
+    /// Whether replaced packs may still have fragments to delete.
     let hasReplaced = Atomic(true)
-    /// Whether the lookup store was built anew and does not know what is left of packs whose place
-    /// others have taken.
+    /// Whether a rebuild of the lookup store lost track of replaced packs that await deletion.
     let lacksReplaced: Bool
 
-    /// Opens `DIR/catalogue` and `DIR/index/locations`, and brings the second up to the first. A
-    /// missing or damaged lookup store is built anew. One that is ahead of the catalogue means that
+    /// Opens `DIR/catalogue` and replays it into the lookup store, `DIR/index/locations`. A missing
+    /// or damaged lookup store is rebuilt. One that is ahead of the catalogue means that
     /// acknowledged records were lost: `damaged`.
     ///
     /// - Parameters:
-    ///   - cold: the names of cold providers.
-    ///   - today: the day since 1970.
+    ///   - cold: the names of cold backends.
+    ///   - today: days since 1970.
     init(
         directory: String, signer: CatalogueSigner, cold: Set<String> = [],
         today: @escaping @Sendable () -> Int = VaultConfiguration.today
@@ -97,7 +96,7 @@ package final class Catalogue: Sendable {
         }
     }
 
-    /// Takes a pack's record back, durably. Does nothing for a pack that is not kept. Blocking.
+    /// Durably removes a pack from the catalogue, if it is there. Blocking.
     func collect(_ pack: Identifier) throws {
         try order.withLock { _ in
             guard try locations.keeps(pack) else { return }
@@ -107,8 +106,8 @@ package final class Catalogue: Sendable {
         }
     }
 
-    /// Puts a pack in another's place, or in its own with fragments that have moved, durably and in
-    /// one step. Does nothing, and returns `false`, where the other is not kept any more. Blocking.
+    /// Replaces a pack with another, or with itself after fragments moved, durably and atomically.
+    /// Does nothing and returns `false` if the old pack has left the catalogue. Blocking.
     func replace(_ pack: Identifier, with record: PackRecord) throws -> Bool {
         try order.withLock { _ in
             guard try locations.keeps(pack) else { return false }
@@ -122,8 +121,8 @@ package final class Catalogue: Sendable {
         }
     }
 
-    /// Brings the lookup store up to a record that the log has. Where that fails, the next open
-    /// does; until then nobody may take the record for absent, nor may others follow it.
+    /// Applies a logged record to the lookup store. On failure the log is marked uncertain and
+    /// refuses appends until the next open, which applies the record.
     func take(
         _ record: PackRecord, isCollected: Bool = false, replacing old: [PackRecord] = [],
         at position: CataloguePosition
@@ -146,7 +145,7 @@ package final class Catalogue: Sendable {
     /// The packs of a version in order, or none.
     func version(_ locator: Identifier) throws -> [Location] { try locations.version(locator) }
 
-    /// What there is of a version that may not be whole yet, in order.
+    /// The stored segments of a possibly incomplete version, in order.
     func begun(_ locator: Identifier) throws -> [Location] { try locations.begun(locator) }
 
     /// The packs that hold any part of a version, also where some of it is missing.
@@ -156,15 +155,15 @@ package final class Catalogue: Sendable {
 
     func contains(_ locator: Identifier) throws -> Bool { try locations.contains(locator) }
 
-    /// Whether it names all of a version.
+    /// Whether the catalogue has every segment of a version.
     package func containsWhole(_ locator: Identifier) -> Bool {
         (try? locations.version(locator))?.isEmpty == false
     }
 
-    /// Whether a pack has a record that was not taken back.
+    /// Whether a pack is in the catalogue and not collected.
     func keeps(_ pack: Identifier) throws -> Bool { try locations.keeps(pack) }
 
-    /// The packs in the order of their ids, after one of them or from the first, at most `limit`.
+    /// Up to `limit` pack ids in order, starting after `pack` if given.
     func packs(after pack: Identifier?, limit: Int) throws -> [Identifier] {
         try locations.packs(after: pack, limit: limit)
     }

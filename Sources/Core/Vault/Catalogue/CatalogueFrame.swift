@@ -63,7 +63,7 @@ struct CatalogueFrame {
         return hasher
     }
 
-    /// What lies at a place of a catalogue file.
+    /// The result of reading at an offset of a catalogue file.
     enum Reading {
         case frame(CatalogueFrame)
         case end
@@ -96,7 +96,7 @@ struct CatalogueFrame {
         return .damaged("a record does not match its digest")
     }
 
-    /// A head that does not check: torn if its sector was never written and nothing valid follows.
+    /// Classifies an invalid header: torn if its sector is unwritten and nothing valid follows.
     private static func withoutHead(_ rest: ArraySlice<UInt8>, file: UInt64, start: Int) -> Reading
     {
         if rest.allSatisfy({ $0 == 0 }) { return .torn }

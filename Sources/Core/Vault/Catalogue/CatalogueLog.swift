@@ -8,8 +8,8 @@ import Synchronization
 /// - A record that `append` returned for MUST survive a crash: one fsync each, before it returns.
 /// - A crash within `append` leaves at most a torn tail, which `open` cuts off. Anything else that
 ///   is not as it was written makes `open` throw `damaged` and changes nothing.
-/// - A full device leaves the log as it was. After a failed fsync, or a failed clean-up, nobody
-///   knows what is on the disk: every later append throws until the log is opened again.
+/// - A full device leaves the log as it was. After a failed fsync or clean-up the disk's state is
+///   unknown: every later append throws until the log is opened again.
 final class CatalogueLog: Sendable {
     private struct State {
         var file: CatalogueFile?
@@ -50,8 +50,8 @@ final class CatalogueLog: Sendable {
         state = Mutex(State(file: file, tail: tail))
     }
 
-    /// Appends a record and makes it durable. Blocking. The outcome says whether a failure left the
-    /// record's presence on disk open.
+    /// Appends a record durably. After a failure, `isUncertain` tells whether the record may be on
+    /// disk. Blocking.
     func append(
         _ pack: PackRecord, isCollected: Bool = false, replacing old: PackRecord? = nil,
         merging merged: [Identifier] = []
@@ -98,7 +98,7 @@ final class CatalogueLog: Sendable {
         }
     }
 
-    /// Takes no more records before the log is opened again.
+    /// Refuses appends until the log is reopened.
     func end() { state.withLock { $0.isUncertain = true } }
 
     /// Whether a failed append may have left its record on disk.

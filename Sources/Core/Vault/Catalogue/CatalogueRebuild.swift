@@ -1,14 +1,13 @@
 package import Crypto
 import LedgerCore
 
-/// Makes a lost catalogue anew from the fragments at the providers: packs describe themselves.
+/// Rebuilds a lost catalogue from the fragments on the backends; packs are self-describing.
 package enum CatalogueRebuild {
     /// What a rebuild found.
     package struct Outcome: Sendable {
         /// Packs in the new catalogue.
         package let packs: Int
-        /// Packs of which fragments are left, but too few good ones, or of which the table of
-        /// contents does not open.
+        /// Packs with too few good fragments, or whose table of contents cannot be decrypted.
         package let lost: [VaultError]
         /// Backends that could not be listed, each with the reason. No pack depended on them.
         package let unlisted: [String]
@@ -20,14 +19,14 @@ package enum CatalogueRebuild {
         package let failures: [String]
     }
 
-    /// A fragment at a provider.
+    /// A fragment at a backend.
     struct Found {
         let header: FragmentHeader
         let name: String
         let provider: any StorageBackend
     }
 
-    /// What a pack may hold of a version.
+    /// Identifies one segment of a version.
     struct Part: Hashable {
         let locator: Identifier
         let segment: UInt32
@@ -38,14 +37,13 @@ package enum CatalogueRebuild {
         }
     }
 
-    /// Rebuilds every pack that still has k good fragments and appends it to a new catalogue. One
-    /// of which everything lies in others was merged into them, and is left out, or taken back
-    /// where it came first: the largest do, but sizes are rounded. The lookup store follows at the
-    /// next open of the vault. Remembers all versions meanwhile, at some 70 bytes each.
+    /// Appends every pack that still has k good fragments to a new catalogue. A pack whose contents
+    /// are all in other packs was merged: it is skipped, or removed again if it was appended first
+    /// (larger packs go first, but sizes are padded). The next open rebuilds the lookup store.
+    /// Needs about 70 bytes of memory per version.
     ///
-    /// Packs that a crash left behind without a catalogue record come back too; nothing refers to
-    /// them. Throws `refused` where a catalogue exists, and `Incomplete`. Changes nothing at the
-    /// providers. What a crash cuts off is begun anew.
+    /// Unreferenced packs left by a crash are included too. Throws `refused` if a catalogue exists,
+    /// and `Incomplete`. Changes nothing on the backends. An interrupted rebuild starts over.
     package static func run(
         _ configuration: VaultConfiguration, storageRootKey: SymmetricKey,
         earlierRootKeys: [SymmetricKey] = [], signer: CatalogueSigner
@@ -86,14 +84,14 @@ package enum CatalogueRebuild {
         }
         let index = Catalogue.index(configuration.directory)
         for name in try Posix.names(in: index) { try Posix.remove("\(index)/\(name)") }
-        // Before it is in its place: a crash in between would leave one that the keys refuse.
+        // Before the rename, or a crash could leave a catalogue that the keystore rejects as stale.
         try Keystore.accept(log.count, in: configuration, keys)
         try Posix.rename(draft, to: folder)
         try Posix.syncDirectory(configuration.directory)
         return Outcome(packs: known.packs, lost: lost, unlisted: unlisted)
     }
 
-    /// In which pack of the new catalogue each part of a version lies.
+    /// Maps each segment to its pack in the new catalogue.
     private struct KnownParts {
         private var places: [Part: Identifier] = [:]
         private var counts: [Identifier: Int] = [:]
@@ -102,7 +100,7 @@ package enum CatalogueRebuild {
 
         func hold(_ parts: [Part]) -> Bool { parts.allSatisfy { places[$0] != nil } }
 
-        /// Adds a pack. Returns those before it of which everything lies in this one.
+        /// Adds a pack. Returns the earlier packs that it fully contains.
         mutating func add(_ parts: [Part], of pack: Identifier) -> [Identifier] {
             var covered: [Identifier: Int] = [:]
             for part in parts {
@@ -182,7 +180,7 @@ package enum CatalogueRebuild {
             let name = Fragment.name(fragment.digest)
             return found.first { $0.name == name }?.provider
         }
-        // What was not found lies, or is made again, where nothing else of the pack is.
+        // Assign missing fragments to backends that hold no other fragment of the pack.
         var others = Placement(providers: configuration.providers, spare: code.parityShards)
             .choose(places.count { $0 == nil }, for: id, beside: places.compactMap { $0 })[...]
         let placed = try zip(fragments, places).map { fragment, place in

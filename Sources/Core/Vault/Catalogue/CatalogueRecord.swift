@@ -17,7 +17,7 @@ package struct CatalogueSigner: Sendable {
     }
 }
 
-/// Where a record lies, and the digest that the next one names.
+/// A record's position, and its digest, which the next record refers to.
 struct CataloguePosition: Hashable, Sendable {
     /// The number in the file's name.
     let file: UInt64
@@ -56,14 +56,14 @@ struct CatalogueRecord {
     let number: UInt64
     let previous: Digest
     let pack: PackRecord
-    /// Takes the pack's earlier record back: it was collected.
+    /// Marks the pack as collected, cancelling its earlier record.
     let isCollected: Bool
-    /// A pack that was collected in the same step: what was left of it lies in this one.
+    /// A pack collected by the same record; its surviving versions are in `pack`.
     let replaced: PackRecord?
-    /// Packs that were collected in the same step: what had keys in them lies in this one.
+    /// Packs collected by the same record; their versions that still have keys are in `pack`.
     let merged: [Identifier]
 
-    /// The steps of this record, in order, but for the packs that were merged.
+    /// This record split into collection and addition, in order, ignoring `merged`.
     var parts: [CatalogueRecord] {
         guard let replaced else { return [self] }
         return [replaced, pack].enumerated().map { index, pack in

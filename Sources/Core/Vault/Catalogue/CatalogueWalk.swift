@@ -21,8 +21,8 @@ struct CatalogueWalk {
         var isTorn = false
     }
 
-    /// Visits the records from `start` on (with it; all of them if `nil`), one that replaces packs
-    /// as the steps that it is. Remembers where each pack's record lies, at some 60 bytes each.
+    /// Visits the records from `start` inclusive (all if `nil`), splitting replacements into
+    /// collections and an addition. Needs about 60 bytes of memory per pack.
     ///
     /// Throws `damaged`, with file and offset, at the first byte that is not as it was written,
     /// except for a torn tail, which the result reports.
@@ -52,7 +52,7 @@ struct CatalogueWalk {
         }
     }
 
-    /// The same with each record as it was written.
+    /// Like `run`, but without splitting records.
     func runWhole(
         from start: CataloguePosition?,
         _ visit: (CataloguePosition, CatalogueRecord) throws -> Void

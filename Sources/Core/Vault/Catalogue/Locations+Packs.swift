@@ -2,15 +2,14 @@ import KeyValue
 import LedgerCore
 import SwiftProtobuf
 
-/// What the lookup store knows of packs as such: how full they are, when they were used, and what
-/// is left of those whose place others have taken.
+/// Per-pack rows of the lookup store: weight, last use, and replaced packs awaiting deletion.
 extension Locations {
-    /// Whether a pack lies at cold providers.
+    /// Whether a pack is on cold backends.
     func isCold(_ record: PackRecord) -> Bool {
         record.fragments.first.map { cold.names.contains($0.provider) } ?? false
     }
 
-    /// Where a part of a version lies; `nil` where it is not kept.
+    /// The location of a version's segment; `nil` if it is not in the catalogue.
     func location(of part: PackEntry) throws -> Location? {
         guard let bytes = try vaultErrors({ try store.get(Self.key(part)) }) else { return nil }
         guard let location = Location(bytes) else { throw damaged("locator \(part.locator)") }
@@ -26,8 +25,7 @@ extension Locations {
         return row
     }
 
-    /// Visits the rows of packs in the order of their ids, after one of them or from the first,
-    /// until `visit` returns false.
+    /// Visits pack rows in id order, starting after `pack` if given, until `visit` returns false.
     func rows(
         after pack: Identifier? = nil, _ visit: (Identifier, PackRow) throws -> Bool
     ) throws {
@@ -44,7 +42,7 @@ extension Locations {
         guard isSound else { throw damaged("a pack") }
     }
 
-    /// Writes rows anew, each in its place.
+    /// Overwrites pack rows.
     func put(_ rows: [(pack: Identifier, row: PackRow)]) throws {
         guard !rows.isEmpty else { return }
         var batch = WriteBatch()
@@ -60,11 +58,11 @@ extension Locations {
         replacedKeys(at: provider) + pack.bytes
     }
 
-    /// Visits packs of which fragments may be left though others have taken their place, until
-    /// `visit` returns false; one that several providers have yet to let go of several times.
+    /// Visits replaced packs that may still have fragments, once per pending backend, until `visit`
+    /// returns false.
     ///
-    /// - Parameter provider: only those that wait for this one; with an empty name, those about
-    ///   which nobody was asked yet.
+    /// - Parameter provider: only packs pending on this backend; an empty name selects those whose
+    ///   deletion has not been attempted.
     func replaced(
         at provider: String? = nil, _ visit: (PackRecord) throws -> Bool
     ) throws {
@@ -82,13 +80,13 @@ extension Locations {
         guard isSound else { throw damaged("a pack that was replaced") }
     }
 
-    /// Whether a provider has yet to let go of such a pack.
+    /// Whether a replaced pack still awaits deletion from a backend.
     func isReplaced(_ pack: Identifier, at provider: String) throws -> Bool {
         let keys = ["", provider].map { Self.replacedKey(pack, at: $0) }
         return try vaultErrors { try store.get(many: keys) }.contains { $0 != nil }
     }
 
-    /// Whether there are so many of them.
+    /// Whether at least `count` deletions of replaced packs are pending.
     func hasReplaced(atLeast count: Int) throws -> Bool {
         var found = 0
         try vaultErrors {
@@ -100,19 +98,19 @@ extension Locations {
         return found >= count
     }
 
-    /// Notes that fragments of a pack may be left which no record names.
+    /// Queues for deletion the fragments of a pack that is not in the catalogue.
     func leave(_ record: PackRecord) throws {
         var batch = WriteBatch()
         batch.put(Self.replacedKey(record.pack), try record.wire.serializedBytes())
         try vaultErrors { try store.write(batch, durable: false) }
     }
 
-    /// Notes that nothing is left of a pack but what some providers have not let go of.
+    /// Records that a pack's fragments are deleted, except on the backends in `late`.
     func finish(_ record: PackRecord, waitingFor late: Set<String> = []) throws {
         let names = [""] + Set(record.fragments.map(\.provider)).sorted()
         let keys = names.map { Self.replacedKey(record.pack, at: $0) }
         let rows = try vaultErrors { try store.get(many: keys) }
-        // With its entries, which whoever erases one of them looks for.
+        // Reuse the stored row: it has the entries, which erasure searches.
         guard let row = rows.lazy.compactMap({ $0 }).first else { return }
         var batch = WriteBatch()
         for (name, key) in zip(names, keys) {
@@ -121,14 +119,14 @@ extension Locations {
         try vaultErrors { try store.write(batch, durable: false) }
     }
 
-    /// Notes that a provider has let go of a pack.
+    /// Records that a backend has deleted a pack's fragments.
     func finish(_ pack: Identifier, at provider: String) throws {
         var batch = WriteBatch()
         batch.delete(Self.replacedKey(pack, at: provider))
         try vaultErrors { try store.write(batch, durable: false) }
     }
 
-    /// Forgets what providers have that are not asked any more.
+    /// Drops the pending deletions of all backends except `providers`.
     func forgetReplaced(besides providers: Set<String>) throws {
         var keys: [[UInt8]] = []
         try vaultErrors {

@@ -9,12 +9,12 @@ import SwiftProtobuf
 /// to, so after a crash the tail of the catalogue is applied again.
 ///
 /// Keys: 0 → position; 1 ‖ locator ‖ segment (4) → `WireLocation`; 2 ‖ pack id → `PackRow`; 3 ‖
-/// provider's name ‖ 0 ‖ pack id → `WirePackRecord` of one whose place another has taken, until
-/// that provider has let go of it; without a name, until all were asked.
+/// backend's name ‖ 0 ‖ pack id → `WirePackRecord` of a replaced pack, until that backend has
+/// deleted it; with an empty name, until deletion was attempted on all.
 struct Locations: Sendable {
     let store: KeyValueStore
     var cold = ColdProviders([])
-    /// The day since 1970.
+    /// Days since 1970.
     var today: @Sendable () -> Int = VaultConfiguration.today
 
     static let positionKey: [UInt8] = [0]
@@ -26,25 +26,24 @@ struct Locations: Sendable {
         return options
     }
 
-    /// Up to where the store has taken the catalogue in; `nil` for a fresh store.
+    /// The last catalogue position applied; `nil` for a fresh store.
     func position() throws -> CataloguePosition? {
         guard let bytes = try vaultErrors({ try store.get(Self.positionKey) }) else { return nil }
         guard let position = CataloguePosition(bytes) else { throw damaged("the position") }
         return position
     }
 
-    /// Takes a record in: a pack, perhaps in the place of others, or that a pack was collected.
-    /// MUST be called in the catalogue's order.
+    /// Applies a catalogue record, which adds, replaces or collects packs. MUST be called in
+    /// catalogue order.
     ///
-    /// - Parameter isRebuilding: nothing is known of when packs were used, nor what is left of
-    ///   those that went.
+    /// - Parameter isRebuilding: last use and pending deletions are unknown.
     func apply(
         _ record: PackRecord, isCollected: Bool, replacing old: [PackRecord] = [],
         isRebuilding: Bool = false, at position: CataloguePosition
     ) throws {
         var batch = WriteBatch()
         let isCold = isCold(record)
-        // Moving a pack is no use of it; and nothing is brought back because an index was lost.
+        // A move does not count as a use, and a rebuild must not recall cold packs.
         let used = try old.compactMap { try row(of: $0.pack)?.state?.usedDay }.max() ?? today()
         for old in old {
             try apply(old, as: nil, at: position, in: &batch)
@@ -69,7 +68,7 @@ struct Locations: Sendable {
                 place: "catalogue record \(position.number)", reason: "its entries are inconsistent"
             )
         }
-        // In the order of the keys: the store inserts neighbours faster.
+        // Sorted, because the store inserts adjacent keys faster.
         for location in locations.sorted(by: { $0.content.locator < $1.content.locator }) {
             if state == nil {
                 batch.delete(Self.key(location.content))
@@ -132,7 +131,7 @@ struct Locations: Sendable {
         try vaultErrors { try store.get(Self.key(pack: pack)) } != nil
     }
 
-    /// The packs in the order of their ids, after one of them or from the first, at most `limit`.
+    /// Up to `limit` pack ids in order, starting after `pack` if given.
     func packs(after pack: Identifier?, limit: Int) throws -> [Identifier] {
         var packs: [Identifier] = []
         // The first key behind the pack's own.

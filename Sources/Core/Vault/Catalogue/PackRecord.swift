@@ -25,14 +25,14 @@ package struct PackRecord: Hashable, Sendable {
         entries = pack.entries
     }
 
-    /// Where the fragments are, without what they hold.
+    /// The record without its entries.
     var withoutEntries: PackRecord {
         var record = self
         record.entries = []
         return record
     }
 
-    /// The same pack with some fragments at other providers, by index.
+    /// The same pack with some fragments at other backends, by index.
     func moving(_ places: [Int: String]) -> PackRecord {
         var record = self
         for (index, provider) in places {
@@ -42,14 +42,13 @@ package struct PackRecord: Hashable, Sendable {
         return record
     }
 
-    /// The name of a fragment at its provider.
+    /// The name of a fragment at its backend.
     func name(_ index: Int) -> String { Fragment.name(fragments[index].digest) }
 
-    /// Whether these bytes are the pack. Its data lie in the first fragments, cut in order, and
-    /// their digests say it.
+    /// Whether `bytes` are this pack, judged by the digests of its data fragments.
     ///
-    /// - Parameter checked: fragments that the bytes were put together from, and that were
-    ///   compared with their digests.
+    /// - Parameter checked: indices of already verified fragments from which `bytes` were
+    ///   assembled.
     func matches(_ bytes: [UInt8], madeOf checked: Set<Int> = []) -> Bool {
         guard bytes.count == size else { return false }
         let shardSize = code.shardSize(of: size)

@@ -5,7 +5,7 @@ import Synchronization
 /// (8)), its weight (4), the day since 1970 on which it was written or read last (4), and 1 where
 /// it is cold. Version 0.3.0 wrote only the place.
 struct PackRow: Sendable {
-    /// What is known beside the place.
+    /// The fields after the record's position.
     struct State: Hashable, Sendable {
         var weight: Int
         var usedDay: Int
@@ -16,7 +16,7 @@ struct PackRow: Sendable {
 
     let file: UInt64
     let offset: Int
-    /// `nil` where an earlier version wrote the row.
+    /// `nil` if an older release wrote the row.
     var state: State?
 
     init(_ position: CataloguePosition, _ state: State) {
@@ -49,7 +49,7 @@ struct PackRow: Sendable {
         return bytes
     }
 
-    /// How a row begins.
+    /// Encodes the row's prefix: the record's position.
     static func place(file: UInt64, offset: Int) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.append(bigEndian: file)
@@ -58,7 +58,7 @@ struct PackRow: Sendable {
     }
 }
 
-/// The names of cold providers, which may change.
+/// The names of cold backends, which may change.
 final class ColdProviders: Sendable {
     private let current: Mutex<Set<String>>
 
@@ -71,7 +71,7 @@ final class ColdProviders: Sendable {
 }
 
 extension PackRecord {
-    /// How full the pack is, in bytes: versions count, too.
+    /// The pack's size in bytes, counting at least `Limits.versionWeight` per version.
     var weight: Int {
         max(size, entries.count { $0.kind == .content } * Limits.versionWeight)
     }

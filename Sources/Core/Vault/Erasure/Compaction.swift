@@ -2,10 +2,10 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// Taking packs out of use that hold versions without keys.
+/// Compaction of packs that hold versions whose keys were destroyed.
 extension Vault {
-    /// Takes a pack out of the catalogue. Versions that still have keys go into another in the same
-    /// step. Does nothing where that was done before.
+    /// Removes a pack from the catalogue, atomically moving the versions that still have keys to a
+    /// new pack. Idempotent.
     func withdraw(_ pack: Identifier) async throws {
         guard try catalogue.keeps(pack) else { return }
         let record = try catalogue.record(of: pack)
@@ -25,7 +25,7 @@ extension Vault {
             throw error
         }
         guard isInPlace else {
-            // Something else in it has lost its keys meanwhile.
+            // Another version in the pack lost its keys meanwhile: retry.
             try await giveUp(stored)
             return try await withdraw(pack)
         }
@@ -34,8 +34,8 @@ extension Vault {
         await keepCopy(rest, as: stored, usedNanoseconds: used)
     }
 
-    /// Adds what a pack holds of versions that have keys, sealed as it was. Leaves a pack out that
-    /// holds another part of a version which is there already.
+    /// Adds a pack's versions that still have keys, without re-encrypting them. Skips the pack if
+    /// `joined` already holds another segment of one of them.
     func add(_ record: PackRecord, to joined: inout Joined) async throws {
         let locations = (Location.all(pack: record.pack, entries: record.entries) ?? [])
             .sorted { $0.content.offset < $1.content.offset }
@@ -44,13 +44,13 @@ extension Vault {
         guard !kept.isEmpty, joined.locators.isDisjoint(with: locators) else { return }
         let bytes = try await bytes(of: record)
         joined.add(kept, of: record.pack, from: bytes)
-        // Copies are kept of what was read lately, and no others.
+        // The new pack is cached only if one of its sources was.
         if let used = cache.usedNanoseconds(record.pack) {
             joined.usedNanoseconds = max(used, joined.usedNanoseconds ?? 0)
         }
     }
 
-    /// A whole pack, from its copy or from fragments. That is no use of it, and keeps no copy.
+    /// Reads a whole pack from the cache or fragments, without caching it or marking it used.
     private func bytes(of record: PackRecord) async throws -> [UInt8] {
         let copy = try? await BlockingPool.run { [cache, own = fragments.ownFragments(record)] in
             try (try? own?.read(0..<record.size))
@@ -61,12 +61,12 @@ extension Vault {
     }
 }
 
-/// Sealed versions of several packs on their way into one.
+/// Encrypted versions from several packs, being joined into one.
 struct Joined {
     var builder = PackBuilder()
     private(set) var packs: [Identifier] = []
     private(set) var locators: Set<Identifier> = []
-    /// When a copy of one of the packs was used last; `nil` where there is none.
+    /// The latest cache use of any source pack; `nil` if none is cached.
     var usedNanoseconds: Int?
     private var runs: [Identifier: [(old: Range<Int>, new: Int)]] = [:]
 
@@ -80,7 +80,7 @@ struct Joined {
         }
     }
 
-    /// Where a pack's versions lie now.
+    /// Maps the ranges of an old pack to the new one.
     func move(from old: Identifier, to pack: Pack) -> PackMoves.Move {
         PackMoves.Move(pack: pack.id, runs: runs[old] ?? [])
     }
@@ -94,7 +94,7 @@ extension Location {
 }
 
 extension SealedRuns {
-    /// What a pack holds of a version, taken out of it.
+    /// Copies a version's encrypted runs out of a pack.
     fileprivate init(moving location: Location, from pack: [UInt8]) {
         let range = location.range
         self.init(

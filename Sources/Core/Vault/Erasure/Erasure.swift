@@ -2,17 +2,17 @@ package import LedgerCore
 import Synchronization
 import Threads
 
-/// Erasing versions: first their keys, so that no copy of anything opens them any more, then what
-/// is left of them. Whose versions, and whether they may go, is decided above.
+/// Erasure of versions: first the keys, which makes every copy unreadable, then the ciphertext. The
+/// caller decides what may be erased.
 ///
-/// `destroyKeys` leaves a note; whoever finds one calls `removeBytes` and `finish`. Each step may
-/// be made again, so that a crash anywhere is gone on from.
+/// `destroyKeys` persists an `ErasureWork`, for which the caller runs `removeBytes` and `finish`.
+/// Each step is idempotent, so an erasure resumes after a crash.
 extension Vault {
     /// Destroys the data keys and commitment secrets of versions. Blocking.
     ///
     /// - Parameters:
-    ///   - erasure: names the note.
-    ///   - plan: kept with it.
+    ///   - erasure: the id of the `ErasureWork`.
+    ///   - plan: stored with it.
     ///   - step: called after each step of the keystore.
     package func destroyKeys(
         of locators: [Identifier], for erasure: LedgerCore.Digest, plan: [UInt8],
@@ -36,7 +36,7 @@ extension Vault {
             }
         }
         let erased = Set(locators)
-        // Packs whose place others have taken, and that are not yet gone everywhere.
+        // Include replaced packs that are not yet deleted everywhere.
         try catalogue.locations.replaced { record in
             guard record.entries.contains(where: { erased.contains($0.locator) }),
                 seen.insert(record.pack).inserted
@@ -53,24 +53,24 @@ extension Vault {
     /// Erasures whose keys are gone and whose bytes may not be.
     package func begunErasures() throws -> [ErasureWork] { try keystore.works() }
 
-    /// Removes what no key opens any more: the keystore's old files, and packs with their copies
-    /// and fragments. Versions that shared a pack with erased ones go to a new one, sealed as they
-    /// were. Returns whether every provider has let go.
+    /// Removes an erasure's ciphertext: old keystore files, and packs with their cached copies and
+    /// fragments. Other versions in those packs move to new ones without re-encryption. Returns
+    /// whether every backend deleted its fragments.
     ///
-    /// - Parameter step: called whenever a pack is out of the catalogue.
+    /// - Parameter step: called after each pack leaves the catalogue.
     package func removeBytes(
         of work: ErasureWork, _ step: @Sendable () -> Void = {}
     ) async throws -> Bool {
         try await BlockingPool.run { [keystore] in try keystore.compactAndPurge() }
-        // A merge that had begun with one of the packs has ended by then, and left nothing.
+        // The lock waits for any merge of these packs to finish and clean up.
         let isGone = try await rewriting.withTurn(Self.anyPack) {
             var isGone = true
             var lost: VaultError?
             for record in work.packs {
-                // A node that stops does not wait for the rest.
+                // Do not delay a shutdown.
                 try Task.checkCancellation()
                 do { try await withdraw(record.pack) } catch let error as VaultError {
-                    // What others have in it may come back; the next packs do not wait for that.
+                    // The other versions in this pack may become readable later; go on to the next.
                     guard case .unrecoverable = error else { throw error }
                     lost = error
                     continue
@@ -91,14 +91,14 @@ extension Vault {
     /// Notes that nothing is left of an erasure's versions.
     package func finish(_ work: ErasureWork) throws { try keystore.finish(work) }
 
-    /// Those of the versions of which there still are keys, or bytes that the catalogue names.
+    /// The given versions that still have keys or catalogue entries.
     package func remains(of locators: [Identifier]) throws -> [Identifier] {
         try locators.filter {
             try keystore.keeps($0) || !catalogue.packs(holding: $0).isEmpty
         }
     }
 
-    /// How many of these fragments a provider still has. Throws where it does not tell in time.
+    /// How many of these fragments a backend still has. Throws on a timeout.
     package func count(_ names: [LedgerCore.Digest], at provider: String) async throws -> Int {
         guard let provider = fragments.providers.first(where: { $0.name == provider }) else {
             return names.count

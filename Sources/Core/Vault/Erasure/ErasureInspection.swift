@@ -1,7 +1,7 @@
 package import LedgerCore
 
 extension VaultInspector {
-    /// Those of the versions that have keys.
+    /// The given versions that still have keys.
     package func keysLeft(of locators: [Identifier]) throws -> [Identifier] {
         guard !locators.isEmpty else { return [] }
         let keystore = try Keystore(

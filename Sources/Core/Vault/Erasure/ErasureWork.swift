@@ -3,16 +3,15 @@ import KeyValue
 package import LedgerCore
 import SwiftProtobuf
 
-/// An erasure whose keys are destroyed. What is left of its versions opens with nothing, and goes
-/// too.
+/// An erasure whose keys are destroyed and whose ciphertext awaits deletion.
 package struct ErasureWork: Sendable {
     package let erasure: LedgerCore.Digest
-    /// What the caller wants to know when it goes on.
+    /// Opaque state that the caller needs to resume.
     package let plan: [UInt8]
     /// Packs that held erased versions, without their entries.
     let packs: [PackRecord]
 
-    /// The names of the packs' fragments, by provider.
+    /// The names of the packs' fragments, by backend.
     package var fragments: [(provider: String, names: [LedgerCore.Digest])] {
         let all = packs.flatMap(\.fragments)
         return Set(all.map(\.provider)).sorted().map { provider in

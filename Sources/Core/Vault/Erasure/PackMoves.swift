@@ -1,12 +1,11 @@
 import LedgerCore
 import Synchronization
 
-/// Where the versions of packs went that others took the place of: whoever looked a version up
-/// before reads on from the new pack. Nothing of it outlives the process, nor need it.
+/// Forwards reads from replaced packs to their replacements, for readers that looked a version up
+/// before the move. In memory only.
 package final class PackMoves: Sendable {
-    /// Versions and packs that are remembered, at some 32 bytes each: those that moved within the
-    /// last seconds at least. Reads are short; of a large file each pack is looked up when its turn
-    /// comes.
+    /// Versions and packs remembered, at about 32 bytes each; covers at least several seconds of
+    /// moves. That suffices: reads are short, and large files look up each pack as they reach it.
     private static let runsMax = 1_000_000
 
     /// One pack's sealed runs in their new places.
@@ -30,15 +29,14 @@ package final class PackMoves: Sendable {
 
     private struct State {
         var recent: [Identifier: Move] = [:]
-        /// In `recent`.
+        /// The number of runs and packs in `recent`.
         var runs = 0
         var older: [Identifier: Move] = [:]
     }
 
     private let state = Mutex(State())
 
-    /// Called before another takes the pack's place. It holds once the catalogue does not keep the
-    /// pack any more.
+    /// Records a move before the pack is replaced. It applies once the pack leaves the catalogue.
     func note(_ old: Identifier, _ move: Move) {
         state.withLock { state in
             if state.runs >= Self.runsMax / 2 {

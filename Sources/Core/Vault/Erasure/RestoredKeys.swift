@@ -1,7 +1,7 @@
 package import Crypto
 package import LedgerCore
 
-/// A keystore that was copied back, and that nobody has open.
+/// Operations on a closed keystore that was restored from a backup.
 package enum RestoredKeys {
     /// Destroys the keys of versions that were erased after the copy was made. Blocking.
     ///

@@ -1,14 +1,13 @@
 import CISAL
 
 extension ErasureCode {
-    /// Shards worked out from any k others, one after the other, without putting the data together.
+    /// Computes lost shards from any k others, without reassembling the data.
     ///
     /// - Parameters:
     ///   - lost: their indices.
     ///   - shards: by index; all of one size.
-    ///   - header: so many bytes before each shard are none of the code's. Those of the new ones
-    ///     are zero.
-    /// - Returns: `nil` where too few were given, or their sizes differ.
+    ///   - header: bytes to skip before each shard; zeroed in the output.
+    /// - Returns: the shards concatenated; `nil` if too few were given or their sizes differ.
     func rebuild(
         _ lost: [Int], from shards: [Int: ArraySlice<UInt8>], header: Int
     ) -> [UInt8]? {
@@ -33,8 +32,7 @@ extension ErasureCode {
         return made
     }
 
-    /// What lost shards are of the present ones: their rows of the matrix, times the inverse of the
-    /// present ones' rows.
+    /// Coding tables for the lost shards: their matrix rows times the inverse of the present rows.
     private func tables(for lost: [Int], from present: [Int]) -> [UInt8]? {
         let k = dataShards
         let matrix = encodeMatrix
@@ -53,7 +51,7 @@ extension ErasureCode {
         return tables
     }
 
-    /// Runs `body` with the places of all slices in memory. The code only reads there.
+    /// Runs `body` with pointers to all slices. ISA-L only reads through them.
     private static func withPointers(
         to slices: ArraySlice<ArraySlice<UInt8>>, _ found: [UnsafeMutablePointer<UInt8>?],
         _ body: ([UnsafeMutablePointer<UInt8>?]) -> Void
@@ -68,8 +66,8 @@ extension ErasureCode {
 }
 
 extension PackRecord {
-    /// Fragments of a pack worked out from any k others, by index; `nil` where fewer were given, or
-    /// what comes out is not what the record says.
+    /// Rebuilds fragments from any k others, by index; `nil` if fewer were given or a result does
+    /// not match its digest.
     func rebuild(
         _ lost: [Int], from good: [Int: ArraySlice<UInt8>]
     ) -> [Int: ArraySlice<UInt8>]? {

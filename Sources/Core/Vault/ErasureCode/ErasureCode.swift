@@ -26,28 +26,28 @@ package struct ErasureCode: Hashable, Sendable {
         parityShards = 2
     }
 
-    /// 4+2: two providers of six may be lost at 1.5 times the space.
+    /// 4+2: two backends of six may be lost at 1.5 times the space.
     package static let standard = ErasureCode()
 
     /// Bytes in a shard of `size` bytes of data; at least one.
     func shardSize(of size: Int) -> Int { max(1, (size + dataShards - 1) / dataShards) }
 
-    /// The parity shards of data, one after the other. The data shards are the data, cut in order
-    /// and filled up with zeros.
+    /// The parity shards of data, concatenated. The data shards are the data, cut in order and
+    /// filled up with zeros.
     package func parity(of data: [UInt8]) -> [UInt8] {
         let (k, size) = (dataShards, shardSize(of: data.count))
         guard parityShards > 0 else { return [] }
         var rows = Array(encodeMatrix[(k * k)...])
         var tables = [UInt8](repeating: 0, count: 32 * k * parityShards)
         ec_init_tables(Int32(k), Int32(parityShards), &rows, &tables)
-        // Shards that the data do not fill lie apart.
+        // Partly filled data shards are zero-padded in a separate buffer.
         let whole = data.count / size
         let rest = data[(whole * size)...]
         let last = rest + repeatElement(0, count: (k - whole) * size - rest.count)
         return [UInt8](unsafeUninitializedCapacity: parityShards * size) { parity, filled in
             data.withUnsafeBufferPointer { data in
                 last.withUnsafeBufferPointer { last in
-                    // The code only reads there.
+                    // ISA-L only reads through these pointers.
                     var from = (0..<k).map { index in
                         let start =
                             index < whole

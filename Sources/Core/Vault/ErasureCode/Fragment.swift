@@ -1,6 +1,6 @@
 import LedgerCore
 
-/// One shard of a pack as a provider keeps it: a header of 40 bytes, then the shard.
+/// One shard of a pack as a backend keeps it: a header of 40 bytes, then the shard.
 ///
 /// Header, integers big-endian: magic `CAIRNFR`, format 1 (8 bytes together), pack id (16), index,
 /// k, m, 0 (4), shard size (4), pack size (8). The name is the hexadecimal SHA-256, with
@@ -13,7 +13,7 @@ struct Fragment: Sendable {
     let bytes: ArraySlice<UInt8>
     let digest: Digest
 
-    /// Where and under which name a fragment lies.
+    /// A fragment's name on its backend.
     static func name(_ digest: Digest) -> String { digest.description }
 
     static func digest(of bytes: ArraySlice<UInt8>) -> Digest {
@@ -25,8 +25,7 @@ struct Fragment: Sendable {
         cut(pack, id: id, code: code).map(Fragment.init)
     }
 
-    /// What the fragments of a pack are made of, in order of their indices. To make them takes
-    /// longer than to cut them, most of all to hash them.
+    /// Splits a pack into shards, in index order, deferring the costlier copying and hashing.
     static func cut(_ pack: [UInt8], id: Identifier, code: ErasureCode) -> [Shard] {
         let size = code.shardSize(of: pack.count)
         let parity = code.parity(of: pack)
@@ -39,7 +38,7 @@ struct Fragment: Sendable {
         }
     }
 
-    /// A shard where it lies in memory; the last ones with data may lack bytes, which are zeros.
+    /// A shard in memory. The last data shards may be short; the missing bytes are zeros.
     struct Shard: Sendable {
         let header: FragmentHeader
         let bytes: ArraySlice<UInt8>

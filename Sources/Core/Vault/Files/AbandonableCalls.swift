@@ -1,15 +1,15 @@
 import Synchronization
 import Threads
 
-/// Blocking calls to one place that a cancelled task does not wait for: a disk that hangs holds a
-/// thread, but nobody who asked, and not the threads of others.
+/// Runs blocking calls to one disk so that a cancelled task need not wait for them. A hung disk
+/// holds a bounded number of threads, and no callers.
 final class AbandonableCalls: Sendable {
     private struct Calls: Sendable {
-        /// Those that hold a thread.
+        /// Calls that hold a thread.
         var running = 0
-        /// Those that wait for one, the next one first.
+        /// Calls waiting for a thread, in order.
         var waiting: [@Sendable () -> Void] = []
-        /// Those that have begun, that nobody waits for any more and that have not come back.
+        /// Calls still running after their task was cancelled.
         var abandoned = 0
     }
 
@@ -19,7 +19,7 @@ final class AbandonableCalls: Sendable {
     /// `place`: for errors.
     init(place: String) { self.place = place }
 
-    /// Runs one call on a thread of the pool. Throws `away` where too many have not come back.
+    /// Runs a call on the blocking pool. Throws `away` if too many abandoned calls still run.
     func run<Value: Sendable>(
         _ call: @escaping @Sendable () throws -> Value
     ) async throws -> Value {
@@ -41,7 +41,7 @@ final class AbandonableCalls: Sendable {
         }
     }
 
-    /// Makes a call on a thread of the pool, as soon as few enough hold one.
+    /// Starts a call once fewer than `Limits.callsAtOnce` are running.
     private func start(_ call: @escaping @Sendable () -> Void) {
         let isFree = calls.withLock { calls in
             guard calls.running < Limits.callsAtOnce else {
@@ -69,7 +69,7 @@ final class AbandonableCalls: Sendable {
         }
     }
 
-    /// What one call gives, once, to whoever still waits.
+    /// Delivers a call's result at most once to the waiting task.
     private final class Answer<Value: Sendable>: Sendable {
         private enum State: Sendable {
             case fresh, over
@@ -78,7 +78,7 @@ final class AbandonableCalls: Sendable {
 
         private let state = Mutex(State.fresh)
 
-        /// Returns whether the call is to be made: not where its task was cancelled before.
+        /// Stores the continuation. Returns `false` if the task was already cancelled.
         func wait(_ continuation: CheckedContinuation<Value, any Error>) -> Bool {
             let isFresh = state.withLock { state in
                 guard case .fresh = state else { return false }
@@ -89,7 +89,7 @@ final class AbandonableCalls: Sendable {
             return isFresh
         }
 
-        /// Returns whether the call is still to be made, now that there is a thread for it.
+        /// Marks the call as started. Returns `false` if its task was cancelled meanwhile.
         func begin() -> Bool {
             state.withLock { state in
                 guard case .waiting(let continuation, _) = state else { return false }
@@ -98,7 +98,7 @@ final class AbandonableCalls: Sendable {
             }
         }
 
-        /// Returns whether somebody was waiting for a call that had begun.
+        /// Resumes the waiting task. Returns whether one was waiting and the call had started.
         func give(_ result: Result<Value, any Error>) -> Bool {
             let before = state.withLock { state in
                 defer { state = .over }

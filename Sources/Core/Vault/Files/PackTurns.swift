@@ -1,7 +1,7 @@
 import LedgerCore
 import Synchronization
 
-/// One at a time for each pack. The others wait in line, without holding a thread.
+/// An async mutex per pack. Waiters queue without holding a thread.
 final class PackTurns: Sendable {
     private struct Waiter: Sendable {
         let ticket: Int
@@ -9,14 +9,14 @@ final class PackTurns: Sendable {
     }
 
     private struct State {
-        /// Who waits, for each pack that somebody has.
+        /// The waiters of each locked pack.
         var lines: [Identifier: [Waiter]] = [:]
         var nextTicket = 0
     }
 
     private let state = Mutex(State())
 
-    /// Runs `body` when the pack's turn comes; `nil` where the task was cancelled before.
+    /// Runs `body` with the pack locked; `nil` if the task was cancelled while waiting.
     func withTurn<Value>(
         _ pack: Identifier, _ body: () async throws -> Value
     ) async rethrows -> Value? {
@@ -25,7 +25,7 @@ final class PackTurns: Sendable {
         return try await body()
     }
 
-    /// Whether somebody has a turn.
+    /// Whether any pack is locked.
     var isTaken: Bool { state.withLock { !$0.lines.isEmpty } }
 
     private func take(_ pack: Identifier) async -> Bool {
@@ -36,7 +36,7 @@ final class PackTurns: Sendable {
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 line(up: Waiter(ticket: ticket, continuation: continuation), for: pack)
-                // The handler may have run before there was somebody to find.
+                // The cancellation handler may have run before the waiter was queued.
                 if Task.isCancelled { leave(pack, ticket) }
             }
         } onCancel: {

@@ -89,7 +89,7 @@ package enum Posix {
         return names.sorted()
     }
 
-    /// The number of the disk on which a file or folder lies; `nil` when it is not there.
+    /// The device number of a file or folder; `nil` if it does not exist.
     static func disk(_ path: String) -> UInt64? {
         var status = stat()
         return stat(path, &status) == 0 ? UInt64(status.st_dev) : nil

@@ -12,7 +12,7 @@ package func vaultErrors<Value>(_ body: () throws -> Value) throws -> Value {
 }
 
 extension GroupCommit {
-    /// With groups that fit into one pack.
+    /// Creates a group commit whose groups fit into one pack.
     package convenience init(
         delays: Bool = true, commit: @escaping @Sendable ([Job]) async throws -> Void
     ) {

@@ -1,4 +1,4 @@
-/// Something that an inspection came upon. Names places, never content or keys.
+/// A problem found by an inspection. Names locations, never content or keys.
 package struct Finding: Hashable, Sendable, CustomStringConvertible {
     package enum Severity: Sendable {
         /// What was acknowledged is lost, wrong, or less protected than promised.
@@ -8,7 +8,7 @@ package struct Finding: Hashable, Sendable, CustomStringConvertible {
     }
 
     package let severity: Severity
-    /// File and offset, provider and fragment, pack or locator.
+    /// File and offset, backend and fragment, pack or locator.
     package let place: String
     package let reason: String
 

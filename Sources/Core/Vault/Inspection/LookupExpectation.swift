@@ -8,7 +8,7 @@ final class LookupExpectation {
     private let applied: CataloguePosition?
     private var rows: UInt64 = 0
     private var reachesApplied = false
-    /// By pack, for a later record may take the pack back.
+    /// By pack, because a later record may collect the pack.
     private var findings: [Identifier: [Finding]] = [:]
 
     /// Throws where there is no lookup store that can be opened.
@@ -21,7 +21,7 @@ final class LookupExpectation {
 
     deinit { store.close() }
 
-    /// Looks at one record's rows.
+    /// Compares one record's rows.
     func compare(_ record: CatalogueRecord, at position: CataloguePosition) {
         guard let applied, position.number <= applied.number else { return }
         if position.number == applied.number { reachesApplied = position == applied }
@@ -33,7 +33,7 @@ final class LookupExpectation {
             return
         }
         guard !record.isCollected else {
-            // Rows that should be gone show in their number.
+            // Stale rows are detected by the final row count.
             rows -= min(rows, UInt64(locations.count) + 1)
             findings[pack] = nil
             return
@@ -72,8 +72,7 @@ final class LookupExpectation {
     /// Findings about the rows of packs that were not collected.
     var rowFindings: [Finding] { findings.sorted { $0.key < $1.key }.flatMap(\.value) }
 
-    /// All findings after the last record: wrong rows, rows too many, and how far the store has
-    /// come.
+    /// All findings after the last record: wrong rows, extra rows and a wrong position.
     func compareEnd(with tail: CatalogueWalk.Tail) -> [Finding] {
         var findings = rowFindings
         if !reachesApplied {
@@ -82,7 +81,7 @@ final class LookupExpectation {
         }
         do {
             let position: UInt64 = applied == nil ? 0 : 1
-            // What waits to be removed has rows that no record asks for.
+            // Rows of replaced packs that await deletion are not counted.
             var count = try store.verifyChecksums()
             try Locations(store: store).replaced { _ in
                 count -= 1

@@ -3,7 +3,7 @@ import Glibc
 import KeyValue
 import LedgerCore
 
-/// Looks a vault over while no node runs. Changes no file.
+/// Checks a vault while no node runs. Changes no file.
 ///
 /// Memory grows with the number of packs and of locators asked for (some 100 bytes each), not with
 /// their content.
@@ -50,8 +50,8 @@ package struct VaultInspector: Sendable {
         return findings
     }
 
-    /// The versions of which it is not settled whether the ledger names them, each with the end of
-    /// its window (block time, milliseconds since 1970).
+    /// The versions whose transactions are pending, each with the end of its validity window (block
+    /// time, milliseconds since 1970).
     package func unsettledVersions() throws -> [NamedVersion] {
         let keystore = try Keystore(
             path: Vault.keyrings(configuration.directory), keys: keys, readOnly: true)
@@ -107,7 +107,7 @@ package struct VaultInspector: Sendable {
         return findings
     }
 
-    /// Fragments that wait to be removed: another pack has taken the place of theirs.
+    /// Fragments of replaced packs that await deletion.
     private func replacedFragments() -> Set<Digest> {
         var digests: Set<Digest> = []
         guard
@@ -116,7 +116,7 @@ package struct VaultInspector: Sendable {
                 options: Locations.options(readOnly: true))
         else { return digests }
         defer { store.close() }
-        // Where that cannot be read, the catalogue's inspection tells.
+        // `inspectCatalogue` reports read errors.
         try? Locations(store: store).replaced {
             digests.formUnion($0.fragments.map(\.digest))
             return true

@@ -4,17 +4,17 @@ package import LedgerCore
 /// A version that was opened from fragments.
 package struct InspectedVersion: Sendable {
     package let locator: Identifier
-    /// To the content's bytes, under the secret in the slot.
+    /// The commitment to the content, under the secret in the key slot.
     package let commitment: Commitment
     package let secret: LedgerCore.Digest
     package let sizeBytes: Int
     package let sidecar: [UInt8]
-    /// `nil` beyond `Limits.inspectedBytes`: the commitment was computed as it passed by.
+    /// `nil` above `Limits.inspectedBytes`; the commitment is then computed while streaming.
     package let content: [UInt8]?
 }
 
 extension VaultError {
-    /// What an inspection says of a version of which the catalogue has nothing.
+    /// The error for a version that is not in the catalogue.
     package static func unnamed(_ locator: Identifier) -> VaultError {
         .damaged(place: "locator \(locator)", reason: "the catalogue lists no pack for it")
     }
@@ -63,7 +63,7 @@ extension VaultInspector {
         }
     }
 
-    /// Versions by where they lie, so that each pack is put together once.
+    /// Sorts versions by position, so that each pack is reassembled once.
     private static func order(
         _ locations: [Identifier: [Location]], _ places: [Identifier: CataloguePosition]
     ) -> [Identifier] {

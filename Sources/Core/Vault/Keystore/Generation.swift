@@ -2,21 +2,20 @@ import Crypto
 import Glibc
 import LedgerCore
 
-/// The keys that wrap keyrings, beside the storage root key: one for each first byte of a handle.
+/// The group keys that, with the storage root key, wrap keyrings: one per first byte of a handle.
 ///
-/// A store forgets slowly: what was deleted stays in its files for a while, in blocks that the disk
-/// has freed, in older copies. So what must be forgotten is sealed under a key that lies in one
-/// small file which is written over in place. With a new key for a group, and its keyrings wrapped
-/// anew, no older byte of the keystore opens any more, wherever it is.
+/// Deleted rows linger in the store's files, in freed disk blocks and in older copies. So keyrings
+/// are wrapped under keys in one small file that is overwritten in place. Once a group has a new
+/// key and its keyrings are rewrapped, no older copy of them can be decrypted.
 struct Generation: Hashable, Sendable {
     static let groups = 256
     static let keyBytes = 32
 
     /// Goes up with every change.
     var sequence: UInt64
-    /// One after the other; all zero where the storage root key alone wrapped the keyrings.
+    /// The group keys, concatenated; all zero if the storage root key alone wrapped the keyrings.
     private var keys: [UInt8]
-    /// The same for groups whose keyrings are about to be wrapped anew; zero for others.
+    /// The pending keys of groups that are being rewrapped; zero for the others.
     private var next: [UInt8]
 
     private static let none = [UInt8](repeating: 0, count: keyBytes)
@@ -30,10 +29,10 @@ struct Generation: Hashable, Sendable {
         return generation
     }
 
-    /// None: the storage root key alone wraps the keyrings.
+    /// No group keys: the storage root key alone wraps the keyrings.
     static let plain = Generation(sequence: 0, keys: empty, next: empty)
 
-    /// For a keystore from before there were any: all groups are about to change.
+    /// Migrates a keystore that predates group keys: every group has a pending key.
     static func beginning() -> Generation {
         var generation = Generation(sequence: 1, keys: empty, next: empty)
         generation.prepare(0..<groups)
@@ -54,10 +53,10 @@ struct Generation: Hashable, Sendable {
 
     /// Whether keyrings are being wrapped anew.
     var isChanging: Bool { next.contains { $0 != 0 } }
-    /// Whether the storage root key alone wrapped them before.
+    /// Whether the migration to group keys is in progress.
     var isBeginning: Bool { isChanging && !keys.contains { $0 != 0 } }
 
-    /// Draws new keys for groups.
+    /// Generates pending keys for groups.
     mutating func prepare(_ groups: some Sequence<Int>) {
         sequence += 1
         next = Self.empty
@@ -66,7 +65,7 @@ struct Generation: Hashable, Sendable {
         }
     }
 
-    /// The new keys take the old ones' place.
+    /// Makes the pending keys current.
     mutating func advance() {
         sequence += 1
         for group in 0..<Self.groups {
@@ -77,18 +76,18 @@ struct Generation: Hashable, Sendable {
         next = Self.empty
     }
 
-    /// The new keys were not used.
+    /// Discards the pending keys.
     mutating func giveUp() {
         sequence += 1
         next = Self.empty
     }
 
-    /// What a keyring is wrapped under from here on.
+    /// The key under which to wrap a keyring now.
     func wrapping(_ handle: Identifier, _ keys: StorageKeys) -> SymmetricKey {
         candidates(handle, keys)[0]
     }
 
-    /// What its row may be wrapped under, the newest first.
+    /// The keys that may wrap a stored keyring, newest first.
     func candidates(_ handle: Identifier, _ keys: StorageKeys) -> [SymmetricKey] {
         let range = Self.range(Self.group(handle))
         var found = [self.keys[range]]
@@ -102,8 +101,8 @@ struct Generation: Hashable, Sendable {
 ///
 /// Contract:
 /// - A crash within `write` leaves the generation before or the new one.
-/// - When `write` has returned, the file holds no other than the new one. Whether the disk does is
-///   the disk's matter: docs/guides/erasure.md.
+/// - When `write` has returned, the file holds only the new generation. The device may retain old
+///   blocks: see docs/guides/erasure.md.
 struct GenerationFile {
     let path: String
     let slot = MirrorSlot()
@@ -111,8 +110,7 @@ struct GenerationFile {
     /// Whole pages, so that the halves share none.
     static let halfBytes = 20_480
 
-    /// The newest whole generation, and whether an older one may still be there; `nil` where there
-    /// is none.
+    /// The newest valid generation, and whether both halves hold it; `nil` if there is none.
     func read() throws(VaultError) -> (generation: Generation, isAlone: Bool)? {
         guard let file = try Posix.openIfPresent(path, O_RDONLY) else { return nil }
         guard try file.size() == 2 * Self.halfBytes else { return nil }

@@ -3,7 +3,7 @@ import FoundationEssentials
 package import LedgerCore
 import SwiftProtobuf
 
-/// A compartment and its ring keys, unwrapped.
+/// A key scope and its ring keys, unwrapped.
 package struct Keyring: Sendable {
     package let compartment: KeyScope
     /// By epoch.
@@ -20,7 +20,7 @@ package struct Keyring: Sendable {
         slotRoots = ringKeys.mapValues(KeyRoot.init)
     }
 
-    /// The same compartment with a fresh key for its next epoch, and none of those before.
+    /// The same key scope with a fresh key for its next epoch, and none of those before.
     func renewed() -> Keyring {
         let old = compartment
         let epoch = old.epoch + 1
@@ -55,7 +55,7 @@ package struct Keyring: Sendable {
         return try wire.serializedBytes()
     }
 
-    /// Throws `damaged`, naming the compartment, where a row is not what `encoded` wrote for it.
+    /// Throws `damaged`, naming the key scope, where a row is not what `encoded` wrote for it.
     ///
     /// - Parameters:
     ///   - owner: the handle under which the row lies.
@@ -115,7 +115,7 @@ package enum SealedValue {
         return bytes
     }
 
-    /// `nil` where key, binding or any byte is another.
+    /// Decrypts a value; `nil` if the key, the binding or any byte differs.
     package static func open(_ bytes: [UInt8], under key: SymmetricKey, binding: [UInt8])
         -> [UInt8]?
     {

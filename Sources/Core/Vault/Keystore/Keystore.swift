@@ -3,22 +3,22 @@ package import KeyValue
 package import LedgerCore
 package import Synchronization
 
-/// The member's compartments, keyrings and slots: `DIR/keys/keyrings`.
+/// The member's key scopes, keyrings and slots: `DIR/keys/keyrings`.
 ///
 /// Contract:
 /// - What `compartment`, `put`, `move` and `delete` returned for MUST survive a crash.
 /// - `put`, `move` and `delete` are atomic.
-/// - Every row is sealed or bound by what is; a change of any bit makes the read throw `damaged`.
+/// - Every row is encrypted or bound by an encrypted row; any change makes the read throw
+///   `damaged`.
 /// - All methods block for a disk write at most and MAY be called from any threads at once.
 ///
-/// Keys: 0 → key check; 1 ‖ patient flag ‖ patient ‖ class → handle; 2 ‖ handle → `WireKeyring`;
-/// 3 ‖ locator → `WireSlot`; 4 ‖ handle ‖ locator → nothing; 5 ‖ patient flag ‖ patient → subject;
-/// 6 ‖ end of window (8) ‖ locator → transaction; 7 ‖ pack → `WirePackRecord`; 8 → nothing;
-/// 9 ‖ HMAC of a patient's name → patient; 10 → the generation's sequence; 11 ‖ erasure →
-/// `WireErasureWork`; 12 ‖ digest of terms → grant, sealed
-/// `WireKeptTerms`; 13 ‖ share → `WireKeptShare`;
-/// 14 ‖ share ‖ locator → record, version (4), transaction, and of a file the record that names it;
-/// 15 ‖ provider → when it left; 16 → records of the catalogue (8).
+/// Keys: 0 → key check; 1 ‖ patient flag ‖ patient ‖ class → handle; 2 ‖ handle → `WireKeyring`; 3
+/// ‖ locator → `WireSlot`; 4 ‖ handle ‖ locator → nothing; 5 ‖ patient flag ‖ patient → subject; 6
+/// ‖ end of window (8) ‖ locator → transaction; 7 ‖ pack → `WirePackRecord`; 8 → nothing; 9 ‖ HMAC
+/// of a patient's name → patient; 10 → the generation's sequence; 11 ‖ erasure → `WireErasureWork`;
+/// 12 ‖ digest of terms → grant, sealed `WireKeptTerms`; 13 ‖ share → `WireKeptShare`; 14 ‖ share ‖
+/// locator → record, version (4), transaction, and for a file the record that names it; 15 ‖
+/// backend → when it left; 16 → records of the catalogue (8).
 package final class Keystore: Sendable {
     private struct CompartmentKey: Hashable {
         let patient: Identifier?
@@ -43,13 +43,13 @@ package final class Keystore: Sendable {
     package let store: KeyValueStore
     let keys: StorageKeys
     private let cached = Mutex(Cached())
-    /// No row of kind 6 has an earlier end: spares scans the rows that were deleted.
+    /// A lower bound on the window ends in rows of kind 6, so that scans skip tombstones.
     let firstEndMs = Mutex<UInt64>(0)
-    /// Held while a compartment or a patient is made, so that it is made once.
+    /// Held while a key scope or a patient is made, so that it is made once.
     package let making = Mutex(())
-    /// Held while slots are moved, forgotten or sealed anew.
+    /// Held while slots are moved, deleted or re-encrypted.
     let renewing = Mutex(())
-    /// How often compartments were given a new epoch.
+    /// How often key scopes were given a new epoch.
     let renewals = Atomic(0)
     let generation: Mutex<Generation>
     let generationFile: GenerationFile
@@ -75,7 +75,7 @@ package final class Keystore: Sendable {
 
     package func close() { store.close() }
 
-    /// The compartment of a patient (or the member's own) and a class, made at its first use.
+    /// The key scope of a patient (or the member's own) and a class, made at its first use.
     package func compartment(patient: Identifier?, sensitivityClass: UInt32) throws -> KeyScope {
         let key = CompartmentKey(patient: patient, sensitivityClass: sensitivityClass)
         if let found = try find(key) { return found }
@@ -85,7 +85,7 @@ package final class Keystore: Sendable {
         }
     }
 
-    /// The compartment that a handle names; `nil` where this member keeps none.
+    /// The key scope that a handle names; `nil` where this member keeps none.
     package func compartment(handle: Identifier) throws -> KeyScope? {
         try keyring(handle)?.compartment
     }
@@ -102,7 +102,7 @@ package final class Keystore: Sendable {
         else {
             throw VaultError.damaged(place: store.path, reason: "a key scope's row is malformed")
         }
-        // Not the keyring: it may have been renewed since.
+        // Cache only the handle: the keyring may have been rotated since.
         cached.withLock { $0.handles[key] = handle }
         return keyring.compartment
     }
@@ -124,8 +124,8 @@ package final class Keystore: Sendable {
         return compartment
     }
 
-    /// What a new keyring is wrapped under; `making` is held. Where a failure cut a renewal off,
-    /// that is settled first: keys to come are given up then, and nothing may be under them alone.
+    /// The wrapping key for a new keyring; the caller holds `making`. An interrupted rotation is
+    /// settled first, because its pending keys may be discarded.
     package func wrapping(ofNew handle: Identifier) throws -> SymmetricKey {
         try generationFile.slot.requirePrimary()
         var now = generation.withLock { $0 }
@@ -137,19 +137,19 @@ package final class Keystore: Sendable {
         return now.wrapping(handle, keys)
     }
 
-    /// Goes over to the next generation, and to renewed keyrings in place of those before.
+    /// Switches to the next generation and caches the rotated keyrings.
     func advance(to next: Generation, _ renewed: [Keyring]) {
         generation.withLock { generation in
             generation = next
             cached.withLock { cached in
                 for keyring in renewed { cached.keyrings[keyring.compartment.handle] = keyring }
             }
-            // Last: whoever sees the new count finds the new keys.
+            // Last, so that a reader who sees the new count also sees the new keys.
             if !renewed.isEmpty { renewals.add(1, ordering: .releasing) }
         }
     }
 
-    /// Has keyrings read anew whose rows were replaced.
+    /// Evicts cached keyrings whose rows were replaced.
     func forgetCached(_ handles: [Identifier]) {
         generation.withLock { _ in
             for handle in handles { cached.withLock { $0.keyrings[handle] = nil } }
@@ -177,8 +177,7 @@ package final class Keystore: Sendable {
                 return nil
             }
             let read = Result { try Keyring(bytes, of: handle, wrapping: wrapping) }
-            // Row and key belong together, and the row is the newest, only where nothing was
-            // renewed in between.
+            // The row is current and matches the key only if no rotation ran in between.
             let isCurrent = generation.withLock { generation in
                 guard generation.sequence == sequence,
                     self.renewals.load(ordering: .acquiring) == renewals
@@ -199,7 +198,7 @@ package final class Keystore: Sendable {
 
     private static func key(_ key: CompartmentKey) -> [UInt8] {
         var row = [1] + patientKey(key.patient)
-        // Ordinary data have one byte, as they had before there were classes.
+        // Class 0 takes one byte, for compatibility with rows that predate classes.
         if key.sensitivityClass == 0 { return row + [0] }
         row.append(bigEndian: key.sensitivityClass)
         return row

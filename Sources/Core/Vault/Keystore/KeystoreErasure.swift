@@ -3,33 +3,31 @@ package import LedgerCore
 import Synchronization
 import Threads
 
-/// Destroying keys so that nothing which was ever written opens what they sealed.
+/// Key destruction that leaves no earlier keystore file able to decrypt the erased versions.
 extension Keystore {
-    /// What is done after each step; a crash may come there.
+    /// The steps of a destruction; a crash may follow any of them.
     package enum DestructionStep: CaseIterable, Sendable {
-        /// The file of generations names the keys to come.
+        /// The generation file holds the pending keys.
         case prepared
-        /// The slots are gone, what is left is sealed anew.
+        /// The erased slots are deleted and the others re-encrypted.
         case committed
-        /// The keys before are gone.
+        /// The old group keys are overwritten.
         case advanced
     }
 
     /// Slots that are read together, and sealed anew on one core.
     private static let slotsAtOnce = 512
 
-    /// Forgets the keys of versions for good, and gives the compartments that held them a new
-    /// epoch: the slots that are left are sealed under it, keyrings are wrapped under keys that did
-    /// not exist before, and what wrapped them is written over. No older copy of the keystore opens
-    /// the versions with any key that exists afterwards.
+    /// Destroys the keys of versions and rotates their key scopes: remaining slots are re-encrypted
+    /// under a new epoch, keyrings are rewrapped under fresh group keys, and the old group keys are
+    /// overwritten. Afterwards no existing key decrypts the versions, even from an older keystore.
     ///
-    /// Idempotent: versions without keys are fine, and a call that a crash or a failure cut off is
-    /// made again.
+    /// Idempotent: versions without keys are ignored, and an interrupted call can be repeated.
     ///
     /// - Parameters:
-    ///   - handles: of further keyrings that get a new epoch.
-    ///   - note: a row that is written in the same step.
-    ///   - step: called after each step; where it throws, nothing further is done.
+    ///   - handles: further keyrings to rotate.
+    ///   - note: a row written in the same batch.
+    ///   - step: called after each step; throwing stops the destruction.
     package func destroy(
         _ locators: [Identifier], rotating handles: [Identifier] = [],
         noting note: (key: [UInt8], value: [UInt8])?, _ step: (DestructionStep) throws -> Void
@@ -43,9 +41,8 @@ extension Keystore {
         }
     }
 
-    /// Rewrites the store's files, so that they hold nothing of what was deleted or sealed anew. No
-    /// key opens it any more; this is for whoever looks at the files, and large ones are left to
-    /// the store. Blocking.
+    /// Compacts deleted and superseded rows out of the store's files. They are already
+    /// undecryptable, so large stores are left to normal compaction. Blocking.
     func compactAndPurge() throws {
         try vaultErrors { try store.compactAndPurge(upTo: Limits.scouredBytes) }
     }
@@ -77,7 +74,7 @@ extension Keystore {
         try step(.advanced)
     }
 
-    /// The keyrings of the compartments that hold the versions, and others, by handle.
+    /// The keyrings that hold the versions, plus those of `others`, sorted by handle.
     private func compartments(
         of locators: [Identifier], and others: [Identifier]
     ) throws -> [Keyring] {
@@ -90,8 +87,7 @@ extension Keystore {
         return try handles.sorted().compactMap { try keyring($0) }
     }
 
-    /// Seals what a compartment keeps under its next epoch. A slot that does not open is left as it
-    /// is: nobody loses by it.
+    /// Re-encrypts a key scope's slots under its next epoch, skipping undecryptable ones.
     private func renew(
         _ keyring: Keyring, without gone: Set<Identifier>, in batch: inout WriteBatch
     ) throws -> Keyring {
@@ -134,7 +130,7 @@ extension Keystore {
         return resealed
     }
 
-    /// Wraps all keyrings of the groups that change under the keys to come.
+    /// Rewraps all keyrings of `groups` under the pending keys.
     func rewrap(
         _ groups: some Sequence<Int>, _ next: Generation, _ renewed: [Keyring],
         _ opening: KeystoreOpening, in batch: inout WriteBatch
@@ -150,7 +146,7 @@ extension Keystore {
                 }
             }
             for (key, value) in rows {
-                // Ring keys that end here must not get under the new wrapping, not even in the log.
+                // Retired ring keys must never be written under the new key, not even to the log.
                 if let keyring = new[key] {
                     let handle = keyring.compartment.handle
                     batch.put(key, try keyring.encoded(next.wrapping(handle, keys)))
@@ -161,12 +157,12 @@ extension Keystore {
         }
     }
 
-    /// Forgets which patient a name meant. Who uses the name again is somebody else.
+    /// Deletes the mapping from a name to its patient. Reusing the name creates a new patient.
     package func forgetPatient(named name: String) throws {
         try making.withLock { _ in
             var batch = WriteBatch()
             for place in keys.places(ofName: name) { batch.delete([9] + place) }
-            // Afterwards the index forgets the name for good, and nobody could ask for this again.
+            // Durable: the index drops the name next, so this call could not be repeated.
             try vaultErrors { try store.write(batch, durable: true) }
         }
     }

@@ -4,8 +4,7 @@ import LedgerCore
 import SwiftProtobuf
 import Synchronization
 
-/// What the keystore knows of versions whose transactions are not settled, and of packs whose
-/// collection has begun.
+/// Keystore rows for versions with pending transactions and for packs being collected.
 extension Keystore {
     static func namingKey(_ version: NamedVersion) -> [UInt8] {
         namingKey(endMs: version.naming.endMs) + version.locator.bytes
@@ -21,8 +20,8 @@ extension Keystore {
 
     private static let openKey: [UInt8] = [8]
 
-    /// Takes up to `limit` versions whose windows ended before `ms` for their fate to be settled.
-    /// They are not found again before the next open, unless `revisit` puts them back.
+    /// Takes up to `limit` pending versions whose windows ended before `ms`. They are not returned
+    /// again until the next open, unless passed to `revisit`.
     func takeEnded(before ms: UInt64, limit: Int) throws -> [NamedVersion] {
         let start = firstEndMs.withLock { first in
             let start = first
@@ -72,15 +71,14 @@ extension Keystore {
         }
     }
 
-    /// Notes that versions stay. What a crash undoes of it is settled once more.
+    /// Marks versions as committed. Not durable: after a crash they are settled again.
     func settle(_ versions: [NamedVersion]) throws {
         var batch = WriteBatch()
         for version in versions { batch.delete(Self.namingKey(version)) }
         try vaultErrors { try store.write(batch, durable: false) }
     }
 
-    /// Forgets the keys of versions and notes the packs that hold nothing else, in one durable
-    /// step: nothing of them can be read from here on.
+    /// Deletes the keys of versions and marks `packs` for collection, durably and atomically.
     func forget(_ versions: [NamedVersion], dooming packs: [PackRecord]) throws {
         try renewing.withLock { _ in
             var batch = WriteBatch()
@@ -126,8 +124,7 @@ extension Keystore {
         try vaultErrors { try store.write(batch, durable: false) }
     }
 
-    /// Notes that the vault is open. Returns whether it was noted already: then the vault was not
-    /// closed in good order.
+    /// Marks the vault as open. Returns `true` if it already was, meaning an unclean shutdown.
     func markOpen() throws -> Bool {
         if try vaultErrors({ try store.get(Self.openKey) }) != nil { return true }
         var batch = WriteBatch()
@@ -136,7 +133,7 @@ extension Keystore {
         return false
     }
 
-    /// Notes that the vault closes, and nothing is left that no record names.
+    /// Marks a clean shutdown, with no uncatalogued fragments left.
     func markClosed() throws {
         var batch = WriteBatch()
         batch.delete(Self.openKey)
@@ -145,7 +142,7 @@ extension Keystore {
 }
 
 extension NamedVersion {
-    /// The value of its row.
+    /// Decodes a pending commit's row.
     fileprivate init?(key: Slice<UnsafeRawBufferPointer>, row: UnsafeRawBufferPointer) {
         guard key.count == 8 + Identifier.size, let locator = Identifier(key.dropFirst(8)),
             let transaction = Digest(row)

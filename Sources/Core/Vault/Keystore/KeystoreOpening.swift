@@ -1,9 +1,9 @@
 import KeyValue
 import LedgerCore
 
-/// Brings a keystore's rows and the file of its generation together, also where a crash came
-/// between them. The file says first which keys are to come, then the rows are written under them
-/// in one step that also notes the file's sequence, then the file lets the old keys go.
+/// Reconciles a keystore's rows with its generation file, also after a crash. A rotation writes the
+/// pending keys to the file, then the rewrapped rows and the file's sequence in one batch, then
+/// drops the old keys from the file.
 struct KeystoreOpening {
     let store: KeyValueStore
     let keys: StorageKeys
@@ -15,7 +15,7 @@ struct KeystoreOpening {
     /// Keyrings that are wrapped anew in one step.
     private static let stepKeyrings = 1_000
 
-    /// Notes in a batch that the rows are as a generation's next keys have them.
+    /// Records in a batch that the rows are wrapped under a generation's pending keys.
     static func note(_ generation: Generation, in batch: inout WriteBatch) {
         var value: [UInt8] = []
         value.append(bigEndian: generation.sequence)
@@ -73,7 +73,7 @@ struct KeystoreOpening {
         try vaultErrors { try store.get(Self.sequenceKey) }.map { UInt64(bigEndian: $0) }
     }
 
-    /// Ends what a crash or a failure cut off.
+    /// Completes or rolls back an interrupted rotation.
     func settled(_ found: Generation, isAlone: Bool) throws -> Generation {
         var generation = found
         if generation.isBeginning {
@@ -95,12 +95,12 @@ struct KeystoreOpening {
         return generation
     }
 
-    /// Has the store go on in a fresh log. A write that failed, for the disk did not sync, may lie
-    /// whole in the one before: the next start would bring back rows under keys that are given up.
+    /// Starts a fresh write-ahead log. A write whose fsync failed may be complete in the old one,
+    /// and the next start would replay rows wrapped under discarded keys.
     private func beginLog() throws {
         guard let sequence = try vaultErrors({ try store.get(Self.sequenceKey) }) else { return }
         var batch = WriteBatch()
-        // With nothing new in memory it would stay with its log.
+        // With an empty memtable, the flush would not switch logs.
         batch.put(Self.sequenceKey, sequence)
         try vaultErrors {
             try store.write(batch, durable: true)
@@ -108,7 +108,7 @@ struct KeystoreOpening {
         }
     }
 
-    /// Wraps all keyrings under the keys to come; some may be so already.
+    /// Wraps all keyrings under the pending keys; some may be already.
     private func wrapAll(_ generation: Generation) throws {
         var last: [UInt8]? = [2]
         while let start = last {
@@ -130,7 +130,7 @@ struct KeystoreOpening {
         }
     }
 
-    /// A keyring's row under the keys to come.
+    /// Rewraps a keyring's row under the pending keys.
     func rewrapped(_ row: [UInt8], key: [UInt8], _ generation: Generation) throws -> [UInt8] {
         guard let handle = Identifier(key.dropFirst()) else {
             throw VaultError.damaged(

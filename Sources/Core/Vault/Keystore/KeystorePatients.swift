@@ -3,14 +3,13 @@ package import LedgerCore
 import Synchronization
 
 extension Keystore {
-    /// The patient of a name: whose compartments keep what is said about them. Drawn when the name
-    /// is first heard, be it from a record that arrives before the patient itself does.
+    /// The patient id for a name, generated on first use, even if the Patient has not arrived yet.
     ///
-    /// It survives a crash once anything sealed for the patient does.
+    /// It is durable once anything encrypted for the patient is.
     ///
     /// - Parameters:
-    ///   - name: what the member calls the patient; kept as an HMAC.
-    ///   - known: the patient, where an earlier version drew it.
+    ///   - name: what the member calls the patient; stored as an HMAC.
+    ///   - known: the id that an older release assigned, if any.
     package func patient(
         named name: String, known: () throws -> Identifier?
     ) throws -> Identifier {
@@ -19,7 +18,7 @@ extension Keystore {
         let drawn = try known() ?? Identifier.random()
         return try making.withLock { _ in
             if let found = try patient(rows[0]) { return found }
-            // Under an earlier storage root key the name had another place.
+            // Under an earlier storage root key the name had a different row key.
             let before = try rows.dropFirst().lazy.compactMap { try self.patient($0) }.first
             let patient = before ?? drawn
             var batch = WriteBatch()
@@ -27,7 +26,7 @@ extension Keystore {
                 rows[0],
                 try SealedValue.seal(patient.bytes, under: keys.wrapping, binding: rows[0]))
             for row in rows.dropFirst() { batch.delete(row) }
-            // The log is one: whatever is synced later takes this with it.
+            // There is one write-ahead log, so any later sync makes this durable.
             try vaultErrors { try store.write(batch, durable: false) }
             return patient
         }

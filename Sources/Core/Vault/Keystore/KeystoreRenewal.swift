@@ -3,21 +3,19 @@ import KeyValue
 import LedgerCore
 import Synchronization
 
-/// Another storage root key, while the keystore is used.
+/// Online rotation of the storage root key.
 extension Keystore {
-    /// Groups of keyrings that are wrapped anew in one step: whoever needs a new compartment waits
-    /// for one.
+    /// Groups rewrapped per step; creating a key scope waits for the current step.
     private static let groupsAtOnce = 16
     /// Names of patients that are sealed anew in one step.
     private static let namesAtOnce = 1_000
 
-    /// Wraps all keyrings, and what belongs to names, under the newest storage root key and under
-    /// keys that did not exist before. The records' own keys stay, and so does all that they seal.
+    /// Rewraps all keyrings and patient-name rows under the newest storage root key and fresh group
+    /// keys. Data keys and content are unchanged.
     ///
-    /// What is not reached opens as before. Idempotent: a call that a crash or a failure cut off is
-    /// made again.
+    /// Rows not yet rewrapped stay readable. Idempotent: an interrupted call can be repeated.
     ///
-    /// - Parameter step: called after each step; where it throws, nothing further is done.
+    /// - Parameter step: called after each step; throwing stops the rotation.
     func rewrap(_ step: () throws -> Void) throws {
         let opening = KeystoreOpening(store: store, keys: keys, file: generationFile)
         for start in stride(from: 0, to: Generation.groups, by: Self.groupsAtOnce) {
@@ -70,7 +68,7 @@ extension Keystore {
             let opened = wrappings.lazy.compactMap {
                 SealedValue.open(value, under: $0, binding: key)
             }.first
-            // One that does not open is told to whoever asks for it.
+            // An undecryptable row is reported when it is read.
             guard let opened else { continue }
             batch.put(key, try SealedValue.seal(opened, under: wrappings[0], binding: key))
         }
@@ -80,10 +78,10 @@ extension Keystore {
 }
 
 extension Vault {
-    /// Goes over to another storage root key: seals under it from now on, and wraps the keystore
-    /// anew; no record is sealed again. Packs keep their tables of contents, so that the keys
-    /// before are given to ``init(_:storageRootKey:earlierRootKeys:signer:)`` from then on.
-    /// Idempotent, also after a crash. Blocking.
+    /// Rotates the storage root key and rewraps the keystore; no record is re-encrypted. Existing
+    /// packs' tables of contents still need the old keys, so pass those to
+    /// ``init(_:storageRootKey:earlierRootKeys:signer:)`` from then on. Idempotent, also after a
+    /// crash. Blocking.
     package func renew(storageRootKey: SymmetricKey) throws {
         keys.move(to: storageRootKey)
         try keystore.rewrap {}

@@ -3,7 +3,7 @@ package import LedgerCore
 import Synchronization
 
 extension Keystore {
-    /// The keys of a version, and the compartment that it is sealed into.
+    /// The keys of a version, and the key scope that it is sealed into.
     package struct OpenedSlot: Sendable {
         package let keys: VersionKeys
         package let compartment: KeyScope
@@ -21,13 +21,13 @@ extension Keystore {
         /// `Keystore.renewals` before it was sealed.
         let renewals: Int
 
-        /// What has to be settled about it; `nil` where no transaction will name it.
+        /// The version's pending commit; `nil` if no transaction will refer to it.
         var named: NamedVersion? { naming.map { NamedVersion(locator: locator, naming: $0) } }
     }
 
-    /// Seals a version's keys into its compartment. Nothing is kept yet.
+    /// Seals a version's keys into its key scope. Nothing is kept yet.
     ///
-    /// Throws `refused` for a compartment that is not kept here.
+    /// Throws `refused` for a key scope that is not kept here.
     func seal(
         _ keys: VersionKeys, of locator: Identifier, into compartment: KeyScope,
         naming: PendingCommit?
@@ -42,13 +42,12 @@ extension Keystore {
             naming: naming, renewals: renewals)
     }
 
-    /// Keeps slots and what they are named by, all or none, durably.
+    /// Stores slots and their pending commits, durably and atomically.
     func put(_ slots: [NewSlot]) throws {
         var slots = slots
         while !slots.isEmpty {
             try write(slots)
-            // Who gave a compartment a new epoch meanwhile may not have seen these slots, and has
-            // let go of the key that they are sealed under.
+            // A concurrent rotation may have missed these slots and destroyed their key.
             let now = renewing.withLock { _ in renewals.load(ordering: .acquiring) }
             slots = try slots.filter { $0.renewals != now }.compactMap { slot in
                 let current = try compartment(handle: slot.compartment.handle)
@@ -60,7 +59,7 @@ extension Keystore {
     }
 
     private func write(_ slots: [NewSlot]) throws {
-        // Row by row in the order of the keys: the store inserts neighbours faster.
+        // Sorted, because the store inserts adjacent keys faster.
         let slots = slots.sorted { $0.locator < $1.locator }
         var batch = WriteBatch()
         for new in slots { batch.put(Self.slotKey(new.locator), new.row) }
@@ -74,7 +73,7 @@ extension Keystore {
     /// The slot of a version; `nil` where none is kept.
     package func slot(_ locator: Identifier) throws -> OpenedSlot? {
         do { return try read(locator) } catch {
-            // It may have been sealed anew between the looks at slot and keyring.
+            // A rotation may have run between reading the slot and the keyring.
             return try renewing.withLock { _ in try read(locator) }
         }
     }
@@ -122,7 +121,7 @@ extension Keystore {
         try vaultErrors { try store.get(Self.slotKey(locator)) } != nil
     }
 
-    /// Visits the locators whose slots a compartment holds, in order.
+    /// Visits the locators whose slots a key scope holds, in order.
     package func locators(in handle: Identifier, _ visit: (Identifier) throws -> Void) throws {
         let prefix = [4] + handle.bytes
         try vaultErrors {
@@ -133,7 +132,7 @@ extension Keystore {
         }
     }
 
-    /// Seals a version's keys into another compartment instead of the one that holds them, in one
+    /// Seals a version's keys into another key scope instead of the one that holds them, in one
     /// durable step. Throws `unknown` where no slot is kept.
     ///
     /// MUST NOT run at the same time as another `move` or `delete` of the locator.

@@ -1,15 +1,15 @@
 import KeyValue
 import LedgerCore
 
-/// How far the catalogue has come, as the keystore remembers it. An older one that somebody put
-/// back together with its lookup store is sound in itself; the keys know better.
+/// Rollback detection: the keystore remembers the catalogue's length, because an older catalogue
+/// restored with its lookup store is self-consistent.
 extension Keystore {
     private static let catalogueKey: [UInt8] = [16]
 
-    /// Remembers how many records of the catalogue are on the disk.
+    /// Stores the catalogue's record count.
     ///
-    /// - Parameter durable: where there were more before, which a power cut must not bring back.
-    ///   Otherwise it may undo the note, for as long as no keys have come since.
+    /// - Parameter durable: needed when the count decreases. Otherwise a power cut may undo the
+    ///   write, unless keys were written since.
     func remember(catalogueRecords count: UInt64, durable: Bool = false) throws {
         var row: [UInt8] = []
         row.append(bigEndian: count)
@@ -18,9 +18,8 @@ extension Keystore {
         try vaultErrors { try store.write(batch, durable: durable) }
     }
 
-    /// Has the keystore of a closed vault take a catalogue of so many records for the newest, which
-    /// is made anew and not yet in its place. The next start looks for what is left of packs that
-    /// others took the place of.
+    /// Makes a closed vault's keystore accept a rebuilt catalogue of `count` records, before that
+    /// is moved into place. The next start sweeps for fragments of replaced packs.
     static func accept(
         _ count: UInt64, in configuration: VaultConfiguration, _ keys: StorageKeys
     ) throws {
@@ -40,13 +39,13 @@ extension Keystore {
 }
 
 extension Vault {
-    /// Throws `olderCatalogue` where records are missing that the catalogue had.
+    /// Throws `olderCatalogue` if the catalogue has fewer records than it once had.
     package func requireNewestCatalogue() throws {
         let (found, known) = (catalogue.log.count, try keystore.catalogueRecords)
         guard found >= known else { throw VaultError.olderCatalogue(records: found, known: known) }
     }
 
-    /// Takes the catalogue for the newest there is, as after a restore.
+    /// Accepts the catalogue as current, as after a restore.
     package func acceptCatalogue() throws {
         try keystore.remember(catalogueRecords: catalogue.log.count, durable: true)
     }

@@ -1,14 +1,14 @@
 import LedgerCore
 
-/// Cheaper providers, for packs that nobody has used for a while.
+/// Cheaper backends, for packs that nobody has used for a while.
 package struct ColdTier: Sendable {
     /// Their names. New packs never go there.
     package let providers: Set<String>
-    /// Packs go there that were neither written nor read for so many days.
+    /// Days without a read or write after which a pack moves to this tier.
     package let afterDays: Int
-    /// How packs are cut there.
+    /// The erasure code of cold packs.
     package let erasureCode: ErasureCode
-    /// Whether packs that are read go back to where new ones lie.
+    /// Whether packs that are read move back to the hot tier.
     package let returns: Bool
 
     package init(
@@ -26,7 +26,7 @@ package struct ColdTier: Sendable {
 }
 
 extension FragmentStore {
-    /// The same providers, with packs going to the cold ones; `nil` where there are none.
+    /// A view of this store that writes to the cold backends; `nil` if there are none.
     var cold: FragmentStore? {
         guard let tier else { return nil }
         var store = self
@@ -42,12 +42,12 @@ extension FragmentStore {
         return isThere == true ? cold ?? self : self
     }
 
-    /// Whether a provider belongs to the tier to which packs go.
+    /// Whether a backend belongs to the tier that this store writes to.
     func isInTier(_ provider: any StorageBackend) -> Bool {
         isCold == (tier?.providers.contains(provider.name) ?? false)
     }
 
-    /// Throws `refused` where the cold providers do not suffice.
+    /// Throws `refused` where the cold backends do not suffice.
     func checkCold() throws(VaultError) {
         guard let tier, let cold else { return }
         guard tier.afterDays >= 1 else {

@@ -2,20 +2,17 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// Writing packs anew: many small ones into a large one, or some into another tier.
+/// Rewriting packs: merging small ones, or moving them to another tier.
 ///
-/// The order makes a crash anywhere harmless. The new pack is durable before the catalogue puts it
-/// in the others' place, in one step; until then nothing names it, and a sweep removes it. What is
-/// left of the others is noted in the same step, and removed by `removeReplaced`. Sealed bytes are
-/// copied as they are.
-///
-/// `Sources/Core/Vault/Merging/Replaced.swift` removes what is left.
+/// Crash-safe: the new pack is durable before one catalogue record replaces the old ones; until
+/// then it is unreferenced, and a sweep removes it. The same step queues the old packs for
+/// `removeReplaced`. Ciphertext is copied unchanged.
 extension Vault {
-    /// Puts what has keys in these packs into a new one, which takes their place. Reads go on
-    /// meanwhile. Returns `false`, and changes nothing, where there is nothing to write, or where
-    /// an erasure or a collection took one of the packs or versions meanwhile.
+    /// Replaces packs with a new one that holds their versions that still have keys. Reads continue
+    /// meanwhile. Returns `false` and changes nothing if there is nothing to write, or if one of
+    /// the packs or versions was erased or collected meanwhile.
     ///
-    /// - Parameter tier: where the new pack lies.
+    /// - Parameter tier: where the new pack is stored.
     @discardableResult
     func merge(_ packs: [Identifier], into tier: FragmentStore) async throws -> Bool {
         let isDone = try await rewriting.withTurn(Self.anyPack) {
@@ -27,8 +24,8 @@ extension Vault {
         return isDone
     }
 
-    /// What can be read of these packs, joined. One that gives nothing is not tried again before
-    /// the next start; where it cannot be read, a read tells of it.
+    /// Joins the readable packs. One that contributes nothing is not retried until the next start;
+    /// read errors are left for client reads to report.
     private func joinReadable(_ packs: [Identifier]) async throws -> Joined? {
         var joined = Joined()
         let younger = younger.withLock { $0 }
@@ -43,13 +40,13 @@ extension Vault {
         return joined.builder.isEmpty ? nil : joined
     }
 
-    /// Writes a joined pack and puts it in the others' place.
+    /// Writes a joined pack and replaces its sources with it.
     private func put(_ joined: consuming Joined, into tier: FragmentStore) async throws -> Bool {
         var joined = joined
         let (packs, used) = (joined.packs, joined.usedNanoseconds)
         let pack = try joined.builder.finish(keys)
         let record = try await spread(pack, into: tier)
-        // Before the others' copies go: somebody may be reading while all providers are away.
+        // Cache it before the old copies go, so that reads work even with all backends down.
         if let used { await keepCopy(pack, as: record, usedNanoseconds: used) }
         for old in packs { moves.note(old, joined.move(from: old, to: pack)) }
         do {
@@ -69,8 +66,8 @@ extension Vault {
         return true
     }
 
-    /// Not where a version has lost its keys since it was copied: its bytes must not live on in a
-    /// pack that whoever destroyed them does not know.
+    /// Replaces packs, unless a version lost its keys since it was copied: its ciphertext must not
+    /// survive in a pack that the erasure does not know.
     func replace(_ packs: [Identifier], with record: PackRecord) throws -> Bool {
         try noting.withLock { _ in
             let locators = Set(record.entries.map(\.locator))
@@ -79,9 +76,9 @@ extension Vault {
         }
     }
 
-    /// Has a pack removed that did not come into the catalogue.
+    /// Queues for deletion a pack that did not enter the catalogue.
     func giveUp(_ record: PackRecord) async throws {
-        // Whether it did will show at the next open.
+        // The record may be on disk; the next open decides.
         if catalogue.isUncertain { return }
         endSpreading(record)
         try await BlockingPool.run { [catalogue] in try catalogue.leave(record) }

@@ -21,8 +21,8 @@ enum MergePlan {
         return tiny.count >= Limits.tinyPacks ? full(tiny).map(\.pack) : []
     }
 
-    /// The first that make one full pack together, or all of them, but no more than two full ones.
-    /// One that is larger stays alone.
+    /// The first candidates that fill one pack, or all if they do not, up to twice the full weight.
+    /// A heavier first candidate is returned alone.
     static func full(_ candidates: [Candidate]) -> [Candidate] {
         var weight = 0
         let first = candidates.prefix(Limits.packsAtOnce)

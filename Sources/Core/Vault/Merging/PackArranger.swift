@@ -2,17 +2,16 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// Keeps packs large, and where they belong: merges small ones, and moves those that nobody has
-/// used for a while to cheaper providers. Works in the background, a step at a time, with pauses.
+/// Merges small packs and moves idle ones to cold backends, in throttled background steps.
 struct PackArranger: Sendable {
     private let vault: Vault
-    /// `Limits.replacedPacks`, but for tests.
+    /// `Limits.replacedPacks`, except in tests.
     private let replacedMax: Int
     private var hasLooked = false
-    /// When the catalogue takes note of reads next, and when it is looked for packs to move.
+    /// When reads are next recorded in the catalogue, and when the next scan for idle packs runs.
     private var usesAt = ContinuousClock.now
     private var idleAt = ContinuousClock.now
-    /// Packs that are to move: to the cold providers, and back.
+    /// Packs that are to move: to the cold backends, and back.
     private var idle: [MergePlan.Candidate] = []
     private var used: [MergePlan.Candidate] = []
 
@@ -41,7 +40,7 @@ struct PackArranger: Sendable {
         try? await arranger.noteUses()
     }
 
-    /// Does one thing that is due. Returns whether there was one.
+    /// Runs one due step. Returns whether there was one.
     mutating func step() async throws -> Bool {
         let catalogue = vault.catalogue
         if !hasLooked {
@@ -61,7 +60,7 @@ struct PackArranger: Sendable {
                 return true
             }
         }
-        // Others come when those that were remembered are merged.
+        // Rescan if some small packs were not tracked.
         hasLooked = !small.lacksSome
         return try await move()
     }
@@ -72,7 +71,7 @@ struct PackArranger: Sendable {
         try await BlockingPool.run { [vault] in try vault.catalogue.noteUse(of: packs) }
     }
 
-    /// Moves some packs that belong elsewhere.
+    /// Moves a batch of packs between tiers.
     private mutating func move() async throws -> Bool {
         guard let cold = vault.fragments.cold, let tier = cold.tier else { return false }
         vault.uses.begin()

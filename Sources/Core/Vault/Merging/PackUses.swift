@@ -1,12 +1,12 @@
 import LedgerCore
 import Synchronization
 
-/// Packs that were read, until the catalogue takes note of it. Nothing is remembered before
-/// `begin`: a start may read everything, and that is no use.
+/// Packs read since the catalogue last recorded usage. Reads before `begin` are ignored, because
+/// startup may read everything.
 final class PackUses: Sendable {
     private let packs = Mutex<Set<Identifier>?>(nil)
 
-    /// Remembers from here on.
+    /// Starts tracking reads.
     func begin() { packs.withLock { $0 = $0 ?? [] } }
 
     func note(_ pack: Identifier) {

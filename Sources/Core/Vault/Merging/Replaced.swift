@@ -1,19 +1,18 @@
 import LedgerCore
 import Synchronization
 
-/// Removing packs whose place others have taken. MUST NOT go on while a backup copies fragments,
-/// since the catalogue that it has may name them.
+/// Deletion of replaced packs. MUST NOT run while a backup copies fragments, since the backup's
+/// catalogue may refer to them.
 ///
-/// Each provider is emptied as it answers: what one does not let go of waits for that one alone.
+/// Deletions are tracked per backend, so a failing one does not hold up the others.
 extension Vault {
     /// Whether there may be something that `removeReplaced` can do now.
     package var hasReplaced: Bool { catalogue.hasReplaced.load(ordering: .acquiring) }
 
-    /// Removes copies and fragments of such packs. Returns whether every provider that was asked
-    /// has let go; one that failed a moment ago is not asked.
+    /// Deletes the cached copies and fragments of replaced packs. Returns whether all backends
+    /// succeeded; one that failed recently is skipped.
     ///
-    /// - Parameter limit: so many packs at most, of each provider; `hasReplaced` says whether there
-    ///   are more.
+    /// - Parameter limit: the most packs per backend; `hasReplaced` tells whether more remain.
     package func removeReplaced(limit: Int = .max) async throws -> Bool {
         catalogue.hasReplaced.store(false, ordering: .releasing)
         var (isMore, left) = (true, limit)
@@ -40,8 +39,7 @@ extension Vault {
         return late.isEmpty
     }
 
-    /// Asks all providers of a pack. Returns those that have not let go; `nil` where the task was
-    /// cancelled before.
+    /// Deletes a pack from all its backends. Returns those that failed; `nil` if cancelled.
     private func removeReplaced(_ record: PackRecord) async throws -> Set<String>? {
         var late: Set<String> = []
         if try !catalogue.keeps(record.pack) {
@@ -52,8 +50,7 @@ extension Vault {
         return late
     }
 
-    /// Asks a provider again that did not let go. Returns whether nothing is left; `nil` where it
-    /// fails.
+    /// Retries a backend's pending deletions. Returns whether none is left; `nil` on failure.
     private func removeReplaced(at provider: String, limit: Int) async throws -> Bool? {
         var left = limit
         while true {

@@ -16,7 +16,7 @@ package protocol VaultMirror: WriteInterceptor {
     func mayDelete() async -> Bool
 }
 
-/// Where a part of the vault finds the mirror, once there is one.
+/// Holds the mirror, once one is attached, for a component of the vault.
 final class MirrorSlot: Sendable {
     let held = Mutex<(any VaultMirror)?>(nil)
 
@@ -45,20 +45,20 @@ extension Vault {
         untidiness.withLock { $0 += 1 }
     }
 
-    /// The ids of packs in order, after one of them or from the first.
+    /// Pack ids in order, starting after `pack` if given.
     package func packs(after pack: Identifier?, limit: Int) throws -> [Identifier] {
         try catalogue.packs(after: pack, limit: limit)
     }
 
-    /// A pack's record as a mirror is told it; `nil` where the pack is not kept. Blocking.
+    /// A pack's record as sent to a mirror; `nil` if it is not in the catalogue. Blocking.
     package func mirrored(pack: Identifier) throws -> [UInt8]? {
         try catalogue.order.withLock { _ in
             try catalogue.keeps(pack) ? catalogue.record(of: pack).row.value : nil
         }
     }
 
-    /// Takes a pack of the primary's catalogue in the place of all that hold any of its versions,
-    /// or removes one. Deletes local copies and no fragment. Idempotent and blocking.
+    /// Applies a pack of the primary's catalogue, replacing all packs that hold any of its
+    /// versions; `nil` removes it. Deletes cached copies but no fragments. Idempotent and blocking.
     package func mirror(pack id: Identifier, record bytes: [UInt8]?) throws {
         guard let bytes else {
             try catalogue.collect(id)

@@ -2,17 +2,17 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// A catalogue that is older than what the providers have, as after a restore: since the backup was
-/// made, packs that it names were merged into others, and are gone where the backup does not reach.
+/// Updates a catalogue that is older than the backends, as after a restore: packs that it lists may
+/// have been merged and deleted since the backup.
 extension Vault {
-    /// Looks at all fragments and takes those packs into the catalogue. Removes nothing. MUST be
+    /// Scans all fragments and adds the merged packs to the catalogue. Deletes nothing. MUST be
     /// called before versions are read.
     package func catchUp() async throws {
         var sweep = FragmentSweep(self, packsMax: Limits.sweptPacks, removes: false)
         repeat { _ = try await sweep.step() } while sweep.isLooking
     }
 
-    /// Whether one of the packs is gone that the catalogue names for these versions.
+    /// Whether a catalogued pack of these versions has too few fragments left.
     func lacksPacks(of versions: Set<Identifier>) async throws -> Bool {
         for pack in Set(try versions.flatMap(catalogue.packs)) {
             let record = try catalogue.record(of: pack)
@@ -21,8 +21,8 @@ extension Vault {
         return false
     }
 
-    /// Puts a pack that was found in the place of those whose versions it holds. Returns whether it
-    /// did; not where too little of it can be read now.
+    /// Catalogues a discovered pack in place of those whose versions it holds. Returns whether it
+    /// did; it does not if too few fragments are readable.
     func adopt(_ pack: Identifier, _ found: [CatalogueRebuild.Found]) async throws -> Bool {
         guard
             let record = try? await CatalogueRebuild.record(pack, found, configuration, keys)
@@ -32,17 +32,17 @@ extension Vault {
                 try catalogue.merge(try packs(within: record), into: record)
             }
         }
-        // Some of its fragments may lack.
+        // Some of its fragments may be missing.
         if isInPlace { watch.owe(record) }
         return isInPlace
     }
 
-    /// Writes a pack anew without what has no keys.
+    /// Rewrites a pack without the versions that have no keys.
     func refine(_ pack: Identifier) async throws {
         _ = try await rewriting.withTurn(Self.anyPack) { try await withdraw(pack) }
     }
 
-    /// The packs of the catalogue of which a pack holds all that has keys.
+    /// The catalogued packs whose segments with keys are all in `record`.
     private func packs(within record: PackRecord) throws -> [Identifier] {
         func parts(_ record: PackRecord) throws -> Set<CatalogueRebuild.Part> {
             let content = record.entries.filter { $0.kind == .content }
@@ -57,8 +57,7 @@ extension Vault {
 }
 
 extension FragmentStore {
-    /// How many fragments of a pack may be there: those that are, and those of which their
-    /// providers do not tell.
+    /// Counts a pack's fragments, assuming that those on failing backends exist.
     fileprivate func count(_ record: PackRecord) async -> Int {
         await withTaskGroup(of: Bool.self) { group in
             for index in record.fragments.indices {

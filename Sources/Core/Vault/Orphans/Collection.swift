@@ -6,18 +6,17 @@ package struct DoomedPack: Sendable {
     let record: PackRecord
 }
 
-/// Collecting versions that the ledger does not name and never will. Who decides that is above: the
-/// vault knows windows and transactions by name only.
+/// Garbage collection of versions that the ledger will never refer to. The caller decides which:
+/// windows and transactions are opaque to the vault.
 ///
-/// The order makes a crash anywhere harmless: the keys go first, together with a note of the packs
-/// that are dead then; what the notes name is removed from the catalogue, then from cache and
-/// providers; the note goes last. Whoever finds a note goes on from there. All of it blocks for
-/// disk writes, and waits for providers without holding a thread.
+/// Crash-safe: keys are deleted first, atomically with a marker for each pack left without keys.
+/// Marked packs are removed from the catalogue, then from cache and backends; the marker goes last,
+/// so collection can resume. Calls block on disk writes but await backends asynchronously.
 extension Vault {
     /// Takes up to `limit` versions whose windows ended before `ms` (block time), without those
     /// that are still being put. Each MUST be settled, forgotten or given to `revisit`.
     package func takeEnded(before ms: UInt64, limit: Int) throws -> [NamedVersion] {
-        // Those before, too: an upload may be named anew, and end, while the rows are read.
+        // Snapshot first too: an upload may get a new transaction and finish during the scan.
         let before = incoming.withLock { $0 }
         let ended = try keystore.takeEnded(before: ms, limit: limit)
         let busy = incoming.withLock { $0 }.union(before)
@@ -28,13 +27,13 @@ extension Vault {
     /// Gives versions back that were taken.
     package func revisit(_ versions: [NamedVersion]) { keystore.revisit(versions) }
 
-    /// Notes that the ledger names these versions: they stay.
+    /// Marks versions as committed to the ledger, so that they are kept.
     package func settle(_ versions: [NamedVersion]) throws {
         if !versions.isEmpty { try keystore.settle(versions) }
     }
 
-    /// Destroys the keys of versions that the ledger will never name. Packs that hold nothing else
-    /// are doomed; of others the sealed bytes stay, which nobody can open.
+    /// Destroys the keys of orphaned versions. Packs that hold nothing else are marked for
+    /// collection; in other packs the undecryptable ciphertext stays.
     package func forget(_ orphans: [NamedVersion]) throws {
         try noting.withLock { _ in try doom(orphans) }
     }
@@ -64,22 +63,21 @@ extension Vault {
     /// Takes a doomed pack out of the catalogue.
     package func strike(_ pack: DoomedPack) throws { try catalogue.collect(pack.record.pack) }
 
-    /// Removes a struck pack's local copy and its fragments, and keeps them from coming back.
-    /// Returns whether every provider has let go.
+    /// Deletes a collected pack's cached copy and fragments, and stops their repair. Returns
+    /// whether every backend succeeded.
     ///
-    /// - Parameter isHasty: does not wait for providers that failed a moment ago. For all packs
-    ///   after one that was not let go: backups and merges wait for the last.
+    /// - Parameter isHasty: does not wait for backends that failed recently. Set it after the first
+    ///   failure, because backups and merges wait for all packs.
     package func removeCopies(of pack: DoomedPack, isHasty: Bool = false) async -> Bool {
         guard await release(pack.record, isHasty: isHasty)?.isEmpty == true else { return false }
-        // Where another has taken its place, that it is left was noted, too.
+        // A replaced pack also has a pending deletion to clear.
         return (try? catalogue.locations.finish(pack.record)) != nil
     }
 
-    /// The same; returns the names of providers that have not let go, and `nil` where the task was
-    /// cancelled before.
+    /// Like `removeCopies`, but returns the backends that failed; `nil` if cancelled.
     func release(_ record: PackRecord, isHasty: Bool) async -> Set<String>? {
         await fetching.withTurn(record.pack) { () -> Set<String>? in
-            // Within the turn: whoever fetched it until now may have had it watched again.
+            // Under the lock, because a preceding fetch may have watched the pack again.
             guard await watch.forget(record.pack) else { return nil }
             cache.remove(record.pack)
             return await fragments.remove(record, isHasty: isHasty)

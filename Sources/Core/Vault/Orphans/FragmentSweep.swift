@@ -1,23 +1,21 @@
 import LedgerCore
 import Synchronization
 
-/// Looks for fragments that the catalogue does not name, after a crash or a put that could not
-/// clean up, and removes them.
+/// Finds and deletes uncatalogued fragments, after a crash or a put that could not clean up.
 ///
-/// A pack goes where no version in it has keys, or where too few fragments were ever written for it
-/// to be opened. One whose versions have keys is kept: its versions may wait for their windows to
-/// end, or it is the catalogue that has lost something. One that was to take the place of packs
-/// that are gone takes it.
+/// A pack is deleted if none of its versions has keys, or if too few fragments were written to read
+/// it. A pack with keys is kept: its transactions may be pending, or the catalogue may be damaged.
+/// A pack that was to replace packs that are now gone is added to the catalogue.
 package struct FragmentSweep {
     private struct Found {
         let header: FragmentHeader
-        /// By index; a name may lie at several providers.
+        /// By index; a name may lie at several backends.
         var places: [(provider: any StorageBackend, name: String, index: Int)] = []
-        /// What it holds, once it was opened.
+        /// The pack's versions, once it was opened.
         var locators: Set<Identifier>?
-        /// How many fragments did not suffice to open it.
+        /// The fragment count at the last attempt to open it.
         var tried = 0
-        /// It holds versions that the catalogue lacks, and none that misses it.
+        /// It holds uncatalogued versions, and no catalogued version needs it.
         var isKept = false
 
         var all: [CatalogueRebuild.Found] {
@@ -31,16 +29,16 @@ package struct FragmentSweep {
         }
     }
 
-    /// Where a provider's next names begin.
+    /// A backend and its listing cursor.
     private typealias Place = (provider: any StorageBackend, cursor: String?)
 
     private let vault: Vault
     private let reasons: Int
     private let packsMax: Int
-    /// Whether anything goes; otherwise packs are only taken into the catalogue.
+    /// Whether to delete; otherwise packs are only added to the catalogue.
     private let removes: Bool
     private var places: [Place]
-    /// Those whose providers gave no names; they are asked again after a while.
+    /// Backends whose listing failed; they are retried later.
     private var away: [Place] = []
     private var found: [Identifier: Found] = [:]
 
@@ -59,22 +57,22 @@ package struct FragmentSweep {
 
     private var hasSeenAll: Bool { places.isEmpty && away.isEmpty }
 
-    /// Whether the next step looks at more fragments, as far as providers answer.
+    /// Whether the next step lists more fragments, not counting unavailable backends.
     package var isLooking: Bool { !places.isEmpty && found.count < packsMax }
 
-    /// Looks at some more fragments, then removes what may go. Returns how many went.
+    /// Scans more fragments, then deletes the orphaned ones. Returns how many it deleted.
     package mutating func step() async throws -> Int {
         let before = away
         away = []
         for place in before {
-            // One that hangs would hold up whoever waits for the end of this step.
+            // Skip backends that failed recently: a hung one would stall the step.
             let isAvoided = vault.fragments.standings.isAvoided(place.provider.name)
             if isAvoided { away.append(place) } else { places.append(place) }
         }
         var looked = 0
         while looked < Limits.sweptFragments, isLooking, let next = places.popLast() {
             do { looked += try await look(next) } catch {
-                // Whatever the reason: what lies there was not seen.
+                // After any error the page must be scanned again.
                 away.append(next)
                 guard case VaultError.away = error else { throw error }
             }
@@ -100,8 +98,8 @@ package struct FragmentSweep {
         return page.names.count
     }
 
-    /// Whether no record names the pack, and none will: what is under way is asked first, since it
-    /// leaves that state by its record.
+    /// Whether the pack is neither being written nor catalogued. Checked in that order, because a
+    /// write ends by adding the record.
     private func isUnnamed(_ pack: Identifier) throws -> Bool {
         try vault.spreading.withLock { $0[pack] == nil } && !vault.catalogue.keeps(pack)
     }
@@ -118,17 +116,17 @@ package struct FragmentSweep {
             found[pack]?.tried = fragments.places.count
         }
         if let locators {
-            // What also lies in another pack is what a crash left of putting that one in its place.
+            // Versions that are also in a catalogued pack are left from an interrupted merge.
             let living = try locators.filter(vault.keystore.keeps)
             let known = living.filter(vault.catalogue.containsWhole)
             if fragments.isKept, known.count < living.count { return 0 }
-            // Others in it may be younger than the catalogue, as after a restore.
+            // The pack may be newer than the catalogue, as after a restore.
             if try await vault.lacksPacks(of: known) {
                 guard try await vault.adopt(pack, fragments.all) else { return 0 }
                 found[pack] = nil
                 guard living.count < locators.count else { return 0 }
                 if removes {
-                    // Perhaps it was given up because something in it was erased.
+                    // It may have been abandoned because a version in it was erased.
                     try await vault.refine(pack)
                 } else {
                     _ = vault.younger.withLock { $0.insert(pack) }
@@ -140,7 +138,7 @@ package struct FragmentSweep {
                 return 0
             }
         } else {
-            // Not openable: orphaned by a crash half-way, or fragments are away or damaged.
+            // Unreadable: partly written before a crash, or fragments are unavailable or damaged.
             let indices = Set(fragments.places.map(\.index))
             guard hasSeenAll, indices.count < fragments.header.code.dataShards else { return 0 }
         }
@@ -163,7 +161,7 @@ package struct FragmentSweep {
     private func open(_ pack: Identifier, _ fragments: Found) async throws -> Set<Identifier>? {
         var good: [Int: ArraySlice<UInt8>] = [:]
         for place in fragments.places where good.count < fragments.header.code.dataShards {
-            // Backups and erasures wait for the end of a step.
+            // With a timeout, because backups and erasures wait for the step.
             let bytes = try await vault.fragments.patiently(
                 place.provider, place.name, seconds: Limits.fetchSeconds
             ) { try await place.provider.get(place.name) }
@@ -181,10 +179,9 @@ package struct FragmentSweep {
 }
 
 extension Vault {
-    /// Whether fragments may lie about that no record names: the vault was not closed in good order
-    /// or a put could not clean up.
+    /// Whether uncatalogued fragments may exist, after an unclean shutdown or a failed clean-up.
     package var needsSweep: Bool { untidiness.withLock { $0 > 0 } }
 
-    /// A sweep has ended; what became untidy meanwhile asks for another.
+    /// Clears `needsSweep`, unless a new cause arose during the sweep.
     func isSwept(_ reasons: Int) { untidiness.withLock { if $0 == reasons { $0 = 0 } } }
 }

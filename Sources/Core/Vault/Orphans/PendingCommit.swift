@@ -13,7 +13,7 @@ package struct PendingCommit: Hashable, Sendable {
     }
 }
 
-/// A version of which it is not settled whether the ledger names it.
+/// A stored version whose transaction is not yet known to be accepted or expired.
 package struct NamedVersion: Hashable, Sendable {
     package let locator: Identifier
     package let naming: PendingCommit

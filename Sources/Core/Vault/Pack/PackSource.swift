@@ -6,7 +6,7 @@ package enum PackSource: Sendable {
     case memory([UInt8])
     /// Parts of it that were read alone, by where they begin.
     case parts([Int: [UInt8]])
-    /// A pack that took the place of the one that is read.
+    /// The replacement of the pack that is being read.
     indirect case moved(PackSource, PackMoves.Move)
 
     package func read(_ range: Range<Int>) throws(VaultError) -> ArraySlice<UInt8> {

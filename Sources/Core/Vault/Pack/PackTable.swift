@@ -2,7 +2,7 @@ import Crypto
 import FoundationEssentials
 import LedgerCore
 
-/// The sealed table of contents at the end of a pack, and what rounds the pack's size up.
+/// The sealed table of contents at the end of a pack, and the pack's padding.
 ///
 /// Format 2: the table ‖ zeros, then the sizes of both (4 each), each part sealed with AES-256-GCM
 /// under the pack's own key, nonces 0 and 1, and with its tag; associated data: the pack's first 24
@@ -12,18 +12,18 @@ import LedgerCore
 /// Format 1, which earlier versions wrote, has no zeros, and in place of the sizes where the table
 /// begins (8) and its sealed size (4), in the clear.
 struct PackTable {
-    /// What is written now.
+    /// The format of new packs.
     static let format: UInt8 = 2
     private static let sizesBytes = 8 + Limits.tagBytes
     private static let placeBytes = 12
 
     let contents: Data
-    /// Where it begins, and the runs end.
+    /// The table's offset, where the runs end.
     let offset: Int
 
-    /// Seals a table behind a pack's runs.
+    /// Appends the encrypted table to a pack's runs.
     ///
-    /// - Parameter endBytes: what will follow it.
+    /// - Parameter endBytes: the size of the trailer that follows.
     static func seal(
         _ contents: [UInt8], behind pack: inout [UInt8], endBytes: Int, key: SymmetricKey
     ) throws {

@@ -1,8 +1,8 @@
 import Compression
 import LedgerCore
 
-/// One version's runs, sealed before it is known which pack they come into: whoever puts a version
-/// seals it, side by side with others, and only joining packs goes one after the other.
+/// One version's runs, encrypted before its pack is chosen, so that writers encrypt in parallel and
+/// only pack assembly is serial.
 struct SealedRuns: Sendable {
     /// The runs without gaps: the content's one segment, then the sidecar.
     let bytes: [UInt8]

@@ -1,6 +1,6 @@
 import LedgerCore
 
-/// What another member's node keeps: each kind lies apart.
+/// The kinds of data that a peer hosts, each in its own folder.
 enum Shelf: UInt8, CaseIterable {
     case fragments = 1
     /// Postings of a token index, under the tokens that stand for their terms.
@@ -10,11 +10,11 @@ enum Shelf: UInt8, CaseIterable {
     var folder: String { self == .fragments ? "fragments" : "postings" }
 }
 
-/// What a node asks of another member's node that keeps its fragments.
+/// A request to a peer that hosts this node's fragments.
 ///
-/// Format, integers big-endian: the shelf and what is asked for (1 byte each); then the fragment's
-/// name (32), of a part also where it begins and ends (8 each), and to keep one its bytes. A
-/// listing has the cursor (text) in place of all that, and nothing for the first page.
+/// Format, integers big-endian: shelf and operation (1 byte each), the fragment's name (32), then
+/// for `part` the start and end (8 each), and for `put` the bytes. `list` has a text cursor instead
+/// of the name, empty for the first page.
 enum FragmentCall: Hashable, Sendable {
     case put(Digest, ArraySlice<UInt8>)
     case get(Digest)
@@ -28,7 +28,7 @@ enum FragmentCall: Hashable, Sendable {
         case get, part, size, delete, list
     }
 
-    /// Everything but a fragment's own bytes.
+    /// The largest request without the fragment's bytes.
     static let headBytesMax = 2 + Digest.size + 16
 
     func encoded(on shelf: Shelf) -> [UInt8] {
@@ -49,7 +49,7 @@ enum FragmentCall: Hashable, Sendable {
         }
     }
 
-    /// Reads a call; `nil` for bytes that are none.
+    /// Decodes a request; `nil` if it is malformed.
     static func read(_ bytes: [UInt8]) -> (shelf: Shelf, call: FragmentCall)? {
         guard let shelf = bytes.first.flatMap(Shelf.init),
             let call = FragmentCall(bytes.dropFirst())
@@ -83,10 +83,10 @@ enum FragmentCall: Hashable, Sendable {
     }
 }
 
-/// What the other node says to a call.
+/// The peer's response to a `FragmentCall`.
 ///
-/// Format: what came of it (1 byte), then a fragment's bytes, a size (8, big-endian), a page of
-/// names, or why not, in words.
+/// Format: status (1 byte), then a fragment's bytes, a size (8, big-endian), a page of names, or an
+/// error message.
 enum FragmentReply: Hashable, Sendable {
     case done([UInt8])
     /// There is no such fragment.
@@ -100,7 +100,7 @@ enum FragmentReply: Hashable, Sendable {
         case absent, full, refused
     }
 
-    /// Before the bytes of a fragment.
+    /// The status byte that precedes a fragment's bytes.
     static let doneMark = [Kind.done.rawValue]
 
     var encoded: [UInt8] {
@@ -112,7 +112,7 @@ enum FragmentReply: Hashable, Sendable {
         }
     }
 
-    /// Reads a reply; `nil` for bytes that are none.
+    /// Decodes a response; `nil` if it is malformed.
     init?(_ bytes: [UInt8]) {
         guard let kind = bytes.first.flatMap(Kind.init) else { return nil }
         let rest = bytes.dropFirst()
@@ -126,22 +126,21 @@ enum FragmentReply: Hashable, Sendable {
         }
     }
 
-    /// Another node's words go into this one's log: a line of plain text, not more.
+    /// Sanitises a peer's message for the log: at most 200 printable ASCII characters.
     private static func words(_ bytes: ArraySlice<UInt8>) -> String {
         String(decoding: bytes.prefix(200).filter { (0x20...0x7e).contains($0) }, as: UTF8.self)
     }
 }
 
 extension ProviderPage {
-    /// Where the next page begins (its length in 1 byte, and the text), then the names (32 bytes
-    /// each). What is no fragment is its host's matter.
+    /// The next cursor (1 length byte, then text) and the names (32 bytes each). Omits strays.
     var encoded: [UInt8] {
         let cursor = Array((next ?? "").utf8.prefix(255))
         return [UInt8(cursor.count)] + cursor
             + names.compactMap { Digest(hex: $0) }.flatMap(\.bytes)
     }
 
-    /// Reads a page; `nil` for bytes that are none.
+    /// Decodes a page; `nil` if it is malformed.
     init?(_ bytes: [UInt8]) {
         guard let length = bytes.first.map({ Int($0) }), bytes.count > length,
             let cursor = String(validating: bytes[1..<1 + length], as: UTF8.self),

@@ -2,14 +2,13 @@ package import LedgerCore
 import Synchronization
 import Threads
 
-/// Fragments that this node keeps for other members, each member's in a folder of its own and
-/// within its quota.
+/// Fragments that this node hosts for other members, with a folder and a quota per member.
 ///
-/// They are sealed, and this node has no keys to them; it signs nothing about them. What is
-/// answered as done is on the disk, or gone from it. A member reaches its own fragments alone: who
-/// asks, the caller has checked.
+/// They are encrypted; this node has no keys and signs nothing about them. Puts and deletes are
+/// acknowledged only once done on disk. A member can access only its own fragments; the caller
+/// authenticates it.
 package final class HostedFragments: Sendable {
-    /// Bytes that each member may take.
+    /// The quota of each member, in bytes.
     package let quotaBytes: Int
     private let path: String
     private let reserveBytes: Int
@@ -34,7 +33,7 @@ package final class HostedFragments: Sendable {
         self.guests = Mutex(guests)
     }
 
-    /// Bytes that each member has taken.
+    /// Bytes used by each member.
     package var usedBytes: [Identifier: Int] { guests.withLock { $0.mapValues(\.usedBytes) } }
 
     /// Does what a member's node asks for, and gives its reply.
@@ -105,7 +104,7 @@ package struct HostedReply: Sendable {
     /// Its size in bytes.
     package var count: Int { start.count + (part?.range.count ?? 0) }
 
-    /// All of it.
+    /// Reads the whole encoded reply.
     package func bytes() async throws -> [UInt8] {
         guard let part else { return start }
         return try await BlockingPool.run { [start] in

@@ -19,7 +19,7 @@ struct HostedGuest {
     func place(_ shelf: Shelf) -> HostedPlace { shelf == .fragments ? fragments : postings }
 }
 
-/// Bytes that a member has taken.
+/// A member's quota usage in bytes.
 final class UsedBytes: Sendable {
     let sum = Mutex(0)
 }
@@ -29,7 +29,7 @@ final class HostedPlace: Sendable {
     let folder: DirectoryProvider
     private let used: UsedBytes
     private let calls = AbandonableCalls(place: "hosted fragments")
-    /// A fragment's size is looked at before and after: one at a time changes it.
+    /// Serialises changes to a fragment, because accounting compares its size before and after.
     private let turns = PackTurns()
 
     /// Opens it, made if absent, and adds up what lies there.
@@ -45,8 +45,8 @@ final class HostedPlace: Sendable {
         }
     }
 
-    /// What a fragment takes of the quota: its file has a block of the disk at least. Otherwise a
-    /// member could fill the disk with nothing.
+    /// A fragment's cost against the quota: at least one disk block, so that empty files cannot
+    /// fill the disk.
     private static func taken(_ sizeBytes: Int) -> Int { max(sizeBytes, 4_096) }
 
     /// A fragment, or that part of it which lies in `range`.
@@ -73,7 +73,7 @@ final class HostedPlace: Sendable {
             }
             guard hasRoom else { return false }
             do { try await folder.put("\(name)", fragment) } catch {
-                // It may be there all the same, or what lay there before.
+                // The write may have taken effect despite the error.
                 let after = (try? await folder.head("\(name)")).map(Self.taken) ?? before
                 used.sum.withLock { $0 += after - before - size }
                 throw error
@@ -83,7 +83,7 @@ final class HostedPlace: Sendable {
         }
     }
 
-    /// Lets go of a fragment.
+    /// Deletes a fragment.
     func delete(_ name: Digest) async throws {
         _ = try await changing(name) { [self] before in
             try await folder.delete("\(name)")
@@ -92,7 +92,7 @@ final class HostedPlace: Sendable {
         }
     }
 
-    /// Runs `change` with what the fragment takes, when nobody else changes it, and to its end.
+    /// Runs `change` with the fragment's current quota cost, locked and shielded from cancellation.
     private func changing(
         _ name: Digest, _ change: @escaping @Sendable (_ before: Int) async throws -> Bool
     ) async throws -> Bool {

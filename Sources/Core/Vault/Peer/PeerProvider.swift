@@ -1,11 +1,10 @@
 package import LedgerCore
 import Threads
 
-/// A provider that is another member's node: it keeps fragments within a quota
-/// (``HostedFragments``), and reads none of them.
+/// A storage backend on another member's node, which hosts fragments within a quota
+/// (``HostedFragments``) and cannot read them.
 ///
-/// Whose law it is under, the ledger says of that member; the operator's word counts where the
-/// ledger says nothing.
+/// Its jurisdiction is that member's on the ledger, or else the configured one.
 package struct PeerProvider: StorageBackend {
     /// Sends a call to that member's node, and gives its reply. It MUST end soon where its task is
     /// cancelled, and send nothing to anybody else.
@@ -14,7 +13,7 @@ package struct PeerProvider: StorageBackend {
     package let name: String
     package let place: String
     package let member: Identifier
-    /// As the operator says.
+    /// The jurisdiction configured by the operator.
     package let declaredJurisdiction: String?
     package var jurisdiction: String? { lawOnLedger() ?? declaredJurisdiction }
     private var lawOnLedger: @Sendable () -> String? = { nil }
@@ -25,7 +24,7 @@ package struct PeerProvider: StorageBackend {
         throw Unreached("this command does not contact other members' nodes")
     }
 
-    /// One that cannot be asked yet.
+    /// Creates a backend without a transport; calls fail until `reached` supplies one.
     package init(name: String, address: String, member: Identifier, jurisdiction: String?) {
         self.name = name
         place = address
@@ -33,8 +32,7 @@ package struct PeerProvider: StorageBackend {
         declaredJurisdiction = jurisdiction
     }
 
-    /// The same with a way there, where there is one, and the ledger's word on its member's
-    /// jurisdiction.
+    /// A copy with a transport, if given, and a lookup of the member's jurisdiction on the ledger.
     package func reached(
         by way: Way?, lawOnLedger: @escaping @Sendable () -> String? = { nil }
     ) -> PeerProvider {
@@ -51,14 +49,14 @@ package struct PeerProvider: StorageBackend {
         return provider
     }
 
-    /// Why a node gave no reply, in words for whoever runs this one.
+    /// Why a peer did not reply, as a message for the operator.
     package struct Unreached: Error {
         package let reason: String
 
         package init(_ reason: String) { self.reason = reason }
     }
 
-    /// Nothing: the first call shows whether the node is there.
+    /// Does nothing: the first call shows whether the peer is reachable.
     package func prepare() {}
 
     package func localFile(_ name: String) -> String? { nil }
@@ -90,7 +88,7 @@ package struct PeerProvider: StorageBackend {
     package func list(after cursor: String?) async throws -> ProviderPage {
         guard let answer = try await ask(.list(after: cursor ?? "")),
             let page = ProviderPage(answer),
-            // A page for each folder, in order: otherwise it would be asked for ever.
+            // The cursor must advance by folder, or a listing could loop forever.
             page.next.map({ FragmentPath.isFolder($0) && $0 > cursor ?? "" }) ?? true
         else { throw unclear }
         return page
@@ -109,7 +107,7 @@ package struct PeerProvider: StorageBackend {
         .away(place: "storage backend \(name)", reason: reason)
     }
 
-    /// What a call brought; `nil` where there is no such fragment.
+    /// Sends a request and returns its payload; `nil` if the fragment does not exist.
     private func ask(_ call: FragmentCall) async throws -> [UInt8]? {
         let bytes = call.encoded(on: shelf)
         let result = await Limited.run(seconds: Limits.peerSeconds) {

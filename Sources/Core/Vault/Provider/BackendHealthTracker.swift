@@ -1,6 +1,6 @@
 import Synchronization
 
-/// How a provider has answered since the start.
+/// A backend's health statistics since startup.
 package struct ProviderStanding: Hashable, Sendable {
     package let name: String
     package let place: String
@@ -8,9 +8,9 @@ package struct ProviderStanding: Hashable, Sendable {
     package let isNear: Bool
     /// Whether it is another member's node.
     package let isPeer: Bool
-    /// Fragments whose bytes were not what their name says: it lied, or its disk rots.
+    /// Fragments whose bytes did not match their digest.
     package fileprivate(set) var wrong = 0
-    /// Fragments that it should have, and had not.
+    /// Fragments that were expected but absent.
     package fileprivate(set) var missing = 0
     /// Calls that failed, or did not come back in time.
     package fileprivate(set) var failures = 0
@@ -24,11 +24,11 @@ package struct ProviderStanding: Hashable, Sendable {
     }
 }
 
-/// Takes note of how providers answer, and says which of them is asked last for a while.
+/// Tracks backend health, and which backends to try last for a while.
 final class BackendHealthTracker: Sendable {
     let slot = MirrorSlot()
 
-    /// What came of a call.
+    /// The result of a call.
     enum Outcome {
         case good, wrong, missing, late
         case failed(any Error)
@@ -48,7 +48,7 @@ final class BackendHealthTracker: Sendable {
 
     init(_ providers: [any StorageBackend]) { follow(providers) }
 
-    /// Goes on with these providers; of those that are as before it remembers what was noted.
+    /// Switches to these backends, keeping the statistics of unchanged ones.
     func follow(_ providers: [any StorageBackend]) {
         state.withLock { state in
             let before = state.entries
@@ -69,12 +69,12 @@ final class BackendHealthTracker: Sendable {
         state.withLock { $0.entries.values.map(\.standing) }.sorted { $0.name < $1.name }
     }
 
-    /// Fragments made again.
+    /// The number of fragments repaired.
     var mended: Int { state.withLock { $0.mended } }
 
     func addMended(_ count: Int) { state.withLock { $0.mended += count } }
 
-    /// Whether a provider failed a moment ago: nobody waits for it if others suffice.
+    /// Whether a backend failed a moment ago: nobody waits for it if others suffice.
     func isAvoided(_ provider: String) -> Bool {
         let until = state.withLock { $0.entries[provider]?.avoidedUntil }
         return until.map { ContinuousClock.now < $0 } ?? false

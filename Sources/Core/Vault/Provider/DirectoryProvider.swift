@@ -3,7 +3,7 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// A provider that is a directory: `PATH/ab/cdef…`, one file a fragment.
+/// A backend that is a directory: `PATH/ab/cdef…`, one file a fragment.
 ///
 /// `put` syncs the file, renames it, and syncs the folder; a crash before leaves at most a file
 /// under `PATH/tmp`, which `prepare` removes. System calls run on threads of the vault's pool.
@@ -17,7 +17,7 @@ package struct DirectoryProvider: StorageBackend {
     private let calls: AbandonableCalls
     private let disk = Disk()
 
-    /// On which disk the folder lies: 0 where nobody has asked, `.max` where no answer has come.
+    /// The folder's device number: 0 before the first lookup, `.max` while it is unknown.
     private final class Disk: Sendable {
         let number = Atomic<UInt64>(0)
     }
@@ -50,7 +50,7 @@ package struct DirectoryProvider: StorageBackend {
     }
 
     package func isOn(disk number: UInt64) -> Bool {
-        // Whoever asks first does not wait for a disk that hangs.
+        // Look it up in the background, in case the disk hangs.
         let isFirst = disk.number.compareExchange(expected: 0, desired: .max, ordering: .relaxed)
         if isFirst.exchanged { BlockingPool.start { [self] in findDisk() } }
         return disk.number.load(ordering: .relaxed) == number

@@ -2,15 +2,15 @@ import KeyValue
 import LedgerCore
 import Synchronization
 
-/// A provider that was taken out of the configuration and not seen empty. Fragments may lie there
-/// of versions that were written before.
+/// A backend removed from the configuration without being verified empty. It may still hold
+/// fragments of earlier versions.
 package struct FormerProvider: Hashable, Sendable {
     package let name: String
-    /// When it was missed, milliseconds since 1970.
+    /// When its removal was noticed, in milliseconds since 1970.
     package let leftMs: UInt64
 }
 
-/// Which providers there are and were: 15 ‖ name → when it left (8), 0 while it is configured.
+/// Current and former backends: 15 ‖ name → time of removal (8), or 0 while configured.
 extension Keystore {
     private static let providerKind: UInt8 = 15
 
@@ -25,11 +25,11 @@ extension Keystore {
         return known
     }
 
-    /// Takes note of the providers that are configured now. One that is back counts as one: a sweep
-    /// and a scrub look through it.
+    /// Records the configured backends. One that returns is current again, and gets swept and
+    /// scrubbed.
     ///
-    /// - Parameter empty: those that have nothing left, if they are gone.
-    /// - Returns: whether one is back.
+    /// - Parameter empty: backends known to be empty, whose removal need not be recorded.
+    /// - Returns: whether a former backend has returned.
     func follow(_ names: Set<String>, empty: Set<String>, nowMs: UInt64) throws -> Bool {
         let before = try providers()
         var after = before.filter { $0.value > 0 }
@@ -58,20 +58,19 @@ extension Keystore {
 }
 
 extension Vault {
-    /// Providers that were left with fragments on them, by name.
+    /// Removed backends that may still hold fragments, sorted by name.
     package var formerProviders: [FormerProvider] {
         get throws { try keystore.formerProviders() }
     }
 
-    /// Whether a provider is configured.
+    /// Whether a backend is configured.
     package func uses(_ provider: String) -> Bool {
         fragments.providers.contains { $0.name == provider }
     }
 
-    /// Takes note of which providers there are. What others have that waits to be removed is
-    /// forgotten: nobody will ask for it.
+    /// Records the configured backends and drops the pending deletions of all others.
     ///
-    /// - Parameter scrubs: how far the scrubber was while the former ones were configured.
+    /// - Parameter scrubs: the scrubber's state from before the change.
     func followProviders(_ scrubs: ScrubState) throws {
         let names = Set(fragments.providers.map(\.name))
         let isBack = try keystore.follow(

@@ -1,20 +1,20 @@
-/// Which fragments of a pack are asked for, and which stand in for those that fail or take long.
+/// A state machine for hedged fragment reads, which replaces those that fail or are slow.
 ///
-/// Pure: whoever runs it does the asking, and tells what comes and when it has taken long.
+/// Pure: the caller sends the requests and reports results and timeouts.
 struct FragmentRace {
     private let needed: Int
-    /// Not asked for yet, the next one first.
+    /// Not yet requested, in order of preference.
     private var rest: ArraySlice<Int>
-    /// Asked for, without an answer.
+    /// Requests in flight.
     private(set) var open: Set<Int> = []
-    /// Of these, the ones that others were asked for beside.
+    /// The open requests that have been hedged.
     private(set) var slow: Set<Int> = []
     /// Verified fragments by index.
     private(set) var good: [Int: ArraySlice<UInt8>] = [:]
-    /// Why others are of no use.
+    /// The reason for each unusable fragment.
     private(set) var failures: [Int: String]
 
-    /// `order`: those that may be asked for, the best first. `failures`: why others are not.
+    /// `order`: candidate indices, best first. `failures`: why the others are excluded.
     init(needed: Int, order: [Int], failures: [Int: String] = [:]) {
         self.needed = needed
         rest = order[...]
@@ -37,17 +37,17 @@ struct FragmentRace {
     mutating func fail(_ index: Int, _ reason: String) -> [Int] {
         close(index)
         failures[index] = reason
-        // Nobody counts on those that take long any more.
+        // Slow requests no longer count towards the number needed.
         return ask(needed - good.count - open.subtracting(slow).count)
     }
 
-    /// It has taken long. Returns all others to ask for: some of them may be as slow.
+    /// Marks open requests as slow. Returns all remaining fragments, since some may be slow too.
     mutating func hedge() -> [Int] {
         slow = open
         return ask(rest.count)
     }
 
-    /// Nothing more is waited for.
+    /// Fails all open requests with a timeout.
     mutating func end() {
         for index in open { failures[index] = "the request timed out" }
         open = []

@@ -16,9 +16,9 @@ extension FragmentStore {
 
     /// Rebuilds a pack from any k good fragments and checks it against the record.
     ///
-    /// It asks for k, disks of this machine first and providers that failed a moment ago last. Each
-    /// that fails is replaced at once, and those that take long are joined by others. `knownBad`:
-    /// fragments that need not be read, and why. Changes nothing at the providers.
+    /// Requests k, local disks first and recently failed backends last. Failures are replaced at
+    /// once and slow requests are hedged. `knownBad`: fragments to skip, with reasons. Changes
+    /// nothing on the backends.
     func fetch(_ record: PackRecord, knownBad: [Int: String] = [:]) async throws -> Fetched {
         let needed = record.code.dataShards
         let start = FragmentRace(
@@ -37,7 +37,7 @@ extension FragmentStore {
                     "storage backend \(record.fragments[index].provider): \(reason)"
                 })
         }
-        // Whether those are there that nobody asked for: of own files that shows at a glance.
+        // On the vault's own disk it is cheap to check that the unread fragments exist too.
         let absent = record.fragments.indices.filter { index in
             race.good[index] == nil && ownFile(record, index).map { !Posix.exists($0) } ?? false
         }
@@ -95,7 +95,7 @@ extension FragmentStore {
         }
     }
 
-    /// What can be asked for, the best first: near before far, and last who failed a moment ago.
+    /// Candidate indices, best first: local, then remote, then recently failed backends.
     private func order(of record: PackRecord, without bad: Set<Int>) -> [Int] {
         let ranked = record.fragments.indices.filter { !bad.contains($0) }.map { index in
             let provider = provider(record.fragments[index])
@@ -105,8 +105,7 @@ extension FragmentStore {
         return ranked.sorted { ($0.rank, $0.index) < ($1.rank, $1.index) }.map(\.index)
     }
 
-    /// Whether a fragment is to be made again after an error: not where its provider could not be
-    /// asked.
+    /// Whether an error calls for rebuilding the fragment; an unavailable backend does not.
     static func isMendable(_ error: any Error) -> Bool {
         guard let error = error as? VaultError else { return false }
         if case .away = error { return false }

@@ -1,17 +1,17 @@
 import LedgerCore
 
 extension FragmentStore {
-    /// What came of looking a pack's fragments over.
+    /// The result of checking and repairing a pack's fragments.
     struct Mended: Sendable {
         /// Fragments that were made again.
         var count = 0
-        /// Whether all are good now, as far as their providers tell.
+        /// Whether all are good now, as far as their backends tell.
         var isWhole = true
     }
 
-    /// Looks at every fragment and makes bad ones again. Near ones are read; of far ones the size
-    /// is asked for, since reading them costs money: a scrub reads them. One fragment at a time is
-    /// in memory, unless one is bad.
+    /// Checks every fragment and rebuilds bad ones. Local ones are read; remote ones are checked by
+    /// size only, since reads cost money (scrubs read them). Holds one fragment in memory at a time
+    /// unless one is bad.
     func mend(_ record: PackRecord) async -> Mended {
         var bad: [Int: String] = [:]
         var mended = Mended()
@@ -45,7 +45,7 @@ extension FragmentStore {
         }
     }
 
-    /// Makes fragments again from their pack. Returns how many are durable.
+    /// Rebuilds fragments from their pack. Returns how many are durable.
     @discardableResult
     func repair(_ record: PackRecord, _ pack: [UInt8], _ lost: [Int]) async -> Int {
         guard !lost.isEmpty, !standings.slot.isReplica else { return 0 }

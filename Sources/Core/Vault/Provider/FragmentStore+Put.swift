@@ -17,13 +17,12 @@ extension FragmentStore {
         case tick
     }
 
-    /// Writes a pack's fragments side by side. Returns once k + margin are durable; the others have
-    /// a second longer, unless their providers failed a moment ago.
+    /// Writes a pack's fragments concurrently. Returns once k + margin are durable; the others get
+    /// another second, unless their backends failed recently.
     ///
-    /// With fewer it removes what was written, as far as the providers allow, and throws `full`
-    /// where one of them was full, else `providersUnavailable`, also where the ledger has meanwhile
-    /// said of a provider that it is outside of the residency policy. A cancelled task does not
-    /// stop it: others may wait for the same pack.
+    /// With fewer, it deletes what it can and throws `full` if a backend was full, otherwise
+    /// `providersUnavailable` (also if a jurisdiction change on the ledger left too few eligible).
+    /// Ignores cancellation, because other writers may share the pack.
     func put(_ pack: Pack) async throws -> Stored {
         let places = places(of: pack.id)
         guard places.count == code.count else {
@@ -56,7 +55,7 @@ extension FragmentStore {
             })
     }
 
-    /// Each fragment is made on its way, while others are written.
+    /// Builds and writes each fragment in its own task.
     private func write(_ shards: [Fragment.Shard], to places: [any StorageBackend]) async -> Written
     {
         await withTaskGroup(of: Event.self) { group in
@@ -84,7 +83,7 @@ extension FragmentStore {
             for await case .written(let index, let digest, let error) in group {
                 digests[index] = digest
                 failures[index] = error
-                // One that is avoided already gets its chance when that ends.
+                // Do not extend the penalty of a backend that is already avoided.
                 guard error != nil, !isAvoided(places[index]) else { continue }
                 standings.note(
                     .late, of: places[index].name, fragment: Fragment.name(digest))
@@ -110,14 +109,14 @@ extension FragmentStore {
     }
 }
 
-/// How long a put waits for providers. Pure; it is told of every second.
+/// Decides how long a put waits for backends. Pure; the caller ticks it every second.
 struct PutPatience {
     private let needed: Int
     /// Fragments without an answer.
     private(set) var open: Set<Int>
     private var durable = 0
     private var seconds = 0
-    /// When enough were durable.
+    /// The tick at which enough fragments were durable.
     private var enoughAt: Int?
 
     init(count: Int, needed: Int) {
@@ -127,7 +126,7 @@ struct PutPatience {
 
     var isEnough: Bool { enoughAt != nil }
 
-    /// Nobody waits any longer. The first tick after enough were durable may come at once.
+    /// Whether to stop waiting. Allows two ticks after enough, as the first may come at once.
     var isOver: Bool {
         open.isEmpty || seconds >= Limits.putSeconds || enoughAt.map { seconds >= $0 + 2 } ?? false
     }

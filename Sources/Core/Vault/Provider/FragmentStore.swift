@@ -1,28 +1,28 @@
 import LedgerCore
 import Threads
 
-/// Packs spread over the providers, one fragment each.
+/// Packs spread over the backends, one fragment each.
 struct FragmentStore: Sendable {
     let providers: [any StorageBackend]
     var code: ErasureCode
     /// Fragments beyond k that must be durable before a put succeeds.
     var margin: Int
     let tier: ColdTier?
-    /// Whether packs go to the cold providers.
+    /// Whether packs go to the cold backends.
     var isCold = false
     let standings: BackendHealthTracker
-    /// After this, others are asked beside disks of this machine that have not answered.
+    /// The delay before reads from local disks are hedged.
     let nearPatienceMilliseconds: Int
     private let residency: Residency?
-    /// Providers that fragments leave.
+    /// Backends being drained.
     let draining: Set<String>
     let pace: VaultConfiguration.ScrubPace
-    /// Of the vault's own folder; `nil` while that is not there.
+    /// The device number of the vault's folder; `nil` if that does not exist yet.
     private let disk: UInt64?
 
-    /// Throws `refused` where the providers cannot take one fragment each, or share a name.
+    /// Throws `refused` where the backends cannot take one fragment each, or share a name.
     ///
-    /// - Parameter standings: of the store that this one takes the place of.
+    /// - Parameter standings: the health tracker of the store being replaced.
     init(
         _ configuration: VaultConfiguration, standings: BackendHealthTracker? = nil
     ) throws(VaultError) {
@@ -55,16 +55,15 @@ struct FragmentStore: Sendable {
         try checkCold()
     }
 
-    /// Whether a provider may take fragments: not outside of the residency policy, nor where they
-    /// leave it.
+    /// Whether a backend may take fragments: allowed by the residency policy and not draining.
     func isEligible(_ provider: any StorageBackend) -> Bool {
         !draining.contains(provider.name) && residency?.allows(provider) ?? true
     }
 
-    /// Those that take new fragments.
+    /// The backends that take new fragments.
     var eligible: [any StorageBackend] { providers.filter { isEligible($0) && isInTier($0) } }
 
-    /// The provider of each fragment of a new pack.
+    /// The backend of each fragment of a new pack.
     func places(of pack: Identifier) -> [any StorageBackend] {
         Placement(providers: eligible, spare: code.parityShards).choose(code.count, for: pack)
     }
@@ -89,7 +88,7 @@ struct FragmentStore: Sendable {
         return bytes[...]
     }
 
-    /// Takes note of how a provider answers.
+    /// Runs a backend call and records its outcome in the health tracker.
     func asked<Value>(
         _ provider: any StorageBackend, _ fragment: String, _ call: () async throws -> Value
     ) async throws -> Value {
@@ -98,7 +97,7 @@ struct FragmentStore: Sendable {
             standings.note(.good, of: provider.name, fragment: fragment)
             return value
         } catch {
-            // Whoever cancels a call says why.
+            // The caller that cancels a call records the reason.
             if !Task.isCancelled {
                 standings.note(.failed(error), of: provider.name, fragment: fragment)
             }
@@ -106,12 +105,12 @@ struct FragmentStore: Sendable {
         }
     }
 
-    /// Removes a pack's fragments. Returns the names of providers that have not let go; leftovers
-    /// are orphans. One that is not configured any more is not asked: `FormerProvider` tells of it.
+    /// Deletes a pack's fragments. Returns the backends that failed; leftovers are orphans.
+    /// Unconfigured backends are skipped and tracked as `FormerProvider`.
     ///
     /// - Parameters:
-    ///   - name: of the one provider that is asked; without it, all are.
-    ///   - isHasty: does not wait for providers that failed a moment ago.
+    ///   - name: restricts deletion to this backend.
+    ///   - isHasty: does not wait for backends that failed recently.
     @discardableResult
     func remove(
         _ record: PackRecord, at name: String? = nil, isHasty: Bool = false
@@ -151,8 +150,8 @@ struct FragmentStore: Sendable {
         provider(record.fragments[index])?.localFile(record.name(index))
     }
 
-    /// The same on the vault's own disk alone, where a look takes no time, or the node stands still
-    /// anyhow. One that is mounted from elsewhere may hang for hours, and every read with it.
+    /// Like `localFile`, but only on the vault's own disk, which is fast unless the whole node
+    /// hangs. A network mount may hang for hours and block every read.
     func ownFile(_ record: PackRecord, _ index: Int) -> String? {
         provider(record.fragments[index]).map(isOwn) == true ? localFile(record, index) : nil
     }

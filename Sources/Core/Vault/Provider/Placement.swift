@@ -1,18 +1,17 @@
 import LedgerCore
 
-/// Which providers get the fragments of a pack: no more in one machine, service or country than may
-/// be lost, where that can be had, and else as the pack's id draws lots.
+/// Chooses the backends for a pack's fragments: if possible, no more per machine, service or
+/// country than may be lost, and otherwise ranked by a hash of pack id and backend name.
 ///
-/// Pure and stable: the same providers give the same choice, and one that comes or goes changes
-/// little of it.
+/// Deterministic and stable: adding or removing a backend changes few choices.
 struct Placement {
     let providers: [any StorageBackend]
     /// How many fragments of a pack may be lost.
     let spare: Int
 
-    /// Providers for so many fragments, in the order of the lots; fewer where there are not enough.
+    /// Backends for `count` fragments, in hash order; fewer if there are not enough.
     ///
-    /// - Parameter taken: those that have other fragments of the pack.
+    /// - Parameter taken: backends that hold other fragments of the pack.
     func choose(
         _ count: Int, for pack: Identifier, beside taken: [any StorageBackend] = []
     ) -> [any StorageBackend] {
@@ -30,7 +29,7 @@ struct Placement {
         return Array(drawn.prefix(count))
     }
 
-    /// The first of the drawn that leave at most so many fragments in one place.
+    /// The highest-ranked backends that put at most `most` fragments in any failure domain.
     private func choose(
         _ count: Int, _ drawn: [any StorageBackend], _ taken: [any StorageBackend], most: Int,
         _ hasCountries: Bool
@@ -51,10 +50,9 @@ struct Placement {
 }
 
 extension StorageBackend {
-    /// What may be lost with it at once: this machine or a service, and what one country's law
-    /// reaches.
+    /// The backend's failure domains: this machine or its service, and optionally its country.
     fileprivate func surroundings(_ hasCountries: Bool) -> [String] {
-        // What follows the scheme of an address.
+        // The host part of the URL.
         let host = place.split(separator: "/").dropFirst().first
         let service = isNear ? "this machine" : "service \(host ?? place[...])"
         guard hasCountries, let jurisdiction else { return [service] }

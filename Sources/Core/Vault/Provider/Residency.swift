@@ -1,19 +1,19 @@
-/// Under whose law fragments may lie, keys in escrow and a token index. New ones go nowhere else;
-/// what lies elsewhere stays readable.
+/// The jurisdictions allowed for fragments, escrowed keys and token indexes. New data goes nowhere
+/// else; existing data elsewhere stays readable.
 package struct Residency: Hashable, Sendable {
     /// ISO 3166-1 codes.
     package let jurisdictions: Set<String>
 
     package init(_ jurisdictions: Set<String>) { self.jurisdictions = jurisdictions }
 
-    /// One whose jurisdiction nobody has said is allowed nowhere.
+    /// A backend with no declared jurisdiction is never allowed.
     func allows(_ provider: any StorageBackend) -> Bool { allows(provider.jurisdiction) }
 
     private func allows(_ jurisdiction: String?) -> Bool {
         jurisdiction.map(jurisdictions.contains) ?? false
     }
 
-    /// Why nothing may lie under a jurisdiction, in words; `nil` where it may.
+    /// A message that explains why a jurisdiction is excluded; `nil` if it is allowed.
     package func excludes(_ jurisdiction: String?) -> String? {
         if allows(jurisdiction) { return nil }
         let law = jurisdiction.map { "under the law of \($0)" } ?? "in an unspecified jurisdiction"

@@ -2,22 +2,22 @@ import LedgerCore
 
 /// A place that keeps fragments, each under a name that is the digest of its bytes.
 ///
-/// Contract, which Tests/VaultTests/ProviderTests.swift holds every provider to:
+/// Contract, which Tests/VaultTests/ProviderTests.swift holds every backend to:
 /// - `put` MUST return only when the bytes are durable. Whoever reads meanwhile, or after a crash,
 ///   MUST find all of them or none. Since a name stands for its bytes, a fragment MAY be put again
 ///   at any time; that replaces what has gone bad.
 /// - `get` MUST give the bytes as they lie there. It need not check them: the caller does, by name.
-/// - What is not there is `nil`, and no error to `delete`. An error MUST mean that the provider
-///   could not be asked or refused: it is never taken for absence.
+/// - An absent fragment gives `nil`, and deleting it succeeds. An error MUST mean that the backend
+///   was unreachable or refused; it never means absence.
 /// - A call whose task is cancelled MUST end soon. What it asked for MAY still happen.
-/// - Errors MUST name the provider and MUST NOT hold secrets.
+/// - Errors MUST name the backend and MUST NOT hold secrets.
 /// - All methods MAY be called at once.
 package protocol StorageBackend: Sendable {
     /// What the catalogue calls it. MUST stay the same while fragments lie there.
     var name: String { get }
-    /// Whose law it is under, as the operator says: an ISO 3166-1 code such as `DE`.
+    /// The configured jurisdiction: an ISO 3166-1 code such as `DE`.
     var jurisdiction: String? { get }
-    /// A path or an address, for people.
+    /// A path or URL, for display.
     var place: String { get }
 
     /// Makes it ready for the one process that puts fragments there. MUST NOT use a network.
@@ -30,19 +30,19 @@ package protocol StorageBackend: Sendable {
     func head(_ name: String) async throws -> Int?
     /// A page of names; the first one without a cursor.
     func list(after cursor: String?) async throws -> ProviderPage
-    /// Lets go of a fragment.
+    /// Deletes a fragment.
     func delete(_ name: String) async throws
-    /// The file in which a fragment lies, or would; `nil` where that is none of this machine's.
+    /// The path at which a fragment is or would be stored; `nil` if the backend is remote.
     func localFile(_ name: String) -> String?
-    /// Whether such files lie on a disk of that number (`Posix.disk`). On the vault's own they are
-    /// looked at with every read. Any other may hang alone, with whoever looks.
+    /// Whether the backend's files are on this device (`Posix.disk`). Only the vault's own disk is
+    /// checked on every read, because others may hang independently.
     func isOn(disk: UInt64) -> Bool
 }
 
 extension StorageBackend {
     package func isOn(disk: UInt64) -> Bool { true }
 
-    /// Whether it answers as a disk of this machine does: a read may wait until it is mended.
+    /// Whether the backend is a local disk, so that a read may wait for its repair.
     package var isNear: Bool { localFile(Fragment.name(.zero)) != nil }
 
     /// A fragment.
@@ -67,11 +67,11 @@ extension StorageBackend {
     }
 }
 
-/// A part of what a provider keeps.
+/// One page of a backend's listing.
 package struct ProviderPage: Hashable, Sendable {
     /// Names of fragments, in order.
     package var names: [String] = []
-    /// Places of what is no fragment.
+    /// Paths or keys of objects that are not fragments.
     package var strays: [String] = []
     /// Where the next page begins; `nil` after the last one.
     package var next: String?
@@ -83,7 +83,7 @@ package struct ProviderPage: Hashable, Sendable {
     }
 }
 
-/// Where a fragment lies within a provider: `ab/cdef…`. Directories and buckets have one layout, so
+/// Where a fragment lies within a backend: `ab/cdef…`. Directories and buckets have one layout, so
 /// that the content of one can be copied into the other.
 package enum FragmentPath {
     package static func path(_ name: String) -> String { "\(name.prefix(2))/\(name.dropFirst(2))" }

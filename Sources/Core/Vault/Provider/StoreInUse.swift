@@ -3,12 +3,12 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// The fragment store of an open vault. Another takes its place where the providers change; who has
-/// begun with one goes on with it.
+/// The current fragment store of an open vault. It is replaced when the backends change; operations
+/// in progress keep the old one.
 final class StoreInUse: Sendable {
     private struct State {
         var store: FragmentStore
-        /// Packs that were being spread when the store was replaced: perhaps by the one before.
+        /// Packs in flight when the store was replaced, which the old store may have placed.
         var older: Set<Identifier> = []
     }
 
@@ -20,7 +20,7 @@ final class StoreInUse: Sendable {
 
     func replace(with store: FragmentStore, spreading: () -> Set<Identifier>) {
         state.withLock { $0.store = store }
-        // Whoever is not among these places its fragments by the new store.
+        // Any pack that starts after this snapshot uses the new store.
         let older = spreading()
         state.withLock { $0.older.formUnion(older) }
     }
@@ -35,16 +35,16 @@ final class StoreInUse: Sendable {
 }
 
 extension Vault {
-    /// Goes on with the providers, the policies and the pace of another configuration. Fragments
-    /// stay where they are until a scrub moves them.
+    /// Applies the backends, policies and scrub pace of a new configuration. Fragments stay where
+    /// they are until a scrub moves them.
     ///
-    /// Throws `refused`, and changes nothing, where it contradicts itself.
+    /// Throws `refused`, and changes nothing, if the configuration is inconsistent.
     package func take(_ configuration: VaultConfiguration) throws(VaultError) {
         let before = fragments
-        // The scrubber forgets those that are gone.
+        // Read first, because the scrubber forgets removed backends.
         let scrubs = ScrubState.read(configuration.directory)
         let next = try FragmentStore(configuration, standings: before.standings)
-        // One in use has drafts of fragments that are being written.
+        // Prepare only new backends: those in use have temporary files of ongoing writes.
         Vault.prepare(
             next.providers.filter { provider in
                 !before.providers.contains {
@@ -54,12 +54,12 @@ extension Vault {
         next.standings.follow(next.providers)
         catalogue.locations.cold.names = next.tier?.providers ?? []
         inUse.replace(with: next) { Set(spreading.withLock { Array($0.keys) }) }
-        // Where it cannot be noted, the next start does.
+        // On failure, the next start records them.
         try? followProviders(scrubs)
     }
 
-    /// Makes providers ready, side by side. One that is away may be back at the next put, and one
-    /// that hangs gets ready when it wakes up: nobody waits for either. Blocking.
+    /// Prepares backends concurrently, ignoring failures and waiting at most
+    /// `Limits.prepareSeconds`: a failed or hung backend may recover later. Blocking.
     static func prepare(_ providers: [any StorageBackend]) {
         let ended = DispatchSemaphore(value: 0)
         for provider in providers {
@@ -72,7 +72,7 @@ extension Vault {
         for _ in providers where ended.wait(timeout: end) == .timedOut { return }
     }
 
-    /// Whether packs are on their way whose fragments may lie at providers of before.
+    /// Whether packs in flight may have fragments on backends of an earlier configuration.
     var hasOlderSpreads: Bool {
         inUse.hasOlder(among: Set(spreading.withLock { Array($0.keys) }))
     }

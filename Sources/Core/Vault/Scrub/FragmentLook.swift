@@ -1,12 +1,12 @@
 import LedgerCore
 import Threads
 
-/// What lies where a fragment should be.
+/// The result of reading and verifying a fragment.
 enum FragmentLook: Sendable {
     case good(ArraySlice<UInt8>)
     case missing
     case rotten
-    /// Its provider could not be asked.
+    /// Its backend could not be asked.
     case unseen
 
     var bytes: ArraySlice<UInt8>? {
@@ -15,11 +15,11 @@ enum FragmentLook: Sendable {
 }
 
 extension FragmentStore {
-    /// Reads a fragment and checks it. Nobody is blamed yet for what is wrong.
+    /// Reads and verifies a fragment, without counting it as missing or wrong for its backend.
     func look(_ record: PackRecord, _ index: Int) async -> FragmentLook {
         guard let provider = provider(record.fragments[index]) else { return .missing }
         let name = record.name(index)
-        // One that failed a moment ago would cost each pack its patience.
+        // Skip a recently failed backend, which would cost a timeout for every pack.
         if standings.isAvoided(provider.name) { return .unseen }
         do {
             let bytes = try await patiently(provider, name, seconds: Limits.fetchSeconds) {
@@ -31,7 +31,7 @@ extension FragmentStore {
         } catch { return FragmentStore.isMendable(error) ? .rotten : .unseen }
     }
 
-    /// Asks a provider, and does not wait longer than that for it.
+    /// Runs a backend call with a timeout.
     func patiently<Value: Sendable>(
         _ provider: any StorageBackend, _ name: String, seconds: Int,
         _ call: @escaping @Sendable () async throws -> Value
@@ -48,16 +48,15 @@ extension FragmentStore {
             place: "storage backend \(provider.name)", reason: "the request timed out")
     }
 
-    /// Whether a fragment may stay where the catalogue places it: at a provider that may have it,
-    /// and has no other one of the pack.
+    /// Whether a fragment may stay on its backend: that is eligible and holds no earlier fragment
+    /// of the pack.
     func mayStay(_ record: PackRecord, _ index: Int) -> Bool {
         let fragment = record.fragments[index]
         guard let provider = provider(fragment), isEligible(provider) else { return false }
         return !record.fragments[..<index].contains { $0.provider == fragment.provider }
     }
 
-    /// Others than the catalogue says that have a fragment: disks were swapped, or copied back to
-    /// the wrong place.
+    /// Other backends that hold a fragment, as after disks were swapped or restored wrongly.
     func strays(_ name: String, besides right: String) async -> [any StorageBackend] {
         var found: [any StorageBackend] = []
         for provider in providers

@@ -2,18 +2,16 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// One pack under a scrub: its fragments are read, bad ones are made again, and those that may not
-/// stay where they are go elsewhere.
+/// Scrubs one pack: reads its fragments, rebuilds bad ones and moves misplaced ones.
 ///
-/// A fragment that moves is durable in its new place before the catalogue names that, and leaves
-/// the old one after that: at any moment all that were good are there. For whoever is alone with
-/// the pack.
+/// A moved fragment is durable on its new backend before the catalogue is updated, and is deleted
+/// from the old one afterwards, so redundancy never drops. The caller holds the pack's lock.
 struct PackScrub {
     private let vault: Vault
     private let store: FragmentStore
-    /// Names new places as soon as the catalogue does.
+    /// Updated together with the catalogue when fragments move.
     private var record: PackRecord
-    /// A put has left fragments to be made: nobody has lost them.
+    /// Whether missing fragments are pending from a put, rather than lost.
     private let isOwed: Bool
     private var looks: [Int: FragmentLook] = [:]
     private var outcome = ScrubOutcome()
@@ -25,8 +23,7 @@ struct PackScrub {
         self.isOwed = isOwed
     }
 
-    /// - Parameter onlyDrains: moves what lies at providers that are drained, and reads no more
-    ///   than that takes.
+    /// - Parameter onlyDrains: only moves fragments off draining backends, with minimal reads.
     mutating func run(onlyDrains: Bool) async throws -> ScrubOutcome {
         let all = Array(record.fragments.indices)
         let leaving = all.filter {
@@ -78,8 +75,8 @@ struct PackScrub {
         }
     }
 
-    /// Fragments as they were read, or as others or the local copy give them, by index. Fewer where
-    /// too little is left.
+    /// The wanted fragments by index: as read, or rebuilt from the others or the cache.
+    /// Unrecoverable ones are omitted.
     private mutating func bytes(of wanted: [Int]) async -> [Int: ArraySlice<UInt8>] {
         var good = looks.compactMapValues(\.bytes)
         if wanted.contains(where: { good[$0] == nil }), good.count < record.code.dataShards {
@@ -101,7 +98,7 @@ struct PackScrub {
         return Dictionary(uniqueKeysWithValues: lost.map { ($0, fragments[$0].bytes) })
     }
 
-    /// Makes fragments durable where they belong. Returns those that lie there now.
+    /// Writes fragments durably to their backends. Returns the indices that succeeded.
     private mutating func place(
         _ fragments: [Int: ArraySlice<UInt8>], leaving: [Int]
     ) async throws -> Set<Int> {
@@ -133,8 +130,8 @@ struct PackScrub {
         return isDurable != nil
     }
 
-    /// Tells the catalogue where fragments have gone; their old places let go of them later.
-    /// Returns `false` where the pack is on its way out: then the new ones go.
+    /// Records moved fragments in the catalogue and queues the old copies for deletion. If the pack
+    /// is being removed, returns `false` and queues the new copies instead.
     private mutating func move(_ moves: [Int: any StorageBackend]) async throws -> Bool {
         let moved = record.moving(moves.mapValues(\.name))
         let isMoved = try await vault.relocate(moved)
@@ -148,11 +145,11 @@ struct PackScrub {
         return isMoved
     }
 
-    /// Says what was wrong with a fragment.
+    /// Reports a fragment's problem.
     ///
     /// - Parameters:
-    ///   - record: as it was.
-    ///   - isDone: whether it lies good where it should by now.
+    ///   - record: the record before any move.
+    ///   - isDone: whether the fragment is now intact and in the right place.
     private mutating func report(
         _ record: PackRecord, _ index: Int, isLeaving: Bool, _ isDone: Bool
     ) async {
@@ -166,7 +163,7 @@ struct PackScrub {
         var kind = isLeaving ? ScrubFinding.Kind.misplaced : .rotten
         if case .missing = looks[index], !isLeaving {
             if isOwed {
-                // The pack lacks it all the same, where nobody could make it now.
+                // A pending fragment counts as missing only if it could not be written now.
                 if !isDone {
                     outcome.add(
                         .init(kind: .missing, provider: provider, fragment: name, isMended: false))
@@ -178,7 +175,7 @@ struct PackScrub {
             if isDone { outcome.leftovers += strays.map { .init(provider: $0, name: name) } }
         }
         outcome.add(.init(kind: kind, provider: provider, fragment: name, isMended: isDone))
-        // It was made from the others.
+        // It was rebuilt from the others.
         if isDone, case .unseen = looks[index] { outcome.tally.unseen -= 1 }
         if !isLeaving {
             store.standings.note(kind == .rotten ? .wrong : .missing, of: provider, fragment: name)
@@ -188,11 +185,10 @@ struct PackScrub {
 }
 
 extension Vault {
-    /// Looks at one pack's fragments and makes good what is wrong. What is being written or removed
-    /// at this moment is left alone.
+    /// Checks and repairs one pack's fragments, leaving alone what is being written or removed.
     func scrub(_ pack: Identifier, onlyDrains: Bool = false) async throws -> ScrubOutcome {
         let outcome = try await watch.alone(with: pack) { () -> ScrubOutcome in
-            // What is removed has left the catalogue before, and waits until this is over.
+            // Removal takes a pack out of the catalogue first, then waits for this lock.
             guard try catalogue.keeps(pack) else { return ScrubOutcome() }
             let isOwed = spreading.withLock { $0[pack] != nil } || watch.isLacking(pack)
             var scrub = PackScrub(self, try catalogue.record(of: pack), isOwed: isOwed)
@@ -202,8 +198,8 @@ extension Vault {
         return outcome
     }
 
-    /// Puts a pack whose fragments have moved into its own place in the catalogue. Returns `false`
-    /// for one that is on its way out: what removes it goes by the places that were noted.
+    /// Records new fragment locations in the catalogue. Returns `false` for a pack that is being
+    /// erased or collected, because deletion uses the locations saved earlier.
     func relocate(_ record: PackRecord) async throws -> Bool {
         try await BlockingPool.run { [self] in
             try noting.withLock { _ in

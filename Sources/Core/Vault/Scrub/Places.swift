@@ -1,7 +1,7 @@
 package import LedgerCore
 import Threads
 
-/// Where packs lie, by provider.
+/// Where packs lie, by backend.
 package struct PackPlaces: Sendable {
     package let packs: Int
     /// In the order of their names.

@@ -1,15 +1,15 @@
 import Synchronization
 import Threads
 
-/// Keeps a scrub to its pace, and out of the way of callers: while they wait for a disk or a
-/// provider it works a tenth of the time.
+/// Throttles a scrub to its configured rate, and to a tenth of the time while clients wait for
+/// storage.
 final class ScrubBrake: Sendable {
     private let now: @Sendable () -> ContinuousClock.Instant
     private let free: Mutex<ContinuousClock.Instant>
 
-    /// Rests for each second of work while callers are served.
+    /// Seconds of pause per second of work while clients are being served.
     private static let restsForWork = 9.0
-    /// What is owed at most after one pack: a slow provider does not stop it for hours.
+    /// The longest pause after one pack, so that a slow backend cannot stall a scrub for hours.
     private static let restMax = Duration.seconds(60)
     private static let napMilliseconds = 500
 
@@ -18,7 +18,7 @@ final class ScrubBrake: Sendable {
         free = Mutex(now())
     }
 
-    /// How long it has to rest yet.
+    /// The remaining pause.
     var rest: Duration { free.withLock { $0 } - now() }
 
     /// Waits until it may go on.
@@ -42,6 +42,6 @@ final class ScrubBrake: Sendable {
 }
 
 extension Vault {
-    /// Whether somebody waits for a write, or for a pack from its fragments.
+    /// Whether a write or a fetch from fragments is in progress.
     var isServing: Bool { fetching.isTaken || incoming.withLock { !$0.isEmpty } }
 }

@@ -5,44 +5,45 @@ import LedgerCore
 /// How far a vault's scrubber has come. Kept in `DIR/scrub`, so that a killed node goes on from
 /// there; without that file it begins anew.
 package struct ScrubState: Sendable, Codable {
-    /// One look at all packs, in the order of their ids.
+    /// One pass over all packs, in id order.
     package struct Round: Sendable, Hashable, Codable {
         /// Milliseconds since 1970.
         package var beganMs: UInt64
         package var endedMs: UInt64?
-        /// Somebody waits for it; otherwise it is spread over days.
+        /// Whether it was requested explicitly; otherwise it is spread over days.
         package var isAsked: Bool
         /// The pack that was looked at last.
         var cursor: String?
         package var tally = ScrubTally()
-        /// The first of them.
+        /// The first `findingsMax` findings.
         package var findings: [ScrubFinding] = []
 
-        /// From 0 to 1. Ids are random: what lies before one is that share of all.
+        /// From 0 to 1, estimated from the cursor, since pack ids are random.
         package var progress: Double { endedMs == nil ? ScrubState.share(before: cursor) : 1 }
     }
 
-    /// The emptying of providers.
+    /// The emptying of backends.
     package struct Drain: Sendable, Hashable, Codable {
         package var providers: [String]
         var cursor: String?
-        /// Fragments that have left them.
+        /// Fragments moved so far.
         package var moved = 0
-        /// What this pass came upon: with nothing, and nothing on its way, it is the last one.
+        /// Fragments found in this pass. A pass with none, and no older packs in flight, is the
+        /// last.
         var found = 0
         var isLast = false
 
-        /// From 0 to 1. Passes after the first one are there to make sure.
+        /// From 0 to 1. Passes after the first only verify.
         package var progress: Double { moved > found ? 1 : ScrubState.share(before: cursor) }
     }
 
     package var round: Round?
-    /// The newest that has ended.
+    /// The last completed round.
     package var last: Round?
     package var drain: Drain?
-    /// Providers that are drained, and of which the catalogue names no fragment any more.
+    /// Backends that are drained, and of which the catalogue names no fragment any more.
     package var drained: [String] = []
-    /// Of these, the ones that did not show that they have nothing.
+    /// Drained backends that could not be verified empty.
     var unseen: [String]?
 
     /// Findings that are kept of a round; all are counted.
@@ -74,6 +75,6 @@ package struct ScrubState: Sendable, Codable {
 }
 
 extension Identifier {
-    /// How much of all random ids lies before this one, from 0 to 1.
+    /// The fraction of the id space below this id, from 0 to 1.
     var share: Double { Double(UInt64(bigEndian: bytes.prefix(8))) / 0x1p64 }
 }

@@ -1,12 +1,12 @@
-/// Something that a scrub came upon. Names places, never content or keys.
+/// A problem found by a scrub. Names locations, never content or keys.
 package struct ScrubFinding: Hashable, Sendable, Codable {
     /// What was wrong.
     package enum Kind: String, Hashable, Sendable, Codable {
         /// It was not where it should be.
         case missing
-        /// Its bytes were not what its name says.
+        /// Its bytes did not match its digest.
         case rotten
-        /// It was where it should not be: at another provider, at one that is not in use any more,
+        /// It was where it should not be: at another backend, at one that is not in use any more,
         /// or outside of the residency policy.
         case misplaced
     }
@@ -16,7 +16,7 @@ package struct ScrubFinding: Hashable, Sendable, Codable {
     package let provider: String
     /// The fragment's name.
     package let fragment: String
-    /// Whether it lies good where it should by now.
+    /// Whether the fragment is now intact and in the right place.
     package let isMended: Bool
 }
 
@@ -26,9 +26,9 @@ package struct ScrubTally: Hashable, Sendable, Codable {
     package var missing = 0
     package var rotten = 0
     package var misplaced = 0
-    /// Of those three, the ones that lie good where they should by now.
+    /// How many of the missing, rotten and misplaced fragments were repaired.
     package var mended = 0
-    /// Those whose providers could not be asked, and one for each pack that could not be looked at.
+    /// Fragments on unavailable backends, plus one for each pack that could not be checked.
     package var unseen = 0
 
     package init() {}
@@ -36,7 +36,7 @@ package struct ScrubTally: Hashable, Sendable, Codable {
     /// Fragments that were not as they should be.
     package var found: Int { missing + rotten + misplaced }
 
-    /// Whether everything lies good where it should, as far as the catalogue knows.
+    /// Whether every catalogued fragment was checked and is now intact and in the right place.
     package var isWhole: Bool { unseen == 0 && mended == found }
 
     mutating func add(_ other: ScrubTally) {
@@ -58,7 +58,7 @@ package struct ScrubTally: Hashable, Sendable, Codable {
     }
 }
 
-/// What came of looking at packs.
+/// The result of scrubbing packs.
 struct ScrubOutcome: Sendable {
     /// A copy that is not needed any more, since the fragment lies where it should.
     struct Leftover: Sendable {
@@ -68,7 +68,7 @@ struct ScrubOutcome: Sendable {
 
     var tally = ScrubTally()
     var findings: [ScrubFinding] = []
-    /// Fragments that left a drained provider, and those that could not.
+    /// Fragments that left a drained backend, and those that could not.
     var moved = 0
     var stuck = 0
     var leftovers: [Leftover] = []
@@ -82,7 +82,7 @@ struct ScrubOutcome: Sendable {
         tally.add(finding)
     }
 
-    /// Only what was made good, and what that leaves to be done.
+    /// Only the repaired findings, and the leftovers to delete.
     var mended: ScrubOutcome {
         var outcome = ScrubOutcome()
         for finding in findings where finding.isMended { outcome.add(finding) }

@@ -2,23 +2,22 @@ import LedgerCore
 import Synchronization
 import Threads
 
-/// Looks over all that lies at the providers, again and again, and moves it where that is wanted.
+/// Continuously verifies, repairs and moves the fragments on the backends.
 ///
 /// Contract:
-/// - One round reads every fragment that the catalogue names, checks it, and makes good what is
-///   missing, rotten or misplaced. Rounds that nobody asks for are spread over days.
-/// - Providers that are drained are emptied first. No pack has fewer good fragments meanwhile than
-///   before.
-/// - A crash anywhere is harmless: the next run goes on from the packs that were done, and a round
-///   ends with removing copies that a crash left.
-/// - One scrubber at a time may work on a vault.
+/// - A round reads and checks every catalogued fragment, and repairs missing, corrupt or misplaced
+///   ones. Background rounds are spread over days.
+/// - Draining backends are emptied first, without reducing any pack's good fragments.
+/// - After a crash the next run resumes from its cursor, and each round ends by deleting copies
+///   that a crash left.
+/// - Only one scrubber at a time may work on a vault.
 package final class Scrubber: Sendable {
     /// Runs work that removes fragments at a time when nobody is copying them.
     package typealias Removal = @Sendable (@escaping @Sendable () async -> Void) async -> Void
 
     struct Shared {
         var state: ScrubState
-        /// Why nothing goes on, and what was wrong with the packs looked at last.
+        /// The error that stops the scrubber, and the problem with the last batch of packs.
         var failure: String?
         var problem: String?
         /// When a drain that is stuck is tried again.
@@ -33,16 +32,15 @@ package final class Scrubber: Sendable {
     private let brake = ScrubBrake()
     private let keeping = Mutex(())
 
-    /// Packs between two looks at what else is due, and those that are worked on at once, some 20
-    /// MiB of memory each.
+    /// Packs per step, and packs scrubbed concurrently, at about 20 MiB of memory each.
     private static let packsAtOnce = 16
     private static let packsSideBySide = 4
     private static let pauseMilliseconds = 500
     /// Pause after something that failed for all packs, and before a drain that is stuck goes on.
     private static let retrySeconds = 10
-    /// How often it is kept how far it has come.
+    /// The interval at which progress is saved.
     private static let keepSeconds = 2
-    /// What looking at a name costs, for the pace.
+    /// The bytes charged against the rate limit for each listed name.
     private static let nameBytes = 4_096
 
     /// - Parameter clock: milliseconds since 1970.
@@ -56,30 +54,30 @@ package final class Scrubber: Sendable {
         shared = Mutex(Shared(state: .read(vault.configuration.directory)))
     }
 
-    /// How far it is.
+    /// The current progress.
     package var state: ScrubState { shared.withLock { $0.state } }
 
-    /// Why it does not get on; `nil` where it does.
+    /// Why the scrubber is not progressing; `nil` if it is.
     package var problem: String? { shared.withLock { $0.failure ?? $0.problem } }
 
-    /// Begins a round that somebody waits for, unless one is under way. Returns when it began,
-    /// milliseconds since 1970.
+    /// Starts an on-demand round unless one is running. Returns its start time in milliseconds
+    /// since 1970.
     @discardableResult
     package func ask() -> UInt64 {
         let nowMs = clock()
         let beganMs = shared.withLock { shared in
             if let round = shared.state.round, round.isAsked { return round.beganMs }
-            // Later than any before, by which it is told apart.
+            // The start time identifies a round, so it must increase.
             let beganMs = max(nowMs, (shared.state.last?.beganMs ?? 0) + 1)
             shared.state.round = .init(beganMs: beganMs, isAsked: true)
             return beganMs
         }
-        // Where it cannot be kept, only a crash forgets it.
+        // If saving fails, the request is lost only in a crash.
         try? keep()
         return beganMs
     }
 
-    /// Does a whole round now. Not while `run` works.
+    /// Runs a whole round now. Must not be called while `run` is active.
     package func finish() async throws -> ScrubTally {
         ask()
         while state.round?.isAsked == true {
@@ -106,7 +104,7 @@ package final class Scrubber: Sendable {
         try? keep()
     }
 
-    /// Does some of what is due. Returns whether there was something. For one caller at a time.
+    /// Runs one due step and returns whether there was one. Not for concurrent use.
     package func step() async throws -> Bool {
         if try await drain() { return true }
         return try await scrub()
@@ -136,10 +134,10 @@ package final class Scrubber: Sendable {
         var outcome = ScrubOutcome()
         do { outcome = try await vault.scrub(pack, onlyDrains: onlyDrains) } catch {
             outcome.problem = "pack \(pack): \(error)"
-            // Nobody knows how its fragments are, unless it has just gone.
+            // Count the pack as unchecked, unless it was just removed.
             if (try? vault.catalogue.keeps(pack)) != false { outcome.tally.unseen += 1 }
         }
-        // What was cut off is looked at again, and told then.
+        // An interrupted pack is scrubbed again, and its other findings reported then.
         if Task.isCancelled { outcome = outcome.mended }
         slow(bytes: outcome.bytes, since: start)
         return outcome
@@ -152,7 +150,7 @@ package final class Scrubber: Sendable {
             isServing: vault.isServing)
     }
 
-    /// - Parameter isHasty: does not wait for providers that failed a moment ago.
+    /// - Parameter isHasty: does not wait for backends that failed a moment ago.
     private func remove(_ leftovers: [ScrubOutcome.Leftover], isHasty: Bool) async {
         guard !leftovers.isEmpty else { return }
         let store = vault.fragments
@@ -168,15 +166,15 @@ package final class Scrubber: Sendable {
                 if isGone == nil { self.leave() }
             }
         }
-        // Perhaps nobody came to it.
+        // Cancellation may have skipped the deletions.
         if Task.isCancelled { leave() }
     }
 
-    /// Something stays where it should not be. It is found when the round ends; where its pack has
-    /// gone by then, only a sweep finds it.
+    /// Requests a sweep for an undeleted copy: the end of the round finds it only if its pack is
+    /// still in the catalogue.
     private func leave() { vault.untidiness.withLock { $0 += 1 } }
 
-    /// Removes copies that the catalogue places elsewhere, and from drained providers what is left
+    /// Removes copies that the catalogue places elsewhere, and from drained backends what is left
     /// of packs that it does not name any more.
     private func tidy(_ providers: [any StorageBackend]) async throws {
         try await withThrowingTaskGroup(of: Void.self) { group in
@@ -191,7 +189,7 @@ package final class Scrubber: Sendable {
             await brake.wait()
             try Task.checkCancellation()
             let start = ContinuousClock.now
-            // One that is away keeps what it has.
+            // Skip an unavailable backend.
             guard let page = try? await vault.surplus(at: provider, after: cursor) else { return }
             await remove(page.leftovers, isHasty: false)
             cursor = page.next
@@ -199,7 +197,7 @@ package final class Scrubber: Sendable {
         } while cursor != nil
     }
 
-    /// Changes the state, and keeps it where that is due.
+    /// Updates the state and saves it if `isDue` or the save interval has passed.
     private func update(isDue: Bool, _ change: (inout Shared) -> Void) throws {
         let isLate = shared.withLock { shared in
             change(&shared)
@@ -223,7 +221,7 @@ package final class Scrubber: Sendable {
 extension Scrubber {
     private static let dayMs = 86_400_000.0
 
-    /// How much of the packs a round may have looked at by now; `nil` where none is due.
+    /// The fraction of packs due by now; `nil` if background rounds are disabled.
     private func share(_ round: ScrubState.Round, nowMs: UInt64) -> Double? {
         if round.isAsked { return 1 }
         let days = vault.fragments.pace.days
@@ -234,7 +232,7 @@ extension Scrubber {
     private func scrub() async throws -> Bool {
         let nowMs = clock()
         let round = shared.withLock { shared in
-            // A clock that was set back must not hold it up.
+            // Restart a background round if the clock was set back before its start.
             if let round = shared.state.round, round.isAsked || round.beganMs <= nowMs {
                 return round
             }
@@ -263,7 +261,7 @@ extension Scrubber {
     ) throws {
         try update(isDue: !outcome.findings.isEmpty) { shared in
             shared.problem = outcome.problem
-            // Another may have been asked for meanwhile.
+            // A new round may have been requested meanwhile.
             guard var now = shared.state.round, now.beganMs == round.beganMs,
                 now.isAsked == round.isAsked
             else { return }
@@ -298,7 +296,7 @@ extension Scrubber {
             shared.state.unseen?.removeAll { !draining.contains($0) }
             return (shared.state, shared.drainsAt, shared.state.drained.count < count)
         }
-        // New fragments go there: whoever wants to remove the provider must not read otherwise.
+        // Save at once: the backend takes fragments again and must not be shown as drained.
         if isBack { try keep() }
         let names = draining.subtracting(state.drained).sorted()
         guard !names.isEmpty else {
@@ -308,7 +306,7 @@ extension Scrubber {
         guard drainsAt <= .now else { return false }
         var drain = state.drain ?? .init(providers: names)
         if drain.providers != names { drain = .init(providers: names) }
-        // Whatever was on its way when the pass began is in the catalogue, or names other places.
+        // A pass can be the last only if no pack placed by an older configuration is in flight.
         if drain.cursor == nil { drain.isLast = !vault.hasOlderSpreads }
         let packs = try vault.catalogue.packs(
             after: drain.cursor.flatMap { Identifier(hex: $0) }, limit: Scrubber.packsAtOnce)
@@ -341,7 +339,7 @@ extension Scrubber {
             next.moved = drain.moved
             return try update(isDue: true) { shared in
                 shared.state.drain = next
-                // Something that began before is still on its way.
+                // Wait for packs of an older configuration that are still in flight.
                 if drain.found == 0 { shared.drainsAt = .now + .seconds(Scrubber.retrySeconds) }
             }
         }

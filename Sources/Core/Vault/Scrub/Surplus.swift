@@ -2,10 +2,9 @@ import LedgerCore
 import Synchronization
 
 extension Vault {
-    /// Copies of fragments on a page of a provider's that the catalogue places elsewhere, where
-    /// they are: a crash left them, or somebody who copied files. What no record names is a
-    /// sweep's, but for packs that are on their way out: of these a drained provider has nothing
-    /// any more.
+    /// Surplus copies in one page of a backend's listing: fragments that are intact on the backend
+    /// that the catalogue names, left here by a crash or a manual copy. Uncatalogued fragments are
+    /// left to the sweep, except those of packs being deleted if the backend is draining.
     func surplus(
         at provider: any StorageBackend, after cursor: String?
     ) async throws -> (leftovers: [ScrubOutcome.Leftover], names: Int, next: String?) {
@@ -13,7 +12,7 @@ extension Vault {
         let isDrained = fragments.draining.contains(provider.name)
         var leftovers: [ScrubOutcome.Leftover] = []
         for (name, header) in found {
-            // Whole before the catalogue names it.
+            // Fragments are written before their pack enters the catalogue.
             guard spreading.withLock({ $0[header.pack] == nil }) else { continue }
             guard try catalogue.keeps(header.pack) else {
                 if isDrained, try isLeaving(header.pack, provider.name) {
@@ -31,8 +30,7 @@ extension Vault {
         return (leftovers, page.names.count, page.next)
     }
 
-    /// Whether a pack's fragments are being removed: others have taken its place, or nothing in it
-    /// has keys any more.
+    /// Whether a pack is being deleted, because it was replaced, collected or erased.
     private func isLeaving(_ pack: Identifier, _ provider: String) throws -> Bool {
         if try catalogue.locations.isReplaced(pack, at: provider) || keystore.dooms(pack) {
             return true
@@ -42,7 +40,7 @@ extension Vault {
 }
 
 extension FragmentStore {
-    /// Whether a provider shows that it has nothing.
+    /// Whether a backend can be listed and has no fragments.
     func isEmpty(_ provider: any StorageBackend) async -> Bool {
         var cursor: String?
         repeat {
@@ -55,7 +53,7 @@ extension FragmentStore {
         return true
     }
 
-    /// A page of what a provider has, with the fragments' headers. One that hangs is away.
+    /// Lists a page of a backend with the fragments' headers. Throws `away` on a timeout.
     func look(
         at provider: any StorageBackend, after cursor: String?
     ) async throws -> (page: ProviderPage, found: [(name: String, header: FragmentHeader)]) {

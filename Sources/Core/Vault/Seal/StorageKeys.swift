@@ -3,9 +3,8 @@ import FoundationEssentials
 import LedgerCore
 import Synchronization
 
-/// What a member's storage root key gives: one key for the tables of contents of packs, one that
-/// wraps ring keys, one that hides names (RFC 5869). The keys of roots before it open what is still
-/// sealed under them.
+/// Keys derived from a member's storage root key (RFC 5869): for packs' tables of contents, for
+/// wrapping ring keys, and for HMACs of names. Keys of earlier roots are kept for decryption.
 package final class StorageKeys: Sendable {
     private struct Root: Sendable {
         let packs: SymmetricKey
@@ -20,7 +19,7 @@ package final class StorageKeys: Sendable {
         }
     }
 
-    /// The newest first: it seals.
+    /// Newest first; only the newest encrypts.
     private let roots: Mutex<[Root]>
 
     /// - Parameter earlier: roots before it, the newest first.
@@ -38,13 +37,12 @@ package final class StorageKeys: Sendable {
 
     private func all<Value>(_ body: (Root) -> Value) -> [Value] { roots.withLock { $0 }.map(body) }
 
-    /// What wraps what the keystore keeps, the newest first.
+    /// The keystore's wrapping keys, newest first.
     var wrappings: [SymmetricKey] { all(\.wrapping) }
     var wrapping: SymmetricKey { wrappings[0] }
 
-    /// What wraps keyrings: this member's keys, each together with the one that a generation of the
-    /// keystore has for them. Without the second nothing opens; `nil`: as before there were
-    /// generations.
+    /// The keys that wrap keyrings: each wrapping key combined with a group key of the keystore's
+    /// generation. `nil` selects the plain wrapping keys, as used before generations.
     func wrappings(under key: [UInt8]?) -> [SymmetricKey] {
         guard let key else { return wrappings }
         return all { Self.derive($0.wrapping, salt: key, info: Domain.keyring.prefix) }
@@ -53,8 +51,7 @@ package final class StorageKeys: Sendable {
     /// The newest of them.
     func wrapping(under key: [UInt8]?) -> SymmetricKey { wrappings(under: key)[0] }
 
-    /// Where the keystore keeps what belongs to a name, without showing the name; then where it did
-    /// under earlier roots.
+    /// The HMACs under which the keystore stores a name, for the newest root first.
     func places(ofName name: String) -> [[UInt8]] {
         all { Array(HMAC<SHA256>.authenticationCode(for: Array(name.utf8), using: $0.names)) }
     }
@@ -72,8 +69,7 @@ package final class StorageKeys: Sendable {
     }
 }
 
-/// One key that gives many: what `StorageKeys.derive` gives without salt, with the work that all of
-/// them share done once.
+/// Derives the same keys as `StorageKeys.derive` without salt, running HKDF-Extract only once.
 package struct KeyRoot: Sendable {
     private let mac: HMAC<SHA256>
 

@@ -4,15 +4,15 @@ import Threads
 /// Content on its way into packs, in constant memory: a pack is cut whenever 8 MiB have come and
 /// more follows. While it is written, the next one grows.
 ///
-/// One owner holds it, and alone: a second reference would copy the buffer.
+/// It needs a single owner: a second reference would copy the buffer.
 struct GrowingContent: Sendable {
     let locator: Identifier
     let keys: VersionKeys
-    /// The one under way: how many were stored before it.
+    /// The index of the current segment.
     private(set) var segment: UInt32
     /// Packs that are durable and that the catalogue does not name.
     private(set) var stored: [PackRecord] = []
-    /// The pack before, on its way to the providers.
+    /// The previous pack, while it is written to the backends.
     private var leaving: ShieldedTask<PackRecord>?
     /// The chunk that comes next, sealed once it is known whether more follows.
     private var pending: [UInt8] = []
@@ -32,7 +32,7 @@ struct GrowingContent: Sendable {
         var rest = bytes[...]
         while !rest.isEmpty {
             if pending.count == Limits.chunkBytes { try await sealPending(isFinal: false, vault) }
-            // A whole chunk that more follows is sealed where it lies.
+            // Encrypt a whole non-final chunk without buffering it.
             if pending.isEmpty, rest.count > Limits.chunkBytes {
                 try await seal(rest.prefix(Limits.chunkBytes), isFinal: false, vault)
                 rest = rest.dropFirst(Limits.chunkBytes)
@@ -51,8 +51,7 @@ struct GrowingContent: Sendable {
         try await settle()
     }
 
-    /// Waits until no pack is on its way. Throws where one did not get there; of it nothing is
-    /// left.
+    /// Waits for the pack in flight. Throws if its write failed and was rolled back.
     mutating func settle() async throws {
         guard let pack = leaving.take() else { return }
         stored.append(try await pack.value)
@@ -64,7 +63,7 @@ struct GrowingContent: Sendable {
         return stored
     }
 
-    /// Stores the pack under way if it is full, so that a pack holds as much as `rest` at least.
+    /// Stores the current pack if it is full, so that `rest` fits into one pack.
     ///
     /// - Parameter isFollowed: more bytes will come, so a whole pending chunk is not the last.
     mutating func storeFull(in vault: Vault, isFollowed: Bool = false) async throws {
@@ -73,10 +72,10 @@ struct GrowingContent: Sendable {
         if builder?.openSegmentSize == Limits.packPlaintextBytes { try await storeSegment(vault) }
     }
 
-    /// The catalogue names them now.
+    /// Clears `stored` once the packs are in the catalogue.
     mutating func forgetStored() { stored = [] }
 
-    /// What lies in no stored pack, in the clear. Whoever goes on from it begins a new segment.
+    /// The plaintext not yet in a stored pack. Resuming from it starts a new segment.
     func rest() throws -> [UInt8] {
         try (builder?.openedSegment(dataKey: keys.dataKey) ?? []) + pending
     }
@@ -112,7 +111,7 @@ struct GrowingContent: Sendable {
             try builder.addSidecar(sidecar, locator: locator, dataKey: keys.dataKey)
         }
         let pack = try builder.finish(vault.keys)
-        // One at a time: who sends faster than providers write waits here.
+        // Backpressure: only one pack is in flight at a time.
         try await settle()
         let isInner = segment > 0 && sidecar == nil
         segment += 1
@@ -124,16 +123,16 @@ struct GrowingContent: Sendable {
 }
 
 extension Vault {
-    /// Writes a pack of an upload, which has its place in memory until then.
+    /// Writes an upload's pack, holding its memory permit until done.
     fileprivate func store(
         _ pack: Pack, isInner: Bool, holding place: PackMemoryBudget.Place?
     ) async throws -> PackRecord {
-        // A place by size: small files do not wait for large ones, nor count as them.
+        // Only large packs need a permit, so small files do not wait for large ones.
         let isLarge = pack.bytes.count > 4 * Limits.chunkBytes
         let storing = isLarge ? try await self.storing.enter() : nil
         defer { withExtendedLifetime((place, storing)) {} }
         let record = try await spread(pack)
-        // Inner packs are read out of their fragments, where these are near.
+        // Inner packs on local disks are read from their fragments and not cached.
         if !isInner || !fragments.isNear(record) { await keepCopy(pack, as: record) }
         return record
     }

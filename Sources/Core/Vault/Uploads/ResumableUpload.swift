@@ -4,32 +4,32 @@ import Threads
 /// An upload that outlives its connection and the process.
 ///
 /// Contract:
-/// - What was taken before `keep` returned survives a crash. What came since survives as far as it
-///   lies in packs, unless it was provisional: then `revert` takes it back.
-/// - A call that threw has taken back what is not durable; `sizeBytes` says how much is.
-/// - After `keep` it holds no memory but a few numbers.
-/// - Nothing is readable before `finish` returned. After it the upload is whole: `release` ends it,
-///   `abandon` gives it up, which an earlier crash asks for too.
-/// - Whoever changes a copy MUST be the only one who does.
+/// - Bytes appended before `keep` returned survive a crash. Later bytes survive if they are in
+///   packs, unless they were provisional: `revert` discards those.
+/// - A call that throws discards what is not durable; `sizeBytes` tells how much remains.
+/// - After `keep` it holds no buffers.
+/// - Nothing is readable before `finish` returns. Then `release` ends the upload, or `abandon`
+///   gives it up, also after a crash.
+/// - Only one copy of this value may be mutated.
 package struct ResumableUpload: Sendable {
     package let locator: Identifier
-    /// Bytes that were taken.
+    /// Bytes appended so far.
     package private(set) var sizeBytes = 0
     /// All content is sealed, and can be read.
     package private(set) var isWhole = false
     private let vault: Vault
     private let keys: VersionKeys
     private let parts: UploadParts
-    /// Over what was taken; `nil` where it has to be read back first.
+    /// Hashes the bytes appended; `nil` if they must be read back first.
     private var hasher: ContentHasher?
-    /// `nil` while nothing comes.
+    /// `nil` while the upload is idle.
     private var content: GrowingContent?
-    /// How it stood when all was durable last.
+    /// The state at the last durable point.
     private var kept = Kept()
 
     private struct Kept {
         var sizeBytes = 0
-        /// Packs before what filled none.
+        /// The number of whole packs stored.
         var segment: UInt32 = 0
         var hasher: ContentHasher?
     }
@@ -68,7 +68,7 @@ package struct ResumableUpload: Sendable {
         }
     }
 
-    /// Makes durable what was taken, and lets go of its memory.
+    /// Makes the appended bytes durable and frees the buffers.
     ///
     /// - Parameter isFollowed: whether more content is certain to come.
     package mutating func keep(isFollowed: Bool = false) async throws {
@@ -96,11 +96,11 @@ package struct ResumableUpload: Sendable {
         self.content = nil
         await vault.undo(await content.settled(), slots: [])
         hasher = nil
-        // Where it cannot be told, the next call tells.
+        // On failure, the next call reports the error.
         try? look()
     }
 
-    /// Ends the content. What it is committed to is known from here on.
+    /// Ends the content and returns its commitment.
     package mutating func seal(sidecar: [UInt8]) async throws -> SealedVersion {
         guard sidecar.count <= Limits.sidecarBytes, !isWhole else {
             throw VaultError.refused(
@@ -119,20 +119,20 @@ package struct ResumableUpload: Sendable {
         }
     }
 
-    /// What a whole upload is, by the commitment that `seal` gave.
+    /// Describes the complete upload, given the commitment that `seal` returned.
     package func sealed(_ commitment: Commitment) -> SealedVersion {
         SealedVersion(
             locator: locator, paddedSizeBytes: Padme.padded(sizeBytes), commitment: commitment)
     }
 
-    /// Makes what was sealed readable, or has another transaction decide about what is.
+    /// Makes the content readable, or assigns a new transaction to a finished upload.
     ///
-    /// - Parameter naming: the transaction that decides whether it stays. No block may accept any
-    ///   that was named before.
+    /// - Parameter naming: the transaction that decides whether the version is kept. Earlier ones
+    ///   must no longer be acceptable to any block.
     package mutating func finish(naming: PendingCommit) async throws {
         do {
             try await BlockingPool.run { [keystore = vault.keystore, locator] in
-                // All: after a crash nobody knows which others there were.
+                // Replace all pending commits: after a crash the earlier ones are unknown.
                 try keystore.rename(locator, from: keystore.namings(of: locator), to: naming)
             }
             try await record()
@@ -144,7 +144,7 @@ package struct ResumableUpload: Sendable {
         isWhole = true
     }
 
-    /// Ends a whole upload: its version is the ledger's.
+    /// Ends a finished upload; its transaction now decides whether the version is kept.
     package func release() async throws {
         try await BlockingPool.run { [vault, locator] in try vault.forgetParts(locator) }
     }
@@ -157,7 +157,7 @@ package struct ResumableUpload: Sendable {
 
     // MARK: Parts
 
-    /// Keeps something that its owner wants to know later, durably.
+    /// Durably stores named metadata for the upload's owner.
     package func write(_ name: String, _ part: [UInt8]) async throws {
         try await BlockingPool.run { [parts] in try parts.write(name, part) }
     }
@@ -167,12 +167,12 @@ package struct ResumableUpload: Sendable {
         try await BlockingPool.run { [parts] in try parts.read(name) }
     }
 
-    // MARK: What lies where
+    // MARK: Durable state
 
-    /// The part that holds what follows so many whole packs.
+    /// The name of the part with the bytes after `segment` whole packs.
     private static func rest(_ segment: UInt32) -> String { "rest-\(segment)" }
 
-    /// Looks how much is durable.
+    /// Reloads the durable size from the catalogue and parts.
     private mutating func look() throws {
         let locations = try vault.catalogue.begun(locator)
         isWhole = locations.last?.content.isFinal == true
@@ -183,7 +183,7 @@ package struct ResumableUpload: Sendable {
         kept = Kept(sizeBytes: sizeBytes, segment: segment, hasher: hasher)
     }
 
-    /// Names the packs that are stored in the catalogue.
+    /// Adds the stored packs to the catalogue.
     private mutating func record() async throws {
         try await content?.settle()
         guard let stored = content?.stored, !stored.isEmpty else { return }
@@ -191,7 +191,7 @@ package struct ResumableUpload: Sendable {
         content?.forgetStored()
     }
 
-    /// Gets ready for more: what filled no pack goes into a new segment.
+    /// Resumes an idle upload: the saved remainder starts a new segment.
     private mutating func wake() async throws {
         guard content == nil else { return }
         guard !isWhole else { throw VaultError.refused("the content is already complete") }
@@ -206,7 +206,7 @@ package struct ResumableUpload: Sendable {
             for try await piece in packed { hasher.update(piece[...]) }
             hasher.update(rest[...])
             self.hasher = hasher
-            // Of a large file that takes minutes, and whoever sends may have given up by then.
+            // Save it now: rehashing a large file takes minutes, and the client may have left.
             kept.hasher = hasher
         }
         var content = GrowingContent(locator: locator, keys: keys, segment: segment)

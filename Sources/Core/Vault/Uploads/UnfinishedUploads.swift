@@ -3,8 +3,8 @@ package import LedgerCore
 import Synchronization
 import Threads
 
-/// Uploads that nobody has finished yet. Their slots and packs are kept like others; a naming that
-/// no block can end holds the collector off, and the folder of their parts says that they live.
+/// Unfinished uploads. Their slots and packs are stored as usual; a pending commit that never
+/// expires protects them from collection, and their parts folder marks them as live.
 extension Vault {
     /// Begins an upload that survives a crash from here on. Throws `refused` where the locator is
     /// taken.
@@ -38,9 +38,9 @@ extension Vault {
         return try ResumableUpload(self, locator, slot.keys, isNew: false)
     }
 
-    /// The uploads that were begun and not finished. MUST be called once after the vault was
-    /// opened, before anything is collected: it holds the collector off them, and gives it what a
-    /// crash left half begun and what a backup left out.
+    /// Returns the unfinished uploads. MUST be called once after opening the vault, before any
+    /// collection: it protects them from the collector, and releases those left half-created by a
+    /// crash or omitted from a backup.
     package func unfinishedUploads() throws -> [Identifier] {
         var living: [Identifier] = []
         for locator in try UploadParts.locators(configuration.directory) {
@@ -65,14 +65,14 @@ extension Vault {
     /// Lets the collector have what was stored. Blocking.
     func abandonUpload(_ locator: Identifier) throws {
         try UploadParts.remove(locator, vault: configuration.directory)
-        // Of one that is whole its transaction decides, now or later.
+        // A complete upload's fate is decided by its transaction.
         if try keystore.keeps(locator), !catalogue.containsWhole(locator) {
             try keystore.rename(locator, from: [.whileUploading], to: .ended)
         }
         release([locator])
     }
 
-    /// Ends an upload that its transaction decides about. Blocking.
+    /// Removes an upload's parts and releases its locator. Blocking.
     func forgetParts(_ locator: Identifier) throws {
         try UploadParts.remove(locator, vault: configuration.directory)
         release([locator])
@@ -80,14 +80,14 @@ extension Vault {
 }
 
 extension PendingCommit {
-    /// No block ends it.
+    /// A pending commit that never expires.
     static let whileUploading = PendingCommit(transaction: .zero, endMs: .max)
-    /// Any block has ended it, and none accepts the transaction.
+    /// A pending commit that has always expired, so the version is collected.
     static let ended = PendingCommit(transaction: .zero, endMs: 0)
 }
 
 extension Keystore {
-    /// Puts a naming in the place of those that a version has, in one durable step. Blocking.
+    /// Replaces a version's pending commits, durably and atomically. Blocking.
     func rename(_ locator: Identifier, from old: [PendingCommit], to new: PendingCommit) throws {
         var batch = WriteBatch()
         for naming in old where naming != new {
@@ -99,7 +99,7 @@ extension Keystore {
         revisit([version])
     }
 
-    /// All that a version is named by. Blocking.
+    /// All pending commits of a version. Blocking.
     func namings(of locator: Identifier) throws -> [PendingCommit] {
         var found: [PendingCommit] = []
         try namings { version in
@@ -111,7 +111,7 @@ extension Keystore {
 }
 
 extension Locations {
-    /// What there is of a version, in order, up to the first gap.
+    /// A version's stored segments, in order, up to the first gap.
     func begun(_ locator: Identifier) throws -> [Location] {
         var found: [Location] = []
         try vaultErrors {

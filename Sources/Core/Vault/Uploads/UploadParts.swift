@@ -6,8 +6,8 @@ import LedgerCore
 /// part. A backup leaves them out.
 ///
 /// A file is a random salt (32 bytes), then the part sealed as `SealedValue` under
-/// HKDF-SHA-256(data key, salt, `Domain.uploadKey` ‖ locator ‖ name). The data key lies in the
-/// upload's slot alone: with that, all parts are gone.
+/// HKDF-SHA-256(data key, salt, `Domain.uploadKey` ‖ locator ‖ name). The data key is only in the
+/// upload's slot, so deleting the slot destroys all parts.
 struct UploadParts: Sendable {
     let locator: Identifier
     let dataKey: SymmetricKey
