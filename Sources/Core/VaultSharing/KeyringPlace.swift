@@ -2,17 +2,17 @@ import FoundationEssentials
 package import LedgerCore
 import Vault
 
-/// Where a keyring that travels belongs. The seal binds all of it, so that a keyring opens nowhere
-/// else.
+/// The context of a keyring sent to another node. HPKE binds all fields, so the keyring decrypts in
+/// no other context.
 package struct KeyringPlace: Hashable, Sendable {
     package var network: LedgerCore.Digest
     package var channel: String
-    /// Of the compartment, or of a grant.
+    /// The handle of the key scope or grant.
     package var handle: Identifier
     package var epoch: UInt32
     /// The node that it is sealed to.
     package var recipient: Identifier
-    /// What the recipient may read under: a share.
+    /// The share that authorises the recipient.
     package var basis: LedgerCore.Digest
 
     package init(
@@ -27,7 +27,7 @@ package struct KeyringPlace: Hashable, Sendable {
         self.basis = basis
     }
 
-    /// What a keyring says of itself; `nil` where a field has a wrong length.
+    /// The context that a keyring declares; `nil` if a field has a wrong length.
     init?(_ wire: WireSealedKeyring) {
         guard let network = LedgerCore.Digest(wire.network), let handle = Identifier(wire.handle),
             let recipient = Identifier(wire.recipient), let basis = LedgerCore.Digest(wire.basis)
@@ -51,7 +51,7 @@ package struct KeyringPlace: Hashable, Sendable {
     /// HPKE's info: the domain, and the encoding of these fields alone.
     var info: Data { Data(Domain.sealedKeyring.prefix + Wire.encode(wire)) }
 
-    /// Refuses a keyring that says of itself that it belongs elsewhere, or is older than this one.
+    /// Refuses a keyring that declares another context or an older epoch.
     func check(_ found: KeyringPlace) throws(KeyringFault) {
         guard found.network == network else { throw .otherNetwork }
         guard found.channel == channel else { throw .otherChannel }
@@ -83,9 +83,9 @@ package enum KeyringFault: String, Error, Hashable, Sendable, CaseIterable,
     case replayed = "keyring-replayed"
     /// A slot is of another epoch than the keyring.
     case otherEpoch = "keyring-other-epoch"
-    /// This node does not open what is sealed that way.
+    /// This node does not accept the HPKE cipher suite.
     case suiteNotTaken = "keyring-suite-not-taken"
-    /// It says that it belongs here, and does not open: a byte is another.
+    /// The context matches, but decryption failed.
     case altered = "keyring-altered"
     /// A slot does not open under the keyring that came with it.
     case slotAltered = "slot-altered"

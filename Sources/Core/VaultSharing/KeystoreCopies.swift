@@ -3,16 +3,15 @@ import KeyValue
 package import LedgerCore
 package import Vault
 
-/// A copy of a version that another member keeps. It lies in this vault like an own one, under keys
-/// of its own.
+/// A copy of another member's version, stored in this vault like a local one, under fresh keys.
 package struct HeldCopy: Hashable, Sendable {
     package let share: LedgerCore.Digest
     package let locator: Identifier
     package let record: Identifier
     package let version: UInt32
-    /// Wrote it, at the custodian.
+    /// The custodian's transaction that wrote the version.
     package let transaction: LedgerCore.Digest
-    /// Of a file, the record that names it; `nil` where it came by itself.
+    /// For a file, the record that refers to it; `nil` if it was shared directly.
     package let namedBy: Identifier?
 
     package init(
@@ -55,11 +54,11 @@ package struct HeldCopy: Hashable, Sendable {
     }
 }
 
-/// What a member has of others' records.
+/// Keystore rows for copies of other members' records.
 extension Keystore {
     private static func shareKey(_ share: LedgerCore.Digest) -> [UInt8] { [13] + share.bytes }
 
-    /// How far this node has come with a share; `nil` where nothing has come.
+    /// This node's progress in receiving a share; `nil` if nothing has arrived.
     package func kept(_ share: LedgerCore.Digest) throws -> WireKeptShare? {
         guard let bytes = try vaultErrors({ try store.get(Self.shareKey(share)) }) else {
             return nil
@@ -68,9 +67,9 @@ extension Keystore {
             WireKeptShare.self, from: bytes, what: "share", limitBytes: WireLimit.transactionBytes)
     }
 
-    /// Notes how far this node has come. What a crash undoes of it comes again.
+    /// Saves the progress of a share. If a crash undoes it, the data is sent again.
     ///
-    /// - Parameter durable: whether that must not take until then.
+    /// - Parameter durable: whether to sync before returning.
     package func keep(
         _ kept: WireKeptShare, of share: LedgerCore.Digest, durable: Bool = false
     ) throws {
@@ -79,7 +78,7 @@ extension Keystore {
         try vaultErrors { try store.write(batch, durable: durable) }
     }
 
-    /// Has everything that is shared come again: what is here is passed over.
+    /// Resets a share's progress, so that everything is resent; existing copies are skipped.
     package func beginAgain(_ share: LedgerCore.Digest) throws {
         guard var kept = try kept(share) else { return }
         kept.progress.height = 0
@@ -87,7 +86,7 @@ extension Keystore {
         try keep(kept, of: share)
     }
 
-    /// Notes copies before they are put: the log is one, so that no slot outlives the note of it.
+    /// Records copies before they are put. The shared log makes this durable with their slots.
     package func note(_ copies: [HeldCopy]) throws {
         var batch = WriteBatch()
         for copy in copies { batch.put(copy.key, copy.row) }
@@ -111,7 +110,7 @@ extension Keystore {
         }
     }
 
-    /// Those that are meant, of a share or of all.
+    /// The matching copies of one share, or of all.
     package func copies(
         of share: LedgerCore.Digest? = nil,
         where isMeant: (HeldCopy) throws -> Bool = { _ in true }
@@ -129,7 +128,7 @@ extension Keystore {
         try vaultErrors { try store.write(batch, durable: true) }
     }
 
-    /// Forgets how far this node had come with a share.
+    /// Deletes the saved progress of a share.
     package func forgetShare(_ share: LedgerCore.Digest) throws {
         var batch = WriteBatch()
         batch.delete(Self.shareKey(share))
@@ -138,14 +137,14 @@ extension Keystore {
 }
 
 extension Vault {
-    /// Lets go of copies that have keys here and no content, and has them come again: a crash came
-    /// between the two, or the data are from an older backup than the keys. Blocking.
+    /// Drops copies that have keys but no content, and requests them again. They result from a
+    /// crash, or from data restored from an older backup than the keys. Blocking.
     package func dropHollowCopies() throws {
         let hollow = try keystore.copies {
             try keystore.keeps($0.locator) && !catalogue.containsWhole($0.locator)
         }
         guard !hollow.isEmpty else { return }
-        // First of all: what a crash leaves of them is found again, what is not asked for is not.
+        // Reset first: after a crash, hollow copies are found again, but a lost reset is not.
         for share in Set(hollow.map(\.share)) { try keystore.beginAgain(share) }
         try keystore.destroy(hollow.map(\.locator), noting: nil) { _ in }
         try keystore.forget(hollow)

@@ -5,17 +5,17 @@ package import LedgerCore
 import Synchronization
 package import Vault
 
-/// What a member gives to others: keys of compartments and grants, and the terms of shares.
+/// What a member gives to others: keys of key scopes and grants, and the terms of shares.
 extension Keystore {
-    /// The newest key of a compartment or a grant; `nil` where none is kept.
+    /// The newest key of a key scope or a grant; `nil` where none is kept.
     package func ring(_ handle: Identifier) throws -> Ring? { try keyring(handle).map(Ring.init) }
 
-    /// Makes a grant: a fresh key under a fresh handle, for fewer records than a compartment has.
+    /// Makes a grant: a fresh key under a fresh handle, for fewer records than a key scope has.
     /// The data keys that it covers are sealed under it when they are handed over. Returns its
     /// handle.
     package func makeGrant() throws -> Identifier {
         try making.withLock { _ in
-            // No patient has this name, so that no compartment is found by it.
+            // A random patient id, so that no key scope lookup finds it.
             let keyring = Keyring(
                 patient: Identifier.random(), sensitivityClass: 0, subject: Identifier.random())
             let handle = keyring.compartment.handle
@@ -27,8 +27,8 @@ extension Keystore {
         }
     }
 
-    /// Gives compartments and grants a new epoch: what was given of them before opens nothing that
-    /// is sealed from here on, nor what is kept. Reads and writes go on meanwhile. Blocking.
+    /// Rotates key scopes and grants to a new epoch: keys shared earlier decrypt neither new nor
+    /// stored slots. Reads and writes continue meanwhile. Blocking.
     package func rotate(_ handles: [Identifier]) throws {
         try destroy([], rotating: handles, noting: nil) { _ in }
     }
@@ -37,7 +37,7 @@ extension Keystore {
 
     private static func termsKey(_ digest: LedgerCore.Digest) -> [UInt8] { [12] + digest.bytes }
 
-    /// What seals terms: it goes with the grant's key, and is wrapped as that is.
+    /// The key that encrypts terms, derived from the grant's first key and destroyed with it.
     private func sealingKey(_ grant: Identifier, _ row: [UInt8]) throws -> SymmetricKey? {
         guard let keyring = try keyring(grant), keyring.compartment.epoch == 1,
             let root = keyring.slotRoots[1]
@@ -47,8 +47,7 @@ extension Keystore {
 
     /// Keeps the terms of a share, sealed, before the ledger names them.
     ///
-    /// - Parameter grant: was made for this share alone. Once it has a new epoch, nothing opens
-    ///   them.
+    /// - Parameter grant: dedicated to this share. Rotating it makes the terms undecryptable.
     package func keep(_ terms: WireKeptTerms, under grant: Identifier) throws {
         let row = Self.termsKey(Domain.shareTerms.digest([UInt8](terms.terms)))
         guard let key = try sealingKey(grant, row) else {
@@ -60,7 +59,7 @@ extension Keystore {
         try vaultErrors { try store.write(batch, durable: true) }
     }
 
-    /// Keeps terms under a grant of their own; gives its handle, and what the ledger calls them.
+    /// Stores terms under a new grant. Returns its handle and the terms' digest for the ledger.
     @discardableResult
     package func keep(
         _ terms: WireShareTerms, madeMs: UInt64
@@ -81,8 +80,7 @@ extension Keystore {
         return (grant, Domain.shareTerms.digest([UInt8](kept.terms)))
     }
 
-    /// The terms of a share, by what the ledger calls them, and the grant that they are under;
-    /// `nil` where they are not kept, or are over.
+    /// A share's terms and their grant, by the digest on the ledger; `nil` if unknown or ended.
     package func terms(
         _ digest: LedgerCore.Digest
     ) throws -> (terms: WireKeptTerms, grant: Identifier)? {
@@ -108,9 +106,9 @@ extension Keystore {
         return (terms, grant)
     }
 
-    /// Terms that are kept, by digest, and when they were made.
+    /// The digests and creation times of stored terms.
     ///
-    /// - Parameter isNamed: says which are passed over unopened: there may be millions.
+    /// - Parameter isNamed: selects terms to skip without decrypting; there may be millions.
     package func allTerms(
         besides isNamed: (LedgerCore.Digest) -> Bool = { _ in false }
     ) throws -> [(digest: LedgerCore.Digest, madeMs: UInt64)] {

@@ -5,12 +5,12 @@ import Vault
 
 /// A node's public key for sealing keyrings to it.
 package enum SealingRecipient: Sendable {
-    /// X-Wing: stays closed to quantum computers.
+    /// X-Wing, a post-quantum hybrid KEM.
     case xWing([UInt8])
     case x25519([UInt8])
 }
 
-/// With what a node opens keyrings.
+/// The private keys with which a node decrypts keyrings.
 package struct SealingKeys: Sendable {
     let xWing: XWingMLKEM768X25519.PrivateKey
     /// `nil` where the node is not configured for it.
@@ -23,11 +23,11 @@ package struct SealingKeys: Sendable {
         self.x25519 = x25519
     }
 
-    /// What others seal to, where it is not the key on the ledger.
+    /// The X25519 public key that senders use instead of the key on the ledger, if configured.
     package var ownRecipient: [UInt8]? { x25519.map { [UInt8]($0.publicKey.rawRepresentation) } }
 }
 
-/// The key of a compartment's newest epoch, or of a grant: what slots are sealed under.
+/// The key of a key scope's newest epoch, or of a grant: what slots are sealed under.
 package struct Ring: Sendable {
     let keyring: Keyring
 
@@ -36,7 +36,7 @@ package struct Ring: Sendable {
 
     init(_ keyring: Keyring) { self.keyring = keyring }
 
-    /// One of no keystore, with a key of its own: 32 bytes.
+    /// Creates a ring outside any keystore from a 32-byte key.
     package init(handle: Identifier, key: [UInt8]) {
         keyring = Keyring(
             KeyScope(
@@ -44,7 +44,7 @@ package struct Ring: Sendable {
             [1: SymmetricKey(data: key)])
     }
 
-    /// One that came from another node.
+    /// Creates a ring received from another node.
     fileprivate init(key: SymmetricKey, place: KeyringPlace) {
         keyring = Keyring(
             KeyScope(
@@ -90,7 +90,7 @@ package struct Ring: Sendable {
     /// Opens what another node sealed to this one.
     ///
     /// - Parameters:
-    ///   - place: where it must belong; its epoch is the newest that came before, 0 for none.
+    ///   - place: the expected context; its epoch is the newest received, 0 for none.
     ///   - terms: what the ledger commits to.
     package static func open(
         _ wire: WireSealedKeyring, with keys: SealingKeys, place: KeyringPlace,
@@ -141,10 +141,10 @@ package struct Ring: Sendable {
 }
 
 extension WireSignedKeyring {
-    /// Largest: of terms with as many records as an intent has writes.
+    /// The largest encoding: terms with as many records as an intent has writes.
     package static let bytesMax = WireLimit.intentBytes
 
-    /// A sealed keyring under the stamp key of the custodian's node.
+    /// Signs an encrypted keyring with the e-stamp key of the custodian's node.
     package init(_ keyring: WireSealedKeyring, node: Identifier, signingWith key: SigningKey) throws
     {
         self.init()
@@ -159,7 +159,7 @@ extension WireSignedKeyring {
         key.verifies([UInt8](signature), over: Domain.sealedKeyring.prefix + [UInt8](keyring))
     }
 
-    /// What it says, where that node's key signed it.
+    /// Verifies the signature and decodes the keyring.
     package func read(key: ParsedKey) throws(KeyringFault) -> WireSealedKeyring {
         guard isSigned(by: key) else { throw .unsigned }
         do {

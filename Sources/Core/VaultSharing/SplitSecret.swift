@@ -10,7 +10,7 @@ package enum SplitSecret {
     package struct Part: Hashable, Sendable {
         /// From 1 on.
         package let number: UInt8
-        /// As many as the secret has.
+        /// As long as the secret.
         package let bytes: [UInt8]
 
         package init(number: UInt8, bytes: [UInt8]) {
@@ -28,8 +28,8 @@ package enum SplitSecret {
         return true
     }()
 
-    /// Whether a secret is split so: nobody opens it alone, and one part may be lost, which is what
-    /// the library's manual asks for.
+    /// Whether the parameters are valid: at least two parts are needed and one may be lost, as the
+    /// library's manual recommends.
     package static func isSound(threshold: Int, of count: Int) -> Bool {
         threshold >= 2 && threshold < count && count <= countMax
     }
@@ -58,8 +58,8 @@ package enum SplitSecret {
         }
     }
 
-    /// What the parts come to: the secret, where they are parts of one and enough. Nothing here can
-    /// tell whether they are: whoever splits keeps the parts' digests, and compares.
+    /// Reconstructs the secret. Wrong or too few parts are not detected; the caller must check them
+    /// against digests kept from the split.
     ///
     /// - Throws: `VaultError.refused` where two have one number, or they differ in length.
     package static func combine(_ parts: [Part]) throws(VaultError) -> [UInt8] {

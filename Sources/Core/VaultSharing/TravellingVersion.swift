@@ -4,11 +4,10 @@ import KeyValue
 package import LedgerCore
 package import Vault
 
-/// A version's keys on their way between nodes, and what they seal. Sealed bytes travel as they lie
-/// here, except compressed ones: a node of release 0.4.0 could not open these.
+/// Exports a version's keys and ciphertext to other nodes. Ciphertext is sent as stored, unless it
+/// is compressed: release 0.4.0 could not read that.
 extension Vault {
-    /// The version's keys under a ring: the slot as it is kept where it lies in that compartment,
-    /// else one that is sealed for this.
+    /// The version's key slot under a ring: the stored one if it matches, otherwise re-encrypted.
     package func slot(of locator: Identifier, under ring: Ring) throws -> [UInt8] {
         let row = try vaultErrors { try keystore.store.get(Keystore.slotKey(locator)) }
         if let row, let slot = Slot(row), slot.handle == ring.handle, slot.epoch == ring.epoch {
@@ -42,7 +41,7 @@ extension Vault {
             throw VaultError.unknown(locator: locator)
         }
         wire.sealed = try await withPack(location.pack) { source in
-            // Opened in any case: nothing else checks bytes that are read in place.
+            // Always decrypt: nothing else verifies bytes that are read in place.
             let sealed = try source.read(entry.range)
             let content = try entry.open(sealed, dataKey: key)
             guard entry.compressedSize != nil else { return Data(sealed) }
@@ -86,12 +85,12 @@ package struct ArrivingVersion: Sendable {
     /// Opens the commitment.
     package var secret: LedgerCore.Digest { keys.secret }
 
-    /// What came beside the content.
+    /// Decrypts metadata encrypted by `sealBeside`.
     package func openBeside(_ sealed: [UInt8]) throws -> [UInt8] {
         try Seal.openSidecar(sealed[...], locator: locator, dataKey: keys.dataKey)
     }
 
-    /// Opens a segment. Throws where it is not the version's, or a byte is another.
+    /// Decrypts a segment. Throws if it belongs to another version or was altered.
     package func open(_ wire: WireSealedSegment) throws -> [UInt8] {
         let sealed = [UInt8](wire.sealed)
         let entry = PackEntry(
