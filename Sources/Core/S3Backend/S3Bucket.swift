@@ -42,7 +42,7 @@ package struct S3Bucket: Hashable, Sendable {
         self.addressing = addressing
     }
 
-    /// Nothing that would have to be encoded: what is sent is what is signed.
+    /// Whether the text needs no percent-encoding, so that it is sent exactly as signed.
     private static func isPlain(_ text: String, also: String = "") -> Bool {
         !text.isEmpty
             && text.utf8.allSatisfy { byte in
@@ -56,7 +56,7 @@ package struct S3Bucket: Hashable, Sendable {
     /// As it stands in the header `host`.
     var authority: String { addressing == .host ? "\(bucket).\(host)" : host }
 
-    /// For people.
+    /// The bucket's URL, for display.
     var address: String { "\(scheme)://\(host)/\(bucket)" + (prefix.isEmpty ? "" : "/\(prefix)") }
 
     /// The path of a key; of the bucket itself without one.

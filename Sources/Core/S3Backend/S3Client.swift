@@ -10,7 +10,7 @@ import Vault
 struct S3Client: Sendable {
     struct Request: Sendable {
         var method: HTTPMethod
-        /// Of an object; the bucket itself without one.
+        /// The object key; empty for requests to the bucket itself.
         var key = ""
         var query: [(name: String, value: String)] = []
         var headers: [(name: String, value: String)] = []
@@ -43,13 +43,13 @@ struct S3Client: Sendable {
 
     let bucket: S3Bucket
     let credentials: S3CredentialSource
-    /// The provider, for errors.
+    /// The backend, for errors.
     let place: String
 
-    /// One for all buckets, as long as the process lives: it keeps connections by host.
+    /// A process-wide client for all buckets; it pools connections by host.
     private static let http = client(silence: .seconds(Int64(Limits.silenceSeconds)))
-    /// The same for what has a body. Silence counts from the moment at which that is handed over:
-    /// a fragment would be given up on its way over a slow connection.
+    /// The client for requests with a body. It has no read timeout, which would start when the body
+    /// is handed over and abort slow uploads.
     private static let uploads = client(silence: nil)
 
     /// Redirections are not followed: what was signed for one host is for no other.
@@ -63,10 +63,10 @@ struct S3Client: Sendable {
         return HTTPClient(eventLoopGroupProvider: .singleton, configuration: configuration)
     }
 
-    /// Sends a request until it is answered by something else than a passing trouble.
+    /// Sends a request, retrying transient failures.
     ///
-    /// Throws `away` after the last attempt and without credentials, and `damaged` for an answer
-    /// beyond its limit.
+    /// Throws `away` after the last attempt or without credentials, and `damaged` for an oversized
+    /// response.
     func send(_ request: Request) async throws -> Answer {
         var attempt = 1
         while true {
@@ -89,7 +89,7 @@ struct S3Client: Sendable {
         }
     }
 
-    /// Twice as long each time, and by chance up to nothing: many callers do not come back at once.
+    /// Exponential backoff with full jitter, so that callers do not retry together.
     static func pauseMilliseconds(
         after attempt: Int, random: Double = .random(in: 0..<1)
     ) -> Int {

@@ -1,19 +1,19 @@
 import Glibc
 import Vault
 
-/// The key of an account at an S3 service. It shows itself nowhere: not printed, not dumped.
+/// An S3 access key, redacted from descriptions and reflection.
 package struct S3Credentials: Sendable, CustomStringConvertible, CustomReflectable {
     let keyID: String
     let secret: String
-    /// Of credentials that end by themselves.
+    /// Set for temporary credentials.
     let sessionToken: String?
 
     package var description: String { "S3 credentials" }
     package var customMirror: Mirror { Mirror(self, children: []) }
 }
 
-/// Where credentials are. They are read for each request: a new key, or a new session token, holds
-/// from the next one on.
+/// The source of credentials. It is read for each request, so a new key or session token takes
+/// effect at once.
 package enum S3CredentialSource: Hashable, Sendable {
     /// A file for the owner alone, with lines `aws_access_key_id = …`, `aws_secret_access_key = …`
     /// and perhaps `aws_session_token = …`, as the tools of AWS write them.
@@ -42,7 +42,7 @@ package enum S3CredentialSource: Hashable, Sendable {
         guard let keyID = values[Self.names[0]], let secret = values[Self.names[1]] else {
             throw VaultError.refused("\(place) lacks \(Self.names[0]) or \(Self.names[1])")
         }
-        // They go into headers: what is no visible character would end one.
+        // They go into headers, where a control character could end the line.
         guard values.values.allSatisfy({ $0.utf8.allSatisfy { (0x21...0x7e).contains($0) } }) else {
             throw VaultError.refused("the credentials in \(place) contain invalid characters")
         }

@@ -12,8 +12,8 @@ extension S3Client.Answer {
             || (status == 200 && code != nil && code != "NoSuchUpload")
     }
 
-    /// Why a request was not done, for whoever runs the node. Of what the service says only its
-    /// code is told: its text may repeat what was signed.
+    /// The error for a failed request. It includes only the service's error code, because the
+    /// message may echo what was signed.
     func problem(_ place: String) -> VaultError {
         let code = code ?? "no error code"
         switch (status, code) {

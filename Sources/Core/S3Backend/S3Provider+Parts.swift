@@ -2,11 +2,10 @@ import LedgerCore
 import NIOHTTP1
 import Vault
 
-/// Large fragments: one part that fails is sent again, not all.
+/// Multipart upload of large fragments, so that only a failed part is resent.
 extension S3Provider {
-    /// Sends parts side by side and puts them together. After a failure the parts are given up;
-    /// where that fails, too, or the task was cancelled, the bucket's own rule for unfinished
-    /// uploads ends them.
+    /// Uploads parts concurrently and completes the upload. A failure aborts it; if the abort fails
+    /// or the task was cancelled, the bucket's lifecycle rule has to clean up.
     func putInParts(_ name: String, _ bytes: ArraySlice<UInt8>) async throws {
         let key = client.bucket.key(name)
         let begun = try await client.send(

@@ -2,7 +2,7 @@ import LedgerCore
 import NIOHTTP1
 package import Vault
 
-/// A provider that is a bucket of any S3-compatible service: `PREFIX/ab/cdef…`, one object a
+/// A backend that is a bucket of any S3-compatible service: `PREFIX/ab/cdef…`, one object a
 /// fragment.
 ///
 /// An object that S3 has acknowledged is durable, and readable from then on. The service checks the
@@ -28,7 +28,7 @@ package struct S3Provider: StorageBackend {
             bucket: bucket, credentials: credentials, place: "storage backend \(name)")
     }
 
-    /// Nothing: the bucket is there, or the first request says that it is not.
+    /// Does nothing: the first request shows whether the bucket exists.
     package func prepare() {}
 
     package func localFile(_ name: String) -> String? { nil }
@@ -51,7 +51,7 @@ package struct S3Provider: StorageBackend {
         switch (answer.status, answer.code) {
         case (206, _): return answer.body
         case (200, _):
-            // Some services know no ranges.
+            // Some services ignore the Range header.
             guard let range else { return answer.body }
             return Array(answer.body[range.clamped(to: answer.body.indices)])
         case (404, "NoSuchKey"): return nil
@@ -63,7 +63,7 @@ package struct S3Provider: StorageBackend {
 
     package func head(_ name: String) async throws -> Int? {
         let answer = try await client.send(.init(method: .HEAD, key: client.bucket.key(name)))
-        // An answer without a body does not say whether it is the bucket that lacks.
+        // A HEAD response cannot distinguish a missing key from a missing bucket.
         if answer.status == 404 { return nil }
         guard answer.status == 200,
             let size = answer.headers.first(name: "content-length").flatMap({ Int($0) })

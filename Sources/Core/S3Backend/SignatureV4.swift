@@ -69,7 +69,7 @@ struct SignatureV4 {
         return String(decoding: result, as: UTF8.self)
     }
 
-    /// Without blanks around it, and with one where several follow each other.
+    /// Trims spaces and collapses runs of them.
     private static func trimmed(_ value: String) -> String {
         value.split(separator: " ").joined(separator: " ")
     }

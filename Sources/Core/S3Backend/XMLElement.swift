@@ -19,7 +19,7 @@ struct XMLElement: Equatable {
     /// The text of the first child of that name.
     subscript(name: String) -> String? { children.first { $0.name == name }?.text }
 
-    /// Reads a document; `nil` where it is none of these.
+    /// Parses a document; `nil` if it is malformed or outside the supported subset.
     init?(document: [UInt8]) {
         guard String(validating: document, as: UTF8.self) != nil else { return nil }
         var reader = Reader(rest: document[...])
@@ -49,7 +49,7 @@ struct XMLElement: Equatable {
             rest = rest.drop { [0x20, 0x09, 0x0a, 0x0d].contains($0) }
         }
 
-        /// What comes before a mark, which is skipped; `nil` where it does not come.
+        /// Consumes and returns the bytes before `mark`, and skips it; `nil` if it is absent.
         mutating func take(until mark: String) -> ArraySlice<UInt8>? {
             let mark = Array(mark.utf8)
             var position = rest.startIndex
@@ -102,7 +102,7 @@ struct XMLElement: Equatable {
             return name.isEmpty ? nil : String(decoding: name, as: UTF8.self)
         }
 
-        /// Passes attributes over. Returns whether the element ends with its tag.
+        /// Skips attributes. Returns whether the tag is self-closing.
         private mutating func attributes() -> Bool? {
             while true {
                 skipBlanks()
