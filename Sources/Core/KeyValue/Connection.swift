@@ -13,7 +13,7 @@ final class Connection: @unchecked Sendable {
 
     let database: OpaquePointer
     let families: Families
-    /// The folder was there, and had no family for the keys that lie apart.
+    /// Whether the store existed without the column family for `KeyValueOptions.apart`.
     let lackedApart: Bool
     let read: OpaquePointer
     private let write: [OpaquePointer]
@@ -66,7 +66,7 @@ final class Connection: @unchecked Sendable {
             throw KeyValueError(.closed, path: path, detail: "the store is closed")
         }
         defer { users.wrappingSubtract(1, ordering: .releasing) }
-        // Or it counts every comparison of keys, on each thread for itself, for nobody.
+        // Otherwise RocksDB counts every key comparison in unused per-thread counters.
         rocksdb_set_perf_level(Int32(rocksdb_disable))
         return try body()
     }
@@ -108,13 +108,13 @@ final class Connection: @unchecked Sendable {
         rocksdb_options_set_memtable_prefix_bloom_size_ratio(
             options, KeyValueOptions.memtableBloomRatio)
         rocksdb_options_set_memtable_whole_key_filtering(options, 1)
-        // Batches are large, and few threads write: one after the other is cheaper.
+        // Batches are large and few threads write, so serial inserts are cheaper.
         rocksdb_options_set_allow_concurrent_memtable_write(options, 0)
         rocksdb_options_set_max_open_files(options, Int32(clamping: configuration.openFilesMax))
         rocksdb_options_set_max_background_jobs(options, KeyValueOptions.backgroundJobs)
         yieldToCallers()
         setPace(of: options)
-        // Keys and values are mostly digests and seals, which no method shrinks.
+        // Keys and values are mostly digests and ciphertext, which do not compress.
         rocksdb_options_set_compression(options, Int32(rocksdb_no_compression))
         rocksdb_options_set_paranoid_checks(options, 1)
         rocksdb_options_set_stats_dump_period_sec(options, 0)
@@ -132,22 +132,20 @@ final class Connection: @unchecked Sendable {
         let options: OpaquePointer = rocksdb_options_create()
         var message: UnsafeMutablePointer<CChar>?
         rocksdb_get_options_from_string(plain, KeyValueOptions.further, options, &message)
-        // A RocksDB that knows one of them no more keeps the same rows, more slowly.
+        // If RocksDB no longer knows an option, the store still works, only more slowly.
         _ = takeMessage(&message)
         return options
     }
 
-    /// Merging files can wait, and callers cannot: it takes the processor time that they leave.
-    /// Where it falls behind, RocksDB slows writes down, which leaves it some. For all stores of
-    /// the process.
+    /// Lowers the CPU priority of compaction for all stores in the process. If compaction falls
+    /// behind, RocksDB throttles writes, which frees CPU time for it.
     private static func yieldToCallers() {
         let environment: OpaquePointer = rocksdb_create_default_env()
         rocksdb_env_lower_thread_pool_cpu_priority(environment)
         rocksdb_env_destroy(environment)
     }
 
-    /// Files go to the disk little by little: a whole one at once holds up the syncs of others for
-    /// tens of milliseconds.
+    /// Paces file writes: flushing a whole file at once delays other syncs by tens of milliseconds.
     private static func setPace(of options: OpaquePointer) {
         rocksdb_options_set_bytes_per_sync(options, KeyValueOptions.bytesPerSync)
         let limiter: OpaquePointer = rocksdb_ratelimiter_create(

@@ -15,18 +15,18 @@ package struct KeyRange: Sendable {
     }
 }
 
-/// RocksDB's column families of a folder: one for all keys, or one more for a range of keys that
-/// lie apart, in memory and in files of their own.
+/// A store's column families: the default one, and optionally a second that gives one key range its
+/// own memtables and files.
 ///
-/// What a batch writes to both is there together or not at all, also after a crash: RocksDB writes
-/// their memory out together (`atomic_flush`).
+/// A batch that writes to both is atomic, also after a crash, because RocksDB flushes them together
+/// (`atomic_flush`).
 struct Families {
-    /// The family of keys apart, as RocksDB names it in its files.
+    /// The name of the second column family.
     static let apartName = "apart"
     static let mainName = "default"
 
     let main: OpaquePointer
-    /// The keys that lie apart, and their family.
+    /// The separate key range and its column family.
     let apart: (range: KeyRange, handle: OpaquePointer)?
 
     func family(of key: [UInt8]) -> OpaquePointer {
@@ -34,14 +34,14 @@ struct Families {
         return main
     }
 
-    /// All, those apart first.
+    /// All families in flush order, the separate one first.
     var flushed: [OpaquePointer] { [apart?.handle, main].compactMap { $0 } }
 
-    /// A part of the keys in their order, in one family.
+    /// A contiguous key range within one family.
     struct Segment {
         let family: OpaquePointer
         let start: [UInt8]
-        /// The first key behind it; `nil` where it has no end.
+        /// The exclusive upper bound; `nil` if unbounded.
         let end: [UInt8]?
     }
 
@@ -72,11 +72,11 @@ struct Families {
     struct Opened {
         let database: OpaquePointer
         let families: Families
-        /// The folder was there, and did not have the family of keys apart.
+        /// Whether the store existed without the second family.
         let lackedApart: Bool
     }
 
-    /// Opens a folder with its families; the one of keys apart is made where it is not there.
+    /// Opens a store with its column families, creating the second one if needed.
     static func open(
         path: String, _ configuration: KeyValueOptions, _ options: OpaquePointer
     ) throws(KeyValueError) -> Opened {

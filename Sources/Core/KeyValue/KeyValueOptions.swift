@@ -21,8 +21,8 @@ package struct KeyValueOptions: Sendable {
     /// Where keys carry versions: which of them may go.
     package var pruning: VersionPruning?
 
-    /// Keys that lie apart, in memory and in files of their own: where they are many and large, the
-    /// others are found and written faster.
+    /// A key range stored in its own column family. If its rows are many and large, this speeds up
+    /// reads and writes of the others.
     package var apart: KeyRange?
 
     package init() {}
@@ -34,14 +34,14 @@ package struct KeyValueOptions: Sendable {
     static let bloomBitsPerKey = 10.0
     /// What a memtable's filter takes of its size.
     static let memtableBloomRatio = 0.1
-    /// Options as RocksDB writes them in its files.
+    /// Further options, in RocksDB's option string syntax.
     ///
-    /// A memtable looks for a key's place from where the last one with the same first byte went,
-    /// and not from the top: batches come in the order of their keys. RocksDB 7.8 does so for
-    /// deleted ranges, too, though they lie in another list: ranges MUST NOT be deleted.
+    /// Memtable inserts start from a hint per first key byte, because batches are sorted. RocksDB
+    /// 7.8 also applies the hint to range tombstones, which are in another list: ranges MUST NOT be
+    /// deleted.
     ///
-    /// Of a new file no more than `bytesPerSync` waits for the disk at any time. Without that, a
-    /// disk slower than `bytesPerSecond` gets a queue behind which the syncs of others wait.
+    /// At most `bytesPerSync` of a new file is unsynced at any time. Otherwise a disk slower than
+    /// `bytesPerSecond` builds a queue that delays other syncs.
     static let further =
         "memtable_insert_with_hint_prefix_extractor=rocksdb.FixedPrefix.1;"
         + "strict_bytes_per_sync=true"
@@ -49,7 +49,7 @@ package struct KeyValueOptions: Sendable {
     static let blockBytes = 4 << 10
     /// Bytes of a new file after which they are sent to the disk.
     static let bytesPerSync: UInt64 = 512 << 10
-    /// Bytes a second that RocksDB writes of its own accord, more than a full load makes.
+    /// The rate limit for flushes and compactions, above what a full load needs.
     static let bytesPerSecond: Int64 = 160 << 20
     static let refillMicroseconds: Int64 = 10_000
     /// RocksDB's own default: one in ten requests of low priority goes before those of high.

@@ -12,7 +12,7 @@ package struct KeyValueRow: Hashable, Sendable {
     }
 }
 
-/// Decides about the batches of a replicated store.
+/// Intercepts the write batches of a replicated store.
 package protocol WriteInterceptor: Sendable {
     /// Called for each batch. It is written only if this calls `write`.
     func intercept(_ rows: [KeyValueRow], write: () throws -> Void) throws

@@ -61,7 +61,7 @@ package final class KeyValueStore: Sendable {
         }
     }
 
-    /// Whether the folder was there before the open, and had no place for the keys that lie apart.
+    /// Whether the store existed before the open without the column family for `apart` keys.
     package var lackedApart: Bool { connection.lackedApart }
 
     /// Fills a batch and applies it; nothing is applied where `fill` throws.
@@ -73,8 +73,8 @@ package final class KeyValueStore: Sendable {
         }
     }
 
-    /// Applies a batch. `durable` waits for the disk and asks for a store opened with
-    /// `writeAheadLog`; on another it throws instead of promising what it cannot hold.
+    /// Applies a batch. `durable` syncs to disk, and throws unless the store was opened with
+    /// `writeAheadLog`.
     package func write(_ batch: borrowing WriteBatch, durable: Bool) throws {
         guard connection.families.apart == nil else {
             throw KeyValueError(
@@ -104,8 +104,8 @@ package final class KeyValueStore: Sendable {
     /// Writes everything held in memory to files and waits for the disk.
     package func flush() throws { try flush(waits: true) }
 
-    /// Begins to write everything held in memory to files, and leaves it to RocksDB's own thread.
-    /// Where keys lie apart no other call MUST write rows meanwhile that name any of them.
+    /// Starts a flush on RocksDB's own thread. With two column families, rows that refer to `apart`
+    /// keys MUST NOT be written during the call.
     package func beginFlush() throws { try flush(waits: false) }
 
     private func flush(waits: Bool) throws {
@@ -114,9 +114,9 @@ package final class KeyValueStore: Sendable {
             let options = rocksdb_flushoptions_create()
             defer { rocksdb_flushoptions_destroy(options) }
             rocksdb_flushoptions_set_wait(options, waits ? 1 : 0)
-            // Without a log each family is flushed by itself here: those apart first, since what
-            // lies in the main one may name them. RocksDB has one thread that flushes (a quarter of
-            // `backgroundJobs`, and one at least), which takes them in this order.
+            // Without a log each family is flushed separately: the `apart` one first, since main
+            // rows may refer to it. RocksDB's single flush thread (a quarter of `backgroundJobs`,
+            // at least one) keeps this order.
             for family in connection.families.flushed {
                 var message: UnsafeMutablePointer<CChar>?
                 rocksdb_flush_cf(connection.database, options, family, &message)
@@ -125,10 +125,10 @@ package final class KeyValueStore: Sendable {
         }
     }
 
-    /// Waits for the calls inside, flushes and releases the folder. Later calls throw `.closed`; a
+    /// Waits for running calls, flushes and releases the folder. Later calls throw `.closed`; a
     /// second `close()` does nothing. MUST NOT be called from within a scan's callback.
     ///
-    /// Errors of the last flush are not reported: who needs to know calls `flush()` before.
+    /// Errors of the last flush are not reported; call `flush()` first to see them.
     package func close() { connection.close() }
 
     private var readOnlyError: KeyValueError {
@@ -154,8 +154,7 @@ package final class KeyValueStore: Sendable {
         throw KeyValueError(message: text, path: path)
     }
 
-    /// Lends iterators over one moment of the store, one for each part of the keys from `start` on,
-    /// in order. For `Scan.swift`.
+    /// Lends one iterator per key segment from `start` on, in order, all over one snapshot.
     func withIterators(
         from start: [UInt8], verifying: Bool,
         _ body: (OpaquePointer, Families.Segment) throws -> ScanStep

@@ -3,7 +3,7 @@ internal import CRocksDB
 /// Point reads of many keys together: RocksDB looks each file up once for all of them.
 struct ManyReads {
     private let keys: [[UInt8]]
-    /// The places of the keys in each family.
+    /// The indices of the keys, by column family.
     private var groups: [(family: OpaquePointer, places: [Int])] = []
 
     init(_ keys: [[UInt8]], families: Families) {

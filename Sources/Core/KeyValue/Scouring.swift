@@ -1,22 +1,22 @@
 internal import CRocksDB
 import Glibc
 
-/// Getting rid of old bytes.
+/// Purging deleted values from the store's files.
 extension KeyValueStore {
     /// How long files that are not needed any more may take to go.
     private static let removalMsMax = 10_000
     private static let removalPauseMs = 5
-    /// What it leaves free on the disk: RocksDB stops for good when it meets a full one.
+    /// Disk space left free, because RocksDB stops permanently on a full disk.
     private static let sparedBytes = 16 << 20
 
     /// Writes all that is kept into new files and removes the old ones, RocksDB's log among them.
     /// When this returns, no file of the folder holds a value that was deleted or replaced before
-    /// the call; the disk's free blocks may. Takes as long as reading and writing everything;
-    /// reads and writes go on meanwhile.
+    /// the call; the disk's free blocks may. Takes as long as reading and writing everything; reads
+    /// and writes go on meanwhile.
     ///
-    /// - Parameter bytesMax: a larger store keeps its files, until merging has replaced them.
-    /// - Throws: `.full`, and nothing was written, where the disk has no room for all once more;
-    ///   also where an old file stays.
+    /// - Parameter bytesMax: a larger store is only flushed, and left to normal compaction.
+    /// - Throws: `.full`, before writing, if the disk cannot hold a second copy; `.failed` if an
+    ///   old file remains.
     package func compactAndPurge(upTo bytesMax: Int = .max) throws {
         let old = try Self.dataFiles(in: path)
         let bytes = old.values.reduce(0, +)
@@ -36,7 +36,7 @@ extension KeyValueStore {
             try removeUnneeded()
             let files = try Self.dataFiles(in: path)
             if !old.keys.contains(where: { files[$0] != nil }) { return }
-            // A flush or a merge that is under way keeps them.
+            // A running flush or compaction keeps the old files alive.
             usleep(UInt32(Self.removalPauseMs) * 1_000)
         }
         throw KeyValueError(.failed, path: path, detail: "old files remain after compaction")
@@ -50,7 +50,7 @@ extension KeyValueStore {
         throw KeyValueError(.full, path: path, detail: "not enough disk space to rewrite the store")
     }
 
-    /// RocksDB removes files by and by; the second call does it now.
+    /// RocksDB deletes obsolete files lazily; re-enabling deletions forces it now.
     private func removeUnneeded() throws {
         try connection.use {
             var message: UnsafeMutablePointer<CChar>?

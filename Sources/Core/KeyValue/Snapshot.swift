@@ -21,18 +21,18 @@ package final class Snapshot: Sendable {
 
     deinit { release() }
 
-    /// Gives it back; a second call does nothing.
+    /// Releases the snapshot; a second call does nothing.
     package func release() {
         snapshot.withLock { snapshot in
             guard let pointer = OpaquePointer(bitPattern: snapshot) else { return }
-            // Where the store is closed, its end took the snapshot with it.
+            // Closing the store has already released the snapshot.
             try? connection.use { rocksdb_release_snapshot(connection.database, pointer) }
             snapshot = 0
         }
     }
 
-    /// Visits the entries whose key starts with `prefix`, in order; all of them lie apart, or none.
-    /// One caller at a time; the visitor MUST NOT use the moment.
+    /// Visits the entries whose key starts with `prefix`, in order; they must be in one column
+    /// family. One caller at a time; the visitor MUST NOT use the snapshot.
     package func scan(prefix: [UInt8], _ visit: ScanVisitor) throws {
         try snapshot.withLock { snapshot in
             guard let snapshot = OpaquePointer(bitPattern: snapshot) else {

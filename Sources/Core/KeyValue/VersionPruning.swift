@@ -1,21 +1,20 @@
 internal import CRocksDB
 import Synchronization
 
-/// What a key says of its age.
+/// The age encoded in a key, used for pruning.
 package enum KeyAge: Sendable {
-    /// One version of what stands before the key's last eight bytes; these count down, so that the
-    /// newest version comes first.
+    /// A version of the key's prefix. The last eight bytes count down, so that the newest version
+    /// sorts first.
     case version(UInt64)
-    /// Asked for in states below that one alone.
+    /// Needed only by states below this one.
     case until(UInt64)
 }
 
-/// Lets go of what only old states need while RocksDB merges its files.
+/// A compaction filter that drops rows needed only by old states.
 ///
-/// Of the versions at or below the floor only the newest is kept, and not even that one where its
-/// value is empty (it says that there is nothing); what is asked for until the floor or less goes.
-/// A key without an age stays. Merging happens by and by: what is old MAY still be read for a
-/// while.
+/// Of the versions at or below the floor only the newest is kept, unless its value is empty (a
+/// tombstone). Keys with an `until` at or below the floor are dropped; keys without an age stay.
+/// Compaction is lazy, so old rows MAY stay readable for a while.
 package final class VersionPruning: Sendable {
     /// Bytes of the version at the end of a key.
     package static let versionSize = 8
@@ -56,13 +55,13 @@ package final class VersionPruning: Sendable {
     }
 }
 
-/// One merge of files: one thread, keys in order.
+/// The filter state of one compaction: one thread, keys in order.
 private final class PruningRun {
     private let ageOf: @Sendable (UnsafeRawBufferPointer) -> KeyAge?
     private let floor: UInt64
-    /// What stood before the version in the last key.
+    /// The previous key without its version.
     private var place: [UInt8] = []
-    /// Whether a version of that place at or below the floor has come by.
+    /// Whether a version of `place` at or below the floor has been seen.
     private var hasFloor = false
 
     init(_ pruning: VersionPruning) {

@@ -6,13 +6,13 @@ internal import CRocksDB
 /// value once.
 package struct WriteBatch: ~Copyable {
     let pointer: OpaquePointer
-    /// Where keys lie apart: lent by the store, for as long as it is sure to be open.
+    /// The column families, if there are two; valid only while the store is open.
     private let families: Families?
 
     /// Payload bytes put so far, for callers that bound their batches.
     package private(set) var sizeBytes = 0
 
-    /// For a store whose keys all lie together. One with keys apart lends its own:
+    /// Creates a batch for a store with one column family. With two, use
     /// ``KeyValueStore/write(durable:_:)``.
     package init() { self.init(families: nil) }
 
