@@ -9,7 +9,7 @@ struct ChainFolder {
     let disk: any Disk
     let path: String
 
-    /// The first heights of the segments, ascending, and the files that are none.
+    /// The first heights of the segments, ascending, and the names of other files.
     func list() throws -> (segments: [UInt64], others: [String]) {
         var segments = [UInt64]()
         var others = [String]()

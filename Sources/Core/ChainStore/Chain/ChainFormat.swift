@@ -96,7 +96,7 @@ struct RecordHeader: Equatable {
     var payloadBytes: UInt32
     var height: UInt64
     var durableEnd: UInt64
-    /// The segment's.
+    /// The segment's salt.
     var salt: UInt64
 
     /// Bytes of the whole record.

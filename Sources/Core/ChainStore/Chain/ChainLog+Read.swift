@@ -18,10 +18,9 @@ extension ChainLog {
             height: header.height, payload: RecordHeader.payload(of: record), position: position)
     }
 
-    /// A part of the payload of the record at `position`, as the disk has it.
+    /// Reads part of the payload of the record at `position`, unverified.
     ///
-    /// The record's digests are over all of it: whoever reads a part MUST know by other means what
-    /// it should be.
+    /// The digests cover the whole record, so the caller MUST verify the part by other means.
     package func part(_ range: Range<Int>, of position: ChainPosition) throws -> [UInt8] {
         let failure = ChainLogError.notARecord(file: position.fileName, offset: position.offset)
         guard range.lowerBound >= 0, range.upperBound <= Int(position.length) else { throw failure }
@@ -53,8 +52,8 @@ extension ChainLog {
         throw ChainLogError.noRecord(height: height)
     }
 
-    /// The records from `height` on, up to the newest of the call's moment. An absent height has
-    /// none if it follows the last one, else throws `.noRecord`.
+    /// The records from `height` to the current newest. Empty if `height` is the next one to be
+    /// appended; other absent heights throw `.noRecord`.
     package func records(from height: UInt64) throws -> ChainWalk {
         guard let last, height <= last else {
             guard height == (last.map { $0 + 1 } ?? height) else {
@@ -73,13 +72,13 @@ extension ChainLog {
         while let record = try records.next() { try visit(record) }
     }
 
-    /// The records from the one at `position`, which an index knows, on.
+    /// The records from `position` on.
     package func records(at position: ChainPosition) throws -> ChainWalk {
         let height = try read(position).height
         return try ChainWalk(self, from: position, height: height, last: last ?? height)
     }
 
-    /// Visits the same.
+    /// Visits the records from `position` on.
     package func forEach(
         from position: ChainPosition, _ visit: (ChainRecord) throws -> Void
     ) throws {

@@ -12,7 +12,7 @@ import Synchronization
 ///   ends early or of which some 512-byte sector reads as zeros, and that no later record proves to
 ///   have been durable. Anything else that does not check is damage: `open` throws the place and
 ///   changes nothing. (A zero sector *inside the payload* of a last record that rots later looks
-///   unfinished; `knownDurable` closes that gap, and the cutting short of files by others.)
+///   unfinished; `knownDurable` detects that, and external truncation.)
 /// - `append` that finds no space leaves the log as before, throws `.full`, and the log stays
 ///   usable.
 /// - After any other failed write or sync the log refuses to go on until it is opened again, for
@@ -132,7 +132,7 @@ package final class ChainLog: Sendable {
             throw error
         }
         writer.withLock { writer in
-            // A segment rolled meanwhile was made durable by that.
+            // Rolling to a new segment meanwhile has already synced this one.
             guard writer.segments.count == start.segments.count else { return }
             writer.durableEnd = max(writer.durableEnd, start.end)
             writer.durable = max(writer.durable ?? 0, start.last ?? 0)

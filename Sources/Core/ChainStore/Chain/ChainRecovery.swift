@@ -64,8 +64,7 @@ struct ChainRecovery {
                 result.end = scanner.offset
                 result.durableEnd = scanner.durableEnd
                 result.tornTailBytes = torn
-                // A segment may be made and its first record be lost: the one before holds the
-                // last.
+                // If the newest segment is empty, the last record is in the one before.
                 let isEmpty = scanner.height == segment
                 result.last = isEmpty && index == 0 ? nil : scanner.height - 1
             } else if scanner.height != segments[index + 1] {
@@ -76,7 +75,7 @@ struct ChainRecovery {
         return result
     }
 
-    /// Goes to the segment's end; the bytes of a torn tail, if there may be one.
+    /// Scans to the segment's end. Returns the size of a torn tail, if one is allowed.
     private func scan(_ scanner: inout SegmentScanner, mayBeTorn: Bool) throws -> UInt64 {
         while true {
             switch try scanner.next() {
@@ -112,10 +111,10 @@ struct ChainRecovery {
         }
         try writeAgain(file, from: result.durableEnd, to: result.end)
         try file.sync()
-        // Its name, too: a process that was killed may not have come so far.
+        // Sync the directory too: a killed process may not have done so.
         try folder.disk.syncDirectory(folder.path)
         if result.last == nil {
-            // A segment without records says which height would have come first; nothing did.
+            // Remove the empty segment, or its name would dictate the first height.
             result.newest = nil
             let segment = result.segments.removeLast()
             try folder.disk.remove(folder.filePath(segment))
@@ -123,8 +122,8 @@ struct ChainRecovery {
         }
     }
 
-    /// Writes the same bytes once more: where a sync failed before this start they are read as if
-    /// they were there, and the next sync passes over them.
+    /// Rewrites the same bytes. After a failed sync they are still in the page cache but marked
+    /// clean, so the next sync would skip them.
     private func writeAgain(
         _ file: any DiskFile, from start: UInt64, to end: UInt64
     ) throws {
@@ -138,6 +137,6 @@ struct ChainRecovery {
         }
     }
 
-    /// Written again at once.
+    /// The chunk size of `writeAgain`.
     private static let pieceBytes: UInt64 = 1 << 20
 }

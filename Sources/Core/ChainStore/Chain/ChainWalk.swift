@@ -2,13 +2,13 @@
 package struct ChainWalk {
     private let log: ChainLog
     private var height: UInt64
-    /// Behind the last one.
+    /// The height after the last record.
     private let end: UInt64
-    /// Those that were not begun.
+    /// The segments not yet opened.
     private var segments: ArraySlice<UInt64>
     private var scanner: SegmentScanner?
 
-    /// None.
+    /// Creates an empty walk.
     init(_ log: ChainLog, endingAt height: UInt64) {
         self.log = log
         self.height = height

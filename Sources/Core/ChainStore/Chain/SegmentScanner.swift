@@ -97,8 +97,8 @@ struct SegmentScanner {
 
     // MARK: Torn or damaged
 
-    /// What is wrong at `offset`. Torn needs both: no later good record that was written after this
-    /// place had become durable, and the marks of a write that did not finish.
+    /// Classifies the bad record at `offset`. It is torn only if it looks unfinished and no later
+    /// record proves that it was durable.
     private func classify() throws -> ChainFinding {
         if try isUnfinished(), try !isProvenDurable() {
             return finding(.tornTail(bytes: sizeBytes - offset))
@@ -113,9 +113,8 @@ struct SegmentScanner {
         return try end > sizeBytes || hasZeroSector(from: offset, to: end)
     }
 
-    /// Whether a sector that holds a part of the header at `offset` was never written: what follows
-    /// says nothing about this record, for its length is unknown. Where those sectors were written
-    /// the header came to the disk whole, and rots.
+    /// Whether a sector of the header at `offset` was never written. Later sectors say nothing,
+    /// since the record's length is unknown. A written but invalid header is corrupt.
     private func isHeaderUnwritten() throws -> Bool {
         guard sizeBytes - offset >= UInt64(ChainFormat.recordOverheadBytes) else { return true }
         let last = offset + UInt64(ChainFormat.recordHeaderBytes) - 1
@@ -170,6 +169,6 @@ struct SegmentScanner {
         return nil
     }
 
-    /// Read at once while looking for a record.
+    /// The read size when searching for a record.
     private static let chunkBytes = 1 << 20
 }

@@ -28,7 +28,7 @@ struct SimulatedDiskState {
                 continue
             }
             content.crash(using: &generator)
-            // It was found on the disk.
+            // A file that survives the crash has a durable name.
             content.nameIsDurable = true
             files[name] = content
         }
@@ -40,7 +40,7 @@ struct SimulatedContent {
     private(set) var bytes: [UInt8] = []
     private var durable: [UInt8] = []
     private var dirtySectors: Set<Int> = []
-    /// Those that a failed sync gave up: no later one writes them.
+    /// Sectors dropped by a failed sync; later syncs do not write them.
     private var lostSectors: Set<Int> = []
     var nameIsDurable = false
 

@@ -30,7 +30,7 @@ package enum LedgerEntry {
             bigEndian: key.loadUnaligned(fromByteOffset: Digest.size, as: UInt64.self))
     }
 
-    /// Whether only states below that at `height` need the value under that key.
+    /// Whether the former value under `key` is needed only by states below `height`.
     package static func isFormer(_ key: [UInt8], neededBelow height: UInt64) -> Bool {
         key.withUnsafeBytes(formerHeight).map { $0 <= height } ?? false
     }

@@ -1,13 +1,13 @@
 import KeyValue
 package import LedgerCore
 
-/// States of before: which of them are kept, and what an entry was in one.
+/// Historical states: which are retained, and an entry's value in one.
 ///
-/// A state is kept whole: the pages of its tree have versions, and a block that changes or removes
-/// an entry leaves its value of before.
+/// States are retained whole: tree pages are versioned, and a block that changes or removes an
+/// entry saves its former value.
 extension LedgerStore {
-    /// Shows what the entry with this key was in the state of that version: one way down the tree,
-    /// and at most two reads of values.
+    /// Proves an entry's value in the state of `version`, with one tree descent and at most two
+    /// value reads.
     ///
     /// - Parameters:
     ///   - version: the height of a state whose root the store has had: ``stateVersion(atMost:)``.
@@ -40,7 +40,7 @@ extension LedgerStore {
     private func value(
         of key: [UInt8], _ path: Digest, _ leaf: Digest, _ version: UInt64
     ) throws -> [UInt8]? {
-        // First as it is now: a block that replaces it after this read leaves it to the second.
+        // Read the current value first: a concurrent block that replaces it saves a former value.
         let newest = try value(for: key)
         if let newest, StateTree.leaf(path: path, value: newest) == leaf { return newest }
         let former = try formerValue(of: path, after: version)

@@ -27,7 +27,8 @@ package protocol LedgerStore: Sendable {
     func block(_ height: UInt64) throws -> BlockPlace?
     /// The header of a block before the snapshot that a node began with.
     func header(_ height: UInt64) throws -> [UInt8]?
-    /// A membership transaction of such a block, as the snapshot brought it.
+    /// A membership transaction from before the node's initial snapshot, as the snapshot supplied
+    /// it.
     func proven(_ id: Digest) throws -> [UInt8]?
 
     /// The height of the block with that hash.
@@ -38,12 +39,12 @@ package protocol LedgerStore: Sendable {
 
     func commit(_ commit: LedgerCommit) throws
 
-    /// Stores pages of the state tree ahead of the commit whose rows will name them. They are there
-    /// for every later commit; a crash may take them, and never a part of one.
+    /// Stores state tree pages ahead of the commit that refers to them. Later commits see them; a
+    /// crash may lose pages, but never part of one.
     func store(nodes: [(key: [UInt8], value: [UInt8])]) throws
 
-    /// Lets go of what only states below that of the newest root at or below `height` need: at once
-    /// or by and by.
+    /// Drops, possibly lazily, what is needed only by states older than the newest root at or below
+    /// `height`.
     func prune(below height: UInt64) throws
 
     /// Makes every commit durable: for a clean shutdown.
@@ -53,7 +54,7 @@ package protocol LedgerStore: Sendable {
     /// crash applies again.
     func beginFlush() throws
 
-    /// Gives the folder back. Nothing MUST be called after it.
+    /// Closes the store. It MUST NOT be used afterwards.
     func close()
 
     /// The state entries as of now, for reads that take long; see ``StateMoment``.
@@ -79,10 +80,9 @@ package enum LedgerKind: UInt8, CaseIterable, Sendable {
     case head = 0x68
     case membership = 0x6D
     case node = 0x6E
-    /// What entries were before they were changed or removed: path and the height of the block that
-    /// did it → the value before it.
+    /// Former values of changed or removed entries: path and height of the change → old value.
     case former = 0x6F
-    /// Membership transactions of those blocks, with what a proof of them needs: id → bytes.
+    /// Membership transactions from before the initial snapshot, with proof data: id → bytes.
     case proven = 0x70
     case state = 0x73
     case tile = 0x74
@@ -129,8 +129,7 @@ package struct BlockPlace: Hashable, Sendable {
         self.transactions = transactions
     }
 
-    /// Whether the block lies in this node's chain: one before the snapshot that the node began
-    /// with has a place without bytes.
+    /// Whether the block is in this node's chain. Blocks before its initial snapshot have length 0.
     package var isHere: Bool { position.length > 0 }
 }
 
@@ -147,12 +146,12 @@ package struct LedgerRow: Hashable, Sendable {
     }
 }
 
-/// The state entries of one moment. They may be visited more than once, by one task at a time.
+/// A snapshot of the state entries. It may be visited repeatedly, by one task at a time.
 package struct StateMoment: Sendable {
     /// Visits every entry in the order of the keys.
     package let forEach:
         @Sendable (_ visit: (_ key: [UInt8], _ value: [UInt8]) throws -> Void) throws -> Void
-    /// Lets the store forget the moment.
+    /// Releases the snapshot.
     package let release: @Sendable () -> Void
 
     init(
@@ -179,7 +178,7 @@ package struct LedgerCommit: Sendable {
     package var nodes: [(key: [UInt8], value: [UInt8]?)] = []
     package var tiles: [(level: UInt8, index: UInt64, bytes: [UInt8])] = []
     package var transactions: [(id: Digest, place: TransactionPlace)] = []
-    /// Those of them that change members or people: few, and every proof carries them all.
+    /// The transactions that change members or people: few, and every proof carries them all.
     package var membership: [(id: Digest, place: TransactionPlace)] = []
 
     package init(height: UInt64, head: [UInt8], block: BlockPlace) {

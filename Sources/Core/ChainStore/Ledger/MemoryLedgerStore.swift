@@ -130,7 +130,7 @@ package final class MemoryLedgerStore: LedgerStore {
         _ kind: LedgerKind, from start: [UInt8],
         _ visit: (_ key: [UInt8], _ value: [UInt8]) throws -> ScanStep
     ) throws {
-        // A copy of the moment, as the scan of the other implementation sees it.
+        // Iterate over a snapshot, as the RocksDB implementation does.
         let (keys, table) = state.withLock { ($0.keys(kind), $0.tables[kind] ?? [:]) }
         var low = 0
         var high = keys.count

@@ -5,11 +5,10 @@ import Synchronization
 /// The ledger's state in a folder (`DIR/state`), by RocksDB with its own log off: the chain is the
 /// log. RocksDB writes its memory out in order, so that a crash leaves the store as of some commit.
 package final class RocksLedgerStore: LedgerStore {
-    /// Pages of the state tree are written again and again: a larger memtable writes more of them
-    /// out once.
+    /// State tree pages are rewritten often; a larger memtable coalesces more of those writes.
     private static let writeBufferBytes = 32 << 20
 
-    /// Pages of the state tree: all names but those of rows beside it.
+    /// The key range of state tree pages, without the root rows and others that sort after them.
     private static let pages = KeyRange(
         from: [LedgerKind.node.rawValue], upTo: key(.node, PageName.root))
 
@@ -36,7 +35,7 @@ package final class RocksLedgerStore: LedgerStore {
         var options = RocksLedgerStore.options(options)
         options.readOnly = readOnly
         options.pruning = versions
-        // With those above it, and readable by the server's user alone.
+        // Creates parent directories too, readable only by the server's user.
         if !readOnly { try RealDisk().createDirectory(directory) }
         var store = try KeyValueStore.open(path: directory, options: options)
         var isOlderForm = try store.lackedApart || RocksLedgerStore.isOlderForm(store)
@@ -52,8 +51,7 @@ package final class RocksLedgerStore: LedgerStore {
         applied = Mutex(head)
     }
 
-    /// Before pages had versions, and before leaves were kept with their keys, the root's row lay
-    /// elsewhere.
+    /// Detects older state tree formats by the key of their root row.
     private static func isOlderForm(_ store: KeyValueStore) throws -> Bool {
         try store.get(key(.node, PageName.rootOfEarlierForms)) != nil
     }
@@ -131,7 +129,7 @@ package final class RocksLedgerStore: LedgerStore {
     }
 
     package func prune(below height: UInt64) throws {
-        // The state of that root is asked for under any height up to the next one.
+        // That root serves every height up to the next root, so it must stay.
         guard let floor = try stateVersion(atMost: height) else { return }
         versions.floor = max(versions.floor, floor)
     }
@@ -161,7 +159,7 @@ package final class RocksLedgerStore: LedgerStore {
     package func flush() throws { try store.flush() }
 
     package func beginFlush() throws {
-        // No commit comes between: its rows would name pages that are not on their way yet.
+        // Block commits meanwhile: their rows could refer to pages that are not being flushed.
         try applied.withLock { _ in try store.beginFlush() }
     }
 
