@@ -2,8 +2,8 @@ import GRDB
 package import LedgerCore
 
 extension Index {
-    /// Codes without a system that resources of some types have of one parameter, from `low` until
-    /// before `high`, byte by byte and in order, with the record of each. Also for scopes.
+    /// A parameter's system-less codes in the byte range `low..<high`, sorted, each with its
+    /// record. May be called from an `IndexScope`.
     package func codes(
         from low: String, below high: String, of parameter: String, types: [String]
     ) throws -> [(code: String, record: Identifier)] {

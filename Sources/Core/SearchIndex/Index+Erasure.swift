@@ -5,21 +5,20 @@ import Glibc
 package import LedgerCore
 
 extension Index {
-    /// Forgets records: every row of theirs goes, as if they had never been seen, and with it what
-    /// the files still hold of them.
+    /// Deletes every row of the given records, and all traces of them in the files.
     ///
-    /// SQLite writes zeros over deleted rows, but leaves copies where it has moved rows between
-    /// pages, and older copies of the files would open as before. So all is written anew, under a
-    /// new key; writes wait meanwhile. Beyond `IndexLimits.renewedBytes` that would take too long.
-    /// Idempotent, also after a crash. Blocking.
+    /// SQLite zeroes deleted rows but leaves copies of rows that it moved between pages, and older
+    /// copies of the files would still decrypt. So the index is rewritten under a new key while
+    /// writes wait, unless it exceeds `IndexLimits.renewedBytes`. Idempotent, also after a crash.
+    /// Blocking.
     ///
-    /// - Throws: `IndexError.full` where the disk has no room for that. The rows are gone then, and
-    ///   the rest is done by the next call.
+    /// - Throws: `IndexError.full` if the disk has no room for the rewrite. The rows are deleted by
+    ///   then, and the next call does the rest.
     package func erase(_ records: [Identifier]) throws {
         try erase(records, freeBytes: Index.freeBytes(at:))
     }
 
-    /// - Parameter freeBytes: of the disk on which a folder lies.
+    /// - Parameter freeBytes: returns the free space on a folder's disk.
     func erase(_ records: [Identifier], freeBytes: (_ folder: String) -> Int?) throws {
         guard let writer else {
             throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")
@@ -36,7 +35,7 @@ extension Index {
                 try writer.apply(batch)
                 return try Index.bytes(db)
             }
-            // While nobody reads: the number of a name that goes may be given to another.
+            // Exclude readers: the number of a deleted name may be reused.
             try writer.barrierWriteWithoutTransaction { db in
                 try names.removeUnusedSystems(db)
             }
@@ -44,9 +43,8 @@ extension Index {
         }
     }
 
-    /// Lets the key of all pages follow from another storage root key. Pages are written anew as
-    /// after an erasure; beyond `IndexLimits.renewedBytes` they stay under the key before.
-    /// Blocking.
+    /// Rotates the page key to one derived from another storage root key. Pages are rewritten as
+    /// after an erasure; above `IndexLimits.renewedBytes` they keep the old key. Blocking.
     package func renew(storageRootKey: SymmetricKey) throws {
         guard let writer else { return }
         try IndexError.naming {
@@ -66,14 +64,13 @@ extension Index {
         return Int(status.f_bavail) * Int(status.f_frsize)
     }
 
-    /// Writes an index of so many bytes anew under a new key, where that does not take too long,
-    /// and empties its log.
+    /// Rewrites the index under a new key unless it is too large, and truncates its log.
     private func writeAnew(
         _ writer: DatabasePool, _ bytes: Int, _ freeBytes: (_ folder: String) -> Int?,
         under storageRootKey: SymmetricKey? = nil
     ) throws {
         let isRenewed = bytes <= IndexLimits.renewedBytes
-        // SQLite writes all of it twice, and its log keeps the whole disk where that was too small.
+        // VACUUM writes everything twice, and if the disk fills up, the log keeps the space.
         if isRenewed, let free = directory.flatMap(freeBytes),
             free < 2 * bytes + IndexLimits.sparedBytes
         {
@@ -84,13 +81,12 @@ extension Index {
             if isRenewed {
                 try renewal?.begin()
                 try writer.vacuum()
-                // Once nobody reads the pages before, the new ones go into the database while
-                // others read on: below they all wait.
+                // Wait for readers of the old pages, then checkpoint without blocking new readers,
+                // which the final checkpoint below does block.
                 try writer.barrierWriteWithoutTransaction { _ in }
                 _ = try writer.writeWithoutTransaction { try $0.checkpoint(.passive) }
             }
-            // Nobody reads an older state meanwhile, so that the log is folded in whole and
-            // emptied.
+            // Exclude readers, so that the whole log is checkpointed and truncated.
             try writer.barrierWriteWithoutTransaction { db in
                 _ = try db.checkpoint(.truncate)
                 if isRenewed { try renewal?.end() }
@@ -122,8 +118,7 @@ extension Index {
         }
     }
 
-    /// The first records of a type that are about nobody, in the order of creation and without
-    /// deleted ones.
+    /// The first undeleted records of a type that have no patient, in creation order.
     package func records(aboutNobody type: String, limit: Int) throws -> [IndexRow] {
         try read { db in
             guard let number = try names.number(.type, type, db) else { return [] }
@@ -137,7 +132,7 @@ extension Index {
         }
     }
 
-    /// The first subjects after one, in the order of their bytes.
+    /// Up to `limit` subjects after `subject`, in byte order.
     package func subjects(after subject: Identifier?, limit: Int) throws -> [Identifier] {
         guard let writer else { return [] }
         return try writer.read { db in

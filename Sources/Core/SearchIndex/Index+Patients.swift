@@ -2,7 +2,7 @@ package import Crypto
 import GRDB
 package import LedgerCore
 
-/// What a patient is found by, and what is said of them.
+/// A patient's identifier or one of their records.
 package enum PatientEntry: Hashable, Sendable {
     /// The value of an identifier, without its system.
     case identifier(String)
@@ -11,7 +11,7 @@ package enum PatientEntry: Hashable, Sendable {
 }
 
 extension Index {
-    /// Hands over all that patients are found by and all that is said of them, as of one commit.
+    /// Visits every patient's identifiers and undeleted records, as of one commit.
     package func forEachPatientEntry(
         _ visit: (_ patient: Identifier, _ entry: PatientEntry) throws -> Void
     ) throws {
@@ -45,15 +45,15 @@ extension Index {
         }
     }
 
-    /// What keys for an index elsewhere follow from: it changes with this one's own key, when
-    /// records are erased. `nil` where there is no file of secrets.
+    /// The root key of external indexes. It changes with this index's key when records are erased;
+    /// `nil` if there is no secrets file.
     package var rootOfOtherIndices: SymmetricKey? {
         renewal.flatMap {
             Index.rootOfOtherIndices(secrets: $0.secrets.path, storageRootKey: $0.rootKey)
         }
     }
 
-    /// The same without the index.
+    /// Derives `rootOfOtherIndices` without opening the index.
     package static func rootOfOtherIndices(
         secrets path: String, storageRootKey: SymmetricKey
     ) -> SymmetricKey? {

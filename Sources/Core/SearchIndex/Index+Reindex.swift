@@ -10,7 +10,7 @@ package struct PositionedRow: Sendable {
 
 /// What was computed anew for a resource's newest version.
 package struct ReindexedRow: Sendable {
-    /// As it was before the version was read.
+    /// The row as it was before the version's content was read.
     package let row: IndexRow
     package var entries: [SearchEntry]
     package var subject: Identifier?
@@ -30,7 +30,7 @@ extension Index {
     /// The version of the entries that this program writes.
     package static var reading: Int64 { IndexSchema.reading }
 
-    /// The version that all entries have at least; 0 from before it was recorded.
+    /// The oldest extraction version among the entries; 0 if it was never recorded.
     package var storedReading: Int64 {
         get throws { try number("SELECT value FROM meta WHERE key = 'reading'") }
     }

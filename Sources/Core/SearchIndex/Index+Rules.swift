@@ -4,7 +4,7 @@ package import LedgerCore
 
 /// One rule about who may see a subject's records, in the caller's own form.
 package struct StoredRule: Hashable, Sendable {
-    /// The person or member to whom it speaks; `nil`: to everybody.
+    /// The person or member to whom the rule applies; `nil` for everybody.
     package var audience: Identifier?
     /// Whether it may hide something.
     package var forbids: Bool
@@ -30,9 +30,8 @@ package struct SourcedRules: Hashable, Sendable {
     }
 }
 
-/// Where rules lie that speak to one audience about one subject: in a range of row ids, so that the
-/// way there is short however many rules there are, and ends at neighbours. Others may lie there,
-/// too.
+/// The row id range of the rules for one subject and audience, which keeps them adjacent and quick
+/// to find. Rules of others may share the range.
 private struct RulePlace {
     let low: Int64
     private static let idBits: Int64 = 24
@@ -54,7 +53,7 @@ private struct RulePlace {
         return first...first + (1 << (audienceBits + idBits) - 1)
     }
 
-    /// The ids for one rule, the one to be taken first in front.
+    /// Candidate row ids for a rule, in probing order.
     func ids(_ source: Digest, _ number: Int) -> some Sequence<Int64> {
         let first = source.bytes.suffix(3).reduce(0) { $0 << 8 | Int64($1) } + Int64(number)
         return (0..<1 << RulePlace.idBits).lazy.map { [low] in
@@ -63,9 +62,9 @@ private struct RulePlace {
     }
 }
 
-/// Those to whom a rule about a subject speaks by name, two bytes of each: so that nobody else's
-/// rules are looked for. It lies among the rules for everybody, which are read anyway, as one that
-/// has no source. Who is named no longer may still be in it.
+/// A filter of the audiences that a subject's rules name, two bytes each, to skip needless lookups.
+/// It is stored without a source among the rules for everybody, which are read anyway. It may have
+/// stale entries.
 private struct RuleReaders {
     static let source = Data()
 
@@ -87,9 +86,8 @@ private struct RuleReaders {
 }
 
 extension Index {
-    /// The rules about a subject that speak to everybody, or to one of these, always in the same
-    /// order. It reads no others, however many there are. Called within a query, it sees what that
-    /// sees.
+    /// The rules about a subject for everybody or for one of `audiences`, in a stable order. Reads
+    /// no other rules. Within a query it sees the same commit.
     package func rules(
         of subject: Identifier, for audiences: [Identifier]
     ) throws -> [(source: Digest, bytes: [UInt8])] {
@@ -110,7 +108,7 @@ extension Index {
                 return try Array(rows.map { ($0[0], $0[1]) })
             }
             var found = try read(nil)
-            // Without a source it comes first.
+            // The `RuleReaders` row has an empty source, so it sorts first.
             if let first = found.first, first.source == RuleReaders.source {
                 found.removeFirst()
                 let readers = RuleReaders(first.bytes)
@@ -151,8 +149,8 @@ extension Index {
         }
     }
 
-    /// Puts rules in the place of those that their sources had about their subjects, all in one
-    /// transaction. What is there already is not written: each start brings all rules again.
+    /// Replaces the rules of each source and subject, in one transaction. Unchanged rules are not
+    /// rewritten, because every start sets all rules again.
     package func setRules(_ all: [SourcedRules]) throws {
         try change { db in
             let deletion = try db.cachedStatement(
@@ -193,7 +191,7 @@ extension Index {
         }
     }
 
-    /// Notes that rules about a subject speak to these.
+    /// Adds audiences to a subject's `RuleReaders`.
     private func name(_ audiences: [Identifier], _ subject: Identifier, _ db: Database) throws {
         let old = try Row.fetchOne(
             db, sql: "SELECT id, bytes FROM rules WHERE source = ? AND subject = ?",
@@ -213,8 +211,7 @@ extension Index {
             ])
     }
 
-    /// Forgets all rules that come from a source, and with the last one about a subject to whom
-    /// they spoke.
+    /// Deletes all rules from a source, and the `RuleReaders` of subjects left without rules.
     package func removeRules(from source: Digest) throws {
         try change { db in
             let subjects = try Data.fetchAll(

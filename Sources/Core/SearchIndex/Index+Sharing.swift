@@ -2,7 +2,7 @@ import Foundation
 import GRDB
 package import LedgerCore
 
-/// The place of a version among all: block by block, in one block by their locators.
+/// A version's position in the total order: by block height, then by locator.
 package struct VersionPlace: Hashable, Sendable {
     package var height: UInt64
     /// `nil` comes before all.
@@ -15,8 +15,8 @@ package struct VersionPlace: Hashable, Sendable {
 }
 
 extension Index {
-    /// Versions of a subject's records after a place, in order; with `records`, of these alone,
-    /// whosever they are.
+    /// The versions of a subject's records after `place`, in order. If `records` is given, it
+    /// selects the records instead, regardless of subject.
     package func versions(
         ofSubject subject: Identifier, records: [Identifier] = [], after place: VersionPlace,
         limit: Int
@@ -34,8 +34,8 @@ extension Index {
             arguments)
     }
 
-    /// Adds versions beside the blocks: copies of other members' records. The index stays as far as
-    /// it is, so that nothing says whether a loss of power has undone this.
+    /// Adds copies of other members' records, outside any block. The applied height is unchanged,
+    /// so it does not reveal whether a power loss undid this.
     package func add(_ versions: [IndexableVersion]) throws {
         guard let writer else {
             throw DatabaseError(resultCode: .SQLITE_READONLY, message: "read-only copy")

@@ -23,22 +23,22 @@ package final class Index: Sendable {
     let names = IndexNames()
     let planning: IndexPlanning
     let cursors: CursorSeal
-    /// `nil` where its key stays.
+    /// `nil` if the index's key is never rotated.
     let renewal: IndexRenewal?
     /// Where it lies; `nil` for a copy that is only read.
     let directory: String?
-    /// Since `truncateIdleLog` last looked.
+    /// Whether versions were applied since the last `truncateIdleLog`.
     let hasNewVersions = Atomic(false)
 
     package static let fileName = "index.sqlite"
 
-    /// Opens the index in `directory`, both made if absent, and migrates it. One that lies there in
-    /// the clear, as earlier versions wrote it, or under another key is removed for an empty one.
+    /// Opens and migrates the index in `directory`, creating both if absent. An index that is
+    /// unencrypted (from older releases) or under another key is replaced by an empty one.
     ///
     /// - Parameters:
-    ///   - storageRootKey: the node's, from which the key of its pages follows.
-    ///   - earlierRootKeys: those that were replaced; pages may be under them yet.
-    ///   - secrets: a file from which that follows, too, so that an erasure can change it.
+    ///   - storageRootKey: the node's key, from which the page key is derived.
+    ///   - earlierRootKeys: replaced keys that may still encrypt pages.
+    ///   - secrets: a file with a second input to the page key, which an erasure changes.
     package static func open(
         directory: String, storageRootKey: SymmetricKey, earlierRootKeys: [SymmetricKey] = [],
         secrets: String? = nil,
@@ -123,8 +123,8 @@ package final class Index: Sendable {
         try IndexError.naming { try pool.read(body) }
     }
 
-    /// Reads by one statement, which needs no transaction around it. A scope may do so within a
-    /// query, and sees what that sees.
+    /// Reads with a single statement and no transaction. An `IndexScope` may call this within a
+    /// query, and sees the same commit.
     func look<Result>(_ body: (Database) throws -> Result) throws -> Result {
         try IndexError.naming { try pool.unsafeReentrantRead(body) }
     }
@@ -144,7 +144,7 @@ package final class Index: Sendable {
         }
     }
 
-    /// Whether its rows say all that this program reads out of records. Earlier ones read less.
+    /// Whether the entries have the current extraction version; older releases extracted less.
     package var isCurrent: Bool {
         get throws {
             try read { db in
@@ -173,7 +173,7 @@ package final class Index: Sendable {
         try pool.close()
     }
 
-    // MARK: Lookups, also for scopes
+    // MARK: Lookups, also callable from an IndexScope
 
     /// The newest version of a resource, also a deleted one.
     package func resource(type: String, fhirId: String) throws -> IndexRow? {
@@ -234,8 +234,8 @@ package final class Index: Sendable {
         ).first
     }
 
-    /// Whether a version of a record is here. It reads none of the large rows of resources: a start
-    /// asks for each copy of others' records.
+    /// Whether a version of a record is indexed. Avoids the large resource rows, because startup
+    /// calls it for every shared copy.
     package func has(_ record: Identifier, _ version: UInt64) throws -> Bool {
         try look { db in
             let statement = try db.cachedStatement(

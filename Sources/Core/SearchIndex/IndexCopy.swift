@@ -10,7 +10,7 @@ package struct IndexedRecord: Sendable {
     package let versions: [IndexVersionRow]
     /// What searches find the resource by: the rows of the search tables, in no order.
     package let entries: [SearchEntry]
-    /// What the resource's own row says of it; in a sound index `entries` are the `row`s of these.
+    /// The entries packed in the resource's row. In a sound index, their `row`s equal `entries`.
     package let packedEntries: [SearchEntry]
 }
 
@@ -30,8 +30,8 @@ package final class IndexCopy: Sendable {
 
     deinit { try? FileManager.default.removeItem(atPath: folder) }
 
-    /// SQLite's own check of its trees, at most 100 findings, and what rows derive from other rows;
-    /// empty if all is sound.
+    /// Runs SQLite's integrity check (at most 100 findings), then checks the schema and derived
+    /// rows. Empty if all is sound.
     package func integrityCheck() throws -> [String] {
         try index.read { db in
             let trees = try String.fetchAll(db, sql: "PRAGMA integrity_check(100)")
@@ -45,7 +45,7 @@ package final class IndexCopy: Sendable {
         }
     }
 
-    /// How SQLite's check tells of a page that does not open.
+    /// How SQLite's check reports an undecryptable page.
     private static let unreadable = "error code=\(ResultCode.SQLITE_IOERR_DATA.rawValue)"
 
     /// Compares the tables' definitions with those of a new index.

@@ -10,7 +10,7 @@ extension IndexRow {
     static let select = "SELECT \(columns) FROM resources r "
     static let idColumn = 0
     static let typeColumn = 2
-    /// Behind those of `columns`, where a query asks for it.
+    /// The column after `columns`, in queries that select the entries.
     static let entriesColumn = 11
 
     init(_ row: Row, type: String) throws {
@@ -51,7 +51,7 @@ extension IndexVersionRow {
 }
 
 extension Row {
-    /// The 16 bytes of a column; `nil` for NULL or another length.
+    /// The 16-byte identifier in a column; `nil` for NULL or another length.
     func identifier(_ column: Int) -> Identifier? {
         try? withUnsafeData(atIndex: column) { data in
             data?.withUnsafeBytes { Identifier(raw: $0) }

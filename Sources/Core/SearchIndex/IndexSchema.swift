@@ -14,7 +14,7 @@ enum IndexSchema {
         migrator.registerMigration("1") { try $0.execute(sql: version1) }
         migrator.registerMigration("2") { db in
             try foldAnew(db)
-            // Rows that are there already say what earlier programs read.
+            // Existing rows keep the extraction version of the release that wrote them.
             let height = try Int64.fetchOne(
                 db, sql: "SELECT value FROM meta WHERE key = 'applied_height'")
             guard height == nil else { return }
@@ -28,11 +28,11 @@ enum IndexSchema {
         return migrator
     }
 
-    /// Which program's rows an index has. It goes up with what is read out of records.
+    /// The extraction version of search entries. Increase it when the extraction changes.
     static let reading: Int64 = 5
 
-    /// Strings were folded otherwise before. However many there are, this takes no more memory than
-    /// SQLite's caches: the rest goes to the disk.
+    /// Refolds stored strings after a change of `IndexText.fold`. Memory is bounded by SQLite's
+    /// caches.
     @Sendable private static func foldAnew(_ db: Database) throws {
         db.add(
             function: DatabaseFunction("fold", argumentCount: 1, pure: true) { values in
@@ -100,12 +100,12 @@ enum IndexSchema {
         CREATE INDEX rules_that_forbid ON rules (forbids) WHERE forbids = 1;
         """
 
-    /// Of some types a few records are about nobody, among millions about patients.
+    /// Index for the rare records without a patient.
     private static let version3 = """
         CREATE INDEX resources_about_nobody ON resources (type)
             WHERE subject IS NULL AND deleted = 0;
         """
 
-    /// The history of a type, and of the system, goes by time.
+    /// Index for type-level and system-level history, ordered by time.
     private static let version4 = "CREATE INDEX versions_by_time ON versions (last_updated);"
 }

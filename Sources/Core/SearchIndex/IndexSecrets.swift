@@ -3,13 +3,13 @@ import Foundation
 import LedgerCore
 import Synchronization
 
-/// The secret that an index's key follows from, beside the storage root key: one small file,
-/// written over in place once records were erased. Older copies of the index then open with nothing
-/// that is still there.
+/// The secret from which, with the storage root key, the index key is derived. It is one small
+/// file, overwritten in place after an erasure, which makes older copies of the index
+/// undecryptable.
 ///
-/// Two halves, written one after the other: magic `CAIRNIK` and format 1, sequence (8 bytes),
-/// secret (32), the secret to come or zeros (32), SHA-256 of all before it, zeros up to a page.
-/// Without it the index is built anew.
+/// Two halves, written in turn: magic `CAIRNIK` and format 1, sequence (8 bytes), secret (32),
+/// pending secret or zeros (32), SHA-256 of all before it, zeros up to a page. Without the file the
+/// index is rebuilt.
 struct IndexSecrets: Sendable {
     let path: String
 
@@ -17,7 +17,7 @@ struct IndexSecrets: Sendable {
     struct Secret: Hashable {
         var sequence: UInt64 = 0
         var now = Secret.random()
-        /// While pages are written anew.
+        /// The pending secret, while pages are being rewritten.
         var next: [UInt8]?
 
         private static func random() -> [UInt8] {
@@ -65,10 +65,10 @@ struct IndexSecrets: Sendable {
         return secret
     }
 
-    /// Notes a secret to come, beside the one that counts.
+    /// Stores a pending secret beside the current one.
     func begin() throws -> Secret { try write { $0.change() } }
 
-    /// Writes over the secret before.
+    /// Overwrites the current secret with the pending one.
     func end() throws { _ = try write { $0.advance() } }
 
     private func write(_ change: (inout Secret) -> Void) throws -> Secret {
@@ -105,18 +105,18 @@ struct IndexSecrets: Sendable {
     }
 }
 
-/// How an index gets a new key while it is used.
+/// Online rotation of an index's key.
 final class IndexRenewal: Sendable {
     let secrets: IndexSecrets
     let seal: PageSeal
     private let storageRootKey: Mutex<SymmetricKey>
     private let turn = Mutex(())
 
-    /// Opens the seal of an index, also one that a crash left half-way between two keys.
+    /// Loads an index's keys, also after a crash during a rotation.
     ///
     /// - Parameters:
-    ///   - earlierRootKeys: storage root keys that were replaced; pages may be under them yet.
-    ///   - isNew: whether a secret may be drawn; else one that is not there is any.
+    ///   - earlierRootKeys: replaced storage root keys that may still encrypt pages.
+    ///   - isNew: whether to create a missing secret; otherwise a throwaway one is used.
     init(
         secrets path: String, storageRootKey: SymmetricKey, earlierRootKeys: [SymmetricKey] = [],
         isNew: Bool
@@ -141,12 +141,12 @@ final class IndexRenewal: Sendable {
         seal.move(to: IndexSecrets.Secret.key(secret, rootKey))
     }
 
-    /// Lets the next key follow from another storage root key.
+    /// Sets the storage root key from which the next key is derived.
     func follow(_ storageRootKey: SymmetricKey) {
         self.storageRootKey.withLock { $0 = storageRootKey }
     }
 
-    /// Runs one change of keys after the other.
+    /// Serialises key rotations.
     func alone(_ body: () throws -> Void) throws { try turn.withLock { _ in try body() } }
 
     /// What is written from here on is sealed under a key that did not exist before.
@@ -154,7 +154,7 @@ final class IndexRenewal: Sendable {
         if let next = try secrets.begin().next { move(to: next) }
     }
 
-    /// Every page was written since: the keys before are forgotten.
+    /// Destroys the old keys, once every page has been rewritten.
     func end() throws {
         try secrets.end()
         seal.forgetFormer()

@@ -2,7 +2,7 @@ import Foundation
 
 /// How strings are compared in searches.
 package enum IndexText {
-    /// Letters that no accent makes, typographic marks, and what people type for them.
+    /// ASCII replacements for letters and typographic marks that diacritic folding leaves alone.
     private static let plain: [Unicode.Scalar: String] = [
         "æ": "ae", "đ": "d", "ð": "d", "ħ": "h", "ı": "i", "ĳ": "ij", "ł": "l", "ŋ": "n", "ø": "o",
         "œ": "oe", "ß": "ss", "þ": "th", "ŧ": "t", "‘": "'", "’": "'", "ʼ": "'", "‐": "-", "‑": "-",
@@ -23,7 +23,7 @@ package enum IndexText {
         return folded.unicodeScalars.reduce(into: "") { $0 += plain[$1] ?? String($1) }
     }
 
-    /// The rest of a name from each word on but the first: "Darrow" of "O'Vell-Darrow", too.
+    /// The folded suffixes of a name that start at each later word: "darrow" in "O'Vell-Darrow".
     package static func laterWords(of name: String) -> [String] {
         guard name.utf8.contains(where: { $0 >= 0x80 || !isInWord($0) }) else { return [] }
         let folded = Array(fold(name).utf8)
@@ -33,16 +33,16 @@ package enum IndexText {
         return starts.prefix(wordsMax).map { String(decoding: folded[$0...], as: UTF8.self) }
     }
 
-    /// More than any name has; each repeats the rest of the text.
+    /// More words than any name has. Bounded, because each suffix repeats the rest of the text.
     private static let wordsMax = 16
 
-    /// Of folded text: letters, digits, and all beyond ASCII.
+    /// Whether a byte of folded text is part of a word: a letter, a digit or non-ASCII.
     private static func isInWord(_ byte: UInt8) -> Bool {
         byte >= 0x80 || (0x61...0x7A).contains(byte) || (0x30...0x39).contains(byte)
     }
 
-    /// Whether a part stands in a folded text: anywhere, or where a word begins. Scripts without
-    /// blanks begin one with any character.
+    /// Whether `part` occurs in a folded text, anywhere or at a word start. In scripts without
+    /// spaces, any character starts a word.
     static func finds(_ part: [UInt8], in text: UnsafeRawBufferPointer, atWord: Bool) -> Bool {
         guard let first = part.first else { return true }
         guard let start = text.baseAddress, text.count >= part.count else { return false }
@@ -59,7 +59,7 @@ package enum IndexText {
     static func end(ofPrefix prefix: String) -> String? {
         var scalars = Array(prefix.unicodeScalars)
         while let last = scalars.popLast() {
-            // The surrogates are no scalars; behind U+10FFFF comes none.
+            // Skip the surrogates; U+10FFFF has no successor.
             let next = last.value == 0xD7FF ? 0xE000 : last.value + 1
             guard let scalar = Unicode.Scalar(next) else { continue }
             scalars.append(scalar)

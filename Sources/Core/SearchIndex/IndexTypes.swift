@@ -12,7 +12,7 @@ package struct SearchEntry: Hashable, Sendable {
         self.value = value
     }
 
-    /// What its row in a search table holds; `nil` where it stands in the resource's row alone.
+    /// The entry as stored in a search table; `nil` if it is only packed in the resource's row.
     package var row: SearchEntry? {
         switch value {
         case .text, .group: nil
@@ -42,9 +42,9 @@ package enum SearchValue: Hashable, Sendable {
     case date(lowMs: Int64, highMs: Int64, offsets: UTCOffsets = UTCOffsets())
     /// A literal reference, or a URL without a type.
     case reference(type: String?, id: String)
-    /// Folded text in which words are looked for. Tested on candidates, never sought.
+    /// Folded text for word searches. Tested on candidates, never used for index seeks.
     case text(String)
-    /// Values that must match together. Tested on candidates, never sought.
+    /// Values that must match together. Tested on candidates, never used for index seeks.
     case group([SearchEntry])
 }
 
@@ -70,7 +70,7 @@ package struct IndexableVersion: Sendable, Hashable {
     package var transaction: Digest
     /// Empty in a deletion.
     package var entries: [SearchEntry]
-    /// What decides who may know of the row: the caller's own form, given back with it.
+    /// Opaque access-control data of the caller, returned with the row.
     package var access: [UInt8] = []
 
     package var isDeleted: Bool { method == .delete }
@@ -119,7 +119,7 @@ package struct IndexRow: Sendable, Hashable {
     package let isDeleted: Bool
     /// The height of the block with the first version that was indexed.
     package let createdHeight: UInt64
-    /// Of `IndexableVersion`.
+    /// See `IndexableVersion.access`.
     package let access: [UInt8]
 }
 
@@ -186,14 +186,14 @@ package enum IndexError: Error, Sendable, Equatable, CustomStringConvertible {
         }
     }
 
-    /// Gives SQLite's words for a page that does not open, and for a full disk, their names here.
+    /// Maps SQLite's errors for an undecryptable page and a full disk to `IndexError`.
     static func naming<Result>(_ body: () throws -> Result) throws -> Result {
         do {
             return try body()
         } catch let error as DatabaseError {
             switch error.extendedResultCode {
             case .SQLITE_IOERR_DATA: throw IndexError.altered
-            // The second: the file that readers and the writer share could not grow.
+            // SHMSIZE: the log's shared-memory index could not grow.
             case .SQLITE_FULL, .SQLITE_IOERR_SHMSIZE: throw IndexError.full
             default: throw error
             }
@@ -218,16 +218,15 @@ package enum IndexLimits {
     /// An index up to this size is written anew after an erasure; writes wait for some ten seconds
     /// a gigabyte.
     static let renewedBytes = 2 << 30
-    /// What that leaves free on the disk: other stores stop for good when they meet a full one.
+    /// Disk space that a rewrite leaves free, because other stores stop permanently on a full disk.
     static let sparedBytes = 16 << 20
     /// Interned names kept in memory; beyond that they are read from their table.
     static let namesMax = 65_536
 }
 
-/// The numbers by which a query's way is chosen. They change what it costs, never what it answers,
-/// but for the last two.
+/// Thresholds of the query planner. They affect cost but not results, except for the last two.
 package struct IndexPlanning: Sendable {
-    /// A clause with fewer rows drives the query without a look at how many more others have.
+    /// A clause with fewer rows drives the query, without counting larger clauses further.
     package var fewRows = 256
     /// From this many rows on, walking in order may cost less than collecting them (some 20 ms).
     package var manyRows = 20_000
@@ -237,10 +236,10 @@ package struct IndexPlanning: Sendable {
     package var collectMax = 300_000
     /// From this many records on, `IndexQuery.countsFewOnly` gives no total.
     package var countMax = 20_000
-    /// How long rows are looked at. Then the page ends, and the next one goes on from there; and
-    /// there is no total.
+    /// The time limit for scanning rows. After it the page ends early with a cursor, and there is
+    /// no total.
     package var judgesFor = Duration.seconds(10)
 
-    /// The numbers that were measured to suit.
+    /// Creates the defaults, chosen by measurement.
     package init() {}
 }

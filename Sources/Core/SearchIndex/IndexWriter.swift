@@ -41,7 +41,7 @@ struct IndexWriter {
         try set("applied_height", Int64(clamping: batch.appliedHeight))
     }
 
-    /// Gives resources other entries for the versions that they have.
+    /// Replaces the search entries of resources without changing their versions.
     mutating func replace(_ rows: [ReindexedRow]) throws {
         for row in rows {
             guard let stored = try stored(row.row.record) else { continue }
@@ -57,7 +57,7 @@ struct IndexWriter {
         for system in leftSystems { try removeUnused(system) }
     }
 
-    /// Searches without a system seek in each one that is listed.
+    /// Unlists a system without tokens, because searches without a system seek in each listed one.
     private func removeUnused(_ system: SIMD3<Int64>) throws {
         let key = "type = ? AND parameter = ? AND system = ?"
         try run(
@@ -240,8 +240,8 @@ struct IndexWriter {
         do {
             try insert(version, as: version.fhirId, id: id, type: type, entries: entries)
         } catch let error as DatabaseError where error.resultCode == .SQLITE_CONSTRAINT {
-            // Authors choose the ids of what they stamp, and a client may have given one to another
-            // record before. No block may stop the index: the later one goes by its locator.
+            // Authors choose the ids of what they sign, so an id may be taken. A block must never
+            // stop the index: the later record uses its locator as its id.
             try insert(version, as: "\(version.locator)", id: id, type: type, entries: entries)
         }
     }
@@ -257,7 +257,7 @@ struct IndexWriter {
             .integer(Int64(clamping: version.height)), .blob(version.access), .blob(entries))
     }
 
-    /// A resource keeps the id under which it came.
+    /// Updates a resource's row, keeping its original FHIR id.
     private func update(_ version: IndexableVersion, id: Int64, entries: [UInt8]) throws {
         try run(
             """

@@ -17,7 +17,7 @@ final class PageSeal: Sendable {
         let mark: [UInt8]
         let salt: Identifier
         let pageKey: SymmetricKey
-        /// What the room of each page begins with that it seals.
+        /// The prefix of each page's reserved space: key mark and salt.
         let lead: [UInt8]
 
         init(_ indexKey: SymmetricKey) {
@@ -31,7 +31,7 @@ final class PageSeal: Sendable {
         }
     }
 
-    /// What pages are sealed under, and, until all are written anew, what others still open with.
+    /// The current key, and former keys for pages not yet rewritten.
     private let keys: Mutex<(now: Keys, before: [Keys])>
     private let sealedPages = Atomic<UInt64>(0)
     /// Page keys of earlier processes, by their salts.
@@ -49,8 +49,8 @@ final class PageSeal: Sendable {
     private static let earlierMax = 1_024
     private static let known = Mutex<[PageSeal]>([])
 
-    /// The one for a key, from which the index key follows. A process keeps each that it ever made,
-    /// for SQLite does.
+    /// The cipher for a root key. Instances live as long as the process, because SQLite keeps their
+    /// VFS registered.
     static func derived(from rootKey: SymmetricKey) throws -> PageSeal {
         let indexKey = derive(rootKey, salt: [], byteCount: 32)
         return try known.withLock { known in
@@ -88,7 +88,7 @@ final class PageSeal: Sendable {
         }
     }
 
-    /// No page is left that was sealed under a key before.
+    /// Drops the former keys, once no page uses them.
     func forgetFormer() {
         keys.withLock { $0.before = [] }
         earlier.withLock { $0 = [:] }

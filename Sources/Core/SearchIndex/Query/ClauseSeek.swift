@@ -11,16 +11,16 @@ struct ClauseSeek {
         var isWholeKey = false
     }
 
-    /// Together they give the numbers of resources that are not deleted, perhaps more than once.
+    /// Their union gives the row ids of undeleted resources, possibly with duplicates.
     private var selects: [Condition]
     /// The common table expressions of chains. SQLite's parser takes few nested selects.
     private var tables: [Condition] = []
-    /// Rows as many as `selects` looks at, where those are far quicker to count.
+    /// Selects that count the rows that `selects` would visit, if those are much cheaper.
     private var work: [Condition]?
-    /// Where the rows come in the order of the resources, each once: the table and the condition on
-    /// its key behind type and parameter, to walk along.
+    /// The table and key condition (after type and parameter) to scan, if that yields each resource
+    /// once and in order.
     private(set) var ordered: (table: String, condition: String)?
-    /// `false` where it finds more than what holds the clause.
+    /// `false` if the seek also finds resources that do not match the clause.
     private(set) var isExact = true
     /// Whether it looks at every value of its parameter.
     private(set) var looksAtAll = false
@@ -38,7 +38,7 @@ struct ClauseSeek {
     /// SQLite joins at most 500 selects.
     private static let unionMax = 400
 
-    /// `nil` for clauses that cannot be sought, such as negations.
+    /// `nil` for clauses without an index seek, such as negations.
     ///
     /// - Parameter steps: counts the chains, whose tables need names of their own.
     init?(_ clause: CompiledClause, type: Int64, steps: inout Int) {
@@ -110,7 +110,7 @@ struct ClauseSeek {
         }
     }
 
-    /// From the far end back. It does not know what the scope hides there.
+    /// Seeks a chain backwards from its far end, without applying the scope there.
     private init?(_ link: CompiledLink, steps: inout Int) {
         guard link.urlParameter == nil,
             let inner = ClauseSeek(link.inner, type: link.farType, steps: &steps)
@@ -203,7 +203,7 @@ extension ClauseSeek.Condition {
         isWholeKey = ids.count == 1
     }
 
-    /// A column begins with a text.
+    /// Matches a column by prefix.
     fileprivate init(_ column: String, prefix bytes: [UInt8]) {
         let prefix = String(decoding: bytes, as: UTF8.self)
         let end = IndexText.end(ofPrefix: prefix)
@@ -211,7 +211,7 @@ extension ClauseSeek.Condition {
         arguments = [prefix] + (end.map { [$0] } ?? [])
     }
 
-    /// The same of a code in any system.
+    /// Matches a code by prefix, in any system.
     fileprivate init(codePrefix: [UInt8], _ type: Int64, _ parameter: Int64) {
         let range = Self("code", prefix: codePrefix)
         sql = "\(Self.inAnySystem) AND \(range.sql)"
@@ -237,8 +237,8 @@ extension ClauseSeek.Condition {
 extension DateMatch {
     /// `matches(low:high:)` in SQL, as conditions each of which one index answers.
     ///
-    /// - Parameter hasZones: rows are in UTC, so that a comparison with the wall clock takes in all
-    ///   that any zone could make match.
+    /// - Parameter hasZones: rows are in UTC, so a wall-clock comparison is widened to cover every
+    ///   time zone.
     func conditions(low: String, high: String, hasZones: Bool) -> [ClauseSeek.Condition] {
         let slack = hasZones && isWallClock ? UTCOffsets.reachMs : 0
         func one(_ sql: String, _ arguments: Int64...) -> ClauseSeek.Condition {

@@ -2,9 +2,9 @@ import Foundation
 import GRDB
 import LedgerCore
 
-/// A clause with names as numbers and texts as bytes: what tests a candidate's packed entries.
+/// A clause with interned names and texts as bytes, for testing a candidate's packed entries.
 ///
-/// Names that the index has never seen stand for nothing: an alternative with one is dropped.
+/// An alternative with a name unknown to the index matches nothing and is dropped.
 enum CompiledClause {
     /// Any entry of the parameter passes the test.
     case entry(parameter: Int64, Test)
@@ -99,7 +99,7 @@ enum CompiledClause {
     /// The clauses that must all hold for it.
     var conjuncts: [CompiledClause] { if case .all(let parts) = self { parts } else { [self] } }
 
-    /// Whether it is known to hold for nothing.
+    /// Whether the clause is known to match nothing.
     var isNever: Bool {
         switch self {
         case .any(let parts): parts.isEmpty

@@ -13,10 +13,10 @@ final class CompiledLink {
     let isReverse: Bool
     /// What must hold at the far end.
     let inner: CompiledClause
-    /// For each reference that was followed, the resources by which it holds: first the one at the
-    /// far end. None where it does not hold.
+    /// For each reference followed, the resources that satisfy the chain, starting with this step's
+    /// far end; empty if it does not match.
     var known: [Reference: [IndexRow]] = [:]
-    /// Its own, because the next step runs while this one's rows are read.
+    /// Not shared, because the next step runs while this one's rows are read.
     private var statements: [String: Statement] = [:]
 
     struct Reference: Hashable {
@@ -25,7 +25,7 @@ final class CompiledLink {
         let isCanonical: Bool
     }
 
-    /// `nil` where nothing can hold it.
+    /// `nil` if nothing can match.
     init?(
         _ link: IndexLink, from nearType: Int64, _ inner: IndexClause, isReverse: Bool,
         _ names: IndexNames, _ db: Database

@@ -11,10 +11,10 @@ extension Index {
         try find([query], in: scope)
     }
 
-    /// The same for queries of several types that agree in all but their clauses: one page of all.
+    /// Answers queries of several types, which differ only in their clauses, as one merged page.
     package func find(_ queries: [IndexQuery], in scope: IndexScope) throws -> IndexPage {
         guard let first = queries.first else { return IndexPage(rows: [], next: nil, total: 0) }
-        // Before the index is asked: what it holds, hidden or not, must not decide about a refusal.
+        // Validate first: the index's contents, hidden or not, must not influence a refusal.
         let cursor =
             first.countOnly
             ? nil : try first.cursor.map { try cursors.cursor($0, sort: first.sort) }
@@ -89,7 +89,7 @@ extension Index {
         }
     }
 
-    /// Whether a record holds all clauses. A scope may ask this within a query.
+    /// Whether a record matches all clauses. An `IndexScope` may call this within a query.
     package func holds(_ clauses: [IndexClause], for record: Identifier) throws -> Bool {
         try look { db in
             let row = try Row.fetchOne(
@@ -103,7 +103,7 @@ extension Index {
         }
     }
 
-    /// SQLite's plan for a query, one step a line: for tests that hold the promise of seeks.
+    /// SQLite's plan for a query, one step a line, so that tests can verify index seeks.
     package func explain(_ query: IndexQuery) throws -> [String] {
         try read { db in
             guard let planner = try QueryPlanner(query, after: nil, .whole, self, db) else {
@@ -118,6 +118,6 @@ extension Index {
         }
     }
 
-    /// Rows between two looks at the clock.
+    /// Rows between two deadline checks.
     static let rowsBetween = 64
 }

@@ -1,6 +1,6 @@
 extension IndexClause {
-    /// Whether a resource that is not in the index holds it. Its id and time are the entries `_id`
-    /// (a token) and `_lastUpdated`; it has no record and no subject.
+    /// Whether an unindexed resource matches the clause. Its id and time are the entries `_id` (a
+    /// token) and `_lastUpdated`; it has no record and no subject.
     ///
     /// - Parameter follow: decides a `chain` or `reverseChain`.
     package func holds(

@@ -1,6 +1,6 @@
 package import LedgerCore
 
-/// One condition. Of its alternatives at least one holds; a clause without any holds never.
+/// A search condition. It matches if any alternative does, so never if it has none.
 package enum IndexClause: Sendable, Hashable {
     /// Negated: no entry of the resource matches any alternative.
     case token(parameter: String, anyOf: [TokenMatch], negated: Bool = false)
@@ -13,13 +13,13 @@ package enum IndexClause: Sendable, Hashable {
     case record(anyOf: [Identifier])
     case subject(anyOf: [Identifier])
     case lastUpdated(anyOf: [DateMatch])
-    /// A word of a `SearchValue.text` begins so, without case and diacritics.
+    /// A word of a `SearchValue.text` starts with the text, ignoring case and diacritics.
     case text(parameter: String, anyOf: [String])
-    /// The entries of one `SearchValue.group` hold the clause.
+    /// The entries of one `SearchValue.group` match the clause.
     indirect case group(parameter: String, IndexClause)
-    /// A resource that this one refers to is in the scope, and holds the clause.
+    /// A resource that this one refers to is in the scope and matches the clause.
     indirect case chain(IndexLink, IndexClause)
-    /// The same of a resource that refers to this one.
+    /// A resource that refers to this one is in the scope and matches the clause.
     indirect case reverseChain(IndexLink, IndexClause)
     indirect case not(IndexClause)
     case any([IndexClause])
@@ -30,7 +30,7 @@ package enum IndexClause: Sendable, Hashable {
         clauses.count == 1 ? clauses[0] : .any(clauses)
     }
 
-    /// The same of `all`.
+    /// `all`, without a list around a single clause.
     package static func allOf(_ clauses: [IndexClause]) -> IndexClause {
         clauses.count == 1 ? clauses[0] : .all(clauses)
     }
@@ -68,9 +68,9 @@ package struct IndexLink: Sendable, Hashable {
     /// The token by which canonical references name a resource.
     package static let urlParameter = "url"
 
-    /// The reference, of the resource that refers.
+    /// The reference parameter of the referring resource.
     package let parameter: String
-    /// Of the resource at the far end.
+    /// The resource type at the far end.
     package let type: String
     /// Whether references may be canonical URLs.
     package let hasCanonicals: Bool
@@ -87,7 +87,7 @@ package enum TokenMatch: Sendable, Hashable {
     case noSystem(code: String)
     /// Whatever the code.
     case system(String)
-    /// Codes that begin so, whatever the system.
+    /// Codes with this prefix, in any system.
     case prefix(String)
 }
 
@@ -120,7 +120,7 @@ package struct DateMatch: Sendable, Hashable {
     package var comparison: Comparison
     package var lowMs: Int64
     package var highMs: Int64
-    /// Whether values are compared as their own clocks showed them, and not in UTC.
+    /// Whether values are compared in their own local time instead of UTC.
     package var isWallClock: Bool
 
     package init(_ comparison: Comparison, lowMs: Int64, highMs: Int64, isWallClock: Bool = false) {

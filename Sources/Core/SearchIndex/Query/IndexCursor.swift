@@ -9,7 +9,7 @@ struct IndexCursor: Hashable, Comparable {
     private let order: UInt8
     let lastUpdatedMs: Int64
     let resource: Int64
-    /// Of `IndexSort.keys`: bytes that sort as the keys do.
+    /// For `IndexSort.keys`, bytes that sort as the keys do.
     let key: [UInt8]
 
     private static let version: UInt8 = 1
@@ -62,22 +62,22 @@ extension IndexSort {
     }
 }
 
-/// Cursors as they leave the node, sealed by AES-256-GCM. They name rows by their numbers, and the
-/// gaps between numbers would tell how much lies there that is not shown.
+/// Encrypts cursors with AES-256-GCM before they leave the node. They contain row ids, whose gaps
+/// would reveal how many records are hidden.
 struct CursorSeal: Sendable {
     private let key: SymmetricKey
 
-    /// Cursors outlast a restart and an erasure, for their key follows from the node's alone.
+    /// Cursors survive restarts and erasures: their key derives from the storage root key alone.
     init(storageRootKey: SymmetricKey) {
         key = HKDF<SHA256>.deriveKey(
             inputKeyMaterial: storageRootKey, info: Domain.indexCursor.prefix,
             outputByteCount: 32)
     }
 
-    /// Unpadded base64url, of the same length for any row that is not shown.
+    /// Encrypts a cursor as unpadded base64url, whose length reveals nothing about hidden rows.
     func text(_ cursor: IndexCursor) throws -> String { try text(sealing: cursor.bytes) }
 
-    /// The same of any position.
+    /// Encrypts an arbitrary position like a cursor.
     func text(sealing bytes: [UInt8]) throws -> String {
         let box = try AES.GCM.seal(bytes, using: key)
         return Base64.encodeURL([UInt8](box.nonce) + [UInt8](box.ciphertext) + [UInt8](box.tag))

@@ -44,7 +44,7 @@ package enum IndexSort: Sendable, Hashable {
 /// A resource sorts by its lowest value, or by its highest where the order descends. One without a
 /// value comes last either way.
 package struct SortKey: Sendable, Hashable {
-    /// With the parameters that have them.
+    /// The kind of values to sort by, with their search parameters.
     package enum Values: Sendable, Hashable {
         case fhirId, lastUpdated
         case ranges([String])
@@ -72,6 +72,6 @@ package struct IndexPage: Sendable, Hashable {
     package let next: String?
     /// If the query asked for it.
     package let total: UInt64?
-    /// The resources by which the rows hold their chains.
+    /// The resources through which the rows matched their chains.
     package var linked: [IndexRow] = []
 }

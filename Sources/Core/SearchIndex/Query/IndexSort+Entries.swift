@@ -1,6 +1,6 @@
 extension IndexSort {
-    /// Bytes that put resources which are not in the index in this order; none for `creation`. No
-    /// key begins another, so a tie-breaker may follow.
+    /// Sort key bytes for an unindexed resource; empty for `creation`. No key is a prefix of
+    /// another, so a tie-breaker may follow.
     ///
     /// - Parameter entries: with `_id` and `_lastUpdated`, as for `IndexClause.holds`.
     package func key(of entries: [SearchEntry]) -> [UInt8] {

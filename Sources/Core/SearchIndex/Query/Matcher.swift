@@ -36,7 +36,7 @@ struct Candidate {
 final class Matcher {
     let db: Database
     let scope: IndexScope
-    /// While it is not `nil`: the resources by which chains held.
+    /// If not `nil`, collects the resources through which chains matched.
     private var linked: [IndexRow]?
 
     private let duration: Duration
@@ -47,8 +47,8 @@ final class Matcher {
         (self.db, self.scope, self.duration) = (db, scope, duration)
     }
 
-    /// Gives the next scan its whole time. That counts from its first candidate: to find and sort
-    /// them may take as long, and each further page would begin with that.
+    /// Resets the deadline for the next scan. It counts from the first candidate, because finding
+    /// and sorting candidates may itself take that long, on every page.
     func restartClock() { deadline = nil }
 
     /// Whether the time is up; the first call starts it.
@@ -75,8 +75,7 @@ final class Matcher {
         }
     }
 
-    /// The resources by which a candidate holds the chains of a clause; `nil` where it does not
-    /// hold.
+    /// The resources through which a candidate matches a clause's chains; `nil` for no match.
     func linked(_ clause: CompiledClause, _ candidate: Candidate) throws -> [IndexRow]? {
         let outer = linked
         defer { linked = outer }

@@ -8,7 +8,7 @@ struct QueryPlan {
     let remaining: CompiledClause
     /// After this many candidates the next plan is tried from the start.
     var candidatesMax = Int.max
-    /// What it collects, where that may be too much.
+    /// The seek whose rows the plan collects, if they may be too many.
     var collected: ClauseSeek?
     /// Whether it is `SortOrder.walk`.
     var followsFirstKey = false
@@ -16,12 +16,11 @@ struct QueryPlan {
 
 /// Chooses how a query is answered.
 ///
-/// Three ways. *Collect*: the rows of the clause with the fewest are collected and sorted, and the
-/// other clauses tested. *Along a key*: the rows of an exact value already lie in the order of
-/// creation, and a page ends the walk. *In order*: where all clauses match much, walking the
-/// resources in order and testing each soon fills a page; if it does not within some candidates,
-/// the rows are collected after all, but for millions. Counting walks in the cheapest way to the
-/// end.
+/// There are three strategies. *Collect*: sort the rows of the most selective clause and test the
+/// others. *Along a key*: scan the rows of an exact value, already in creation order, until the
+/// page is full. *In order*: if no clause is selective, scan and test all resources in order; if
+/// that does not fill a page soon, collect after all, unless there are millions of rows. Counting
+/// scans to the end by the cheapest strategy.
 struct QueryPlanner {
     let query: IndexQuery
     let order: SortOrder
@@ -38,7 +37,7 @@ struct QueryPlanner {
         let seek: ClauseSeek
         /// Counted no further than `IndexPlanning.manyRows`.
         let rows: Int
-        /// What its rows may yet fail.
+        /// The clauses still to be tested on its rows.
         let remaining: [CompiledClause]
     }
 
@@ -85,12 +84,12 @@ struct QueryPlanner {
         return [first] + plans
     }
 
-    /// The plan that meets every match.
+    /// The plan that visits every match.
     func countPlan() throws -> QueryPlan? {
         try plans(.creation, after: nil).first { try !isTooMuch($0) }
     }
 
-    /// The numbers of the matches, where the index alone has them.
+    /// SQL for the row ids of the matches, if the index alone can answer.
     var numbers: ClauseSeek.Condition? {
         guard let driver else {
             let all = "SELECT id FROM resources WHERE type = ? AND deleted = 0"
@@ -114,8 +113,8 @@ struct QueryPlanner {
         return try cost(of: driver.seek, limit) == limit
     }
 
-    /// Whether to pass over a plan: nothing ends the collecting of millions, and all others wait
-    /// for the reader meanwhile. To know takes some 30 ms, which most pages need not wait for.
+    /// Whether to skip a plan that would collect millions of rows, which cannot be interrupted and
+    /// ties up a reader. The check takes about 30 ms, so it runs only when a plan is tried.
     func isTooMuch(_ plan: QueryPlan) throws -> Bool {
         guard let seek = plan.collected else { return false }
         return try cost(of: seek, planning.collectMax) >= planning.collectMax
@@ -132,7 +131,7 @@ struct QueryPlanner {
         try count(seek.cost.sql, seek.cost.arguments, limit)
     }
 
-    /// Plans that give every match in an order that SQL knows; the last is never too much.
+    /// Plans that give every match in an order that SQL can produce; the last is never skipped.
     private func plans(_ sort: IndexSort, after cursor: IndexCursor?) -> [QueryPlan] {
         let builder = Builder(type: type, sort: sort, cursor: cursor)
         guard let driver else { return [builder.inOrder(clauses)] }
@@ -175,7 +174,7 @@ private struct Builder {
     let cursor: IndexCursor?
 
     func collect(_ seek: ClauseSeek, _ remaining: [CompiledClause]) -> QueryPlan {
-        // The signs keep SQLite from walking all resources of the type instead.
+        // The unary `+` keeps SQLite from scanning all resources of the type instead.
         let condition = "r.id IN (\(seek.sql)) AND +r.type = ? AND +r.deleted = 0"
         let (after, arguments) = afterCursor(time: "+r.last_updated", id: "r.id")
         return QueryPlan(

@@ -25,7 +25,7 @@ struct QueryRun {
                 break
             }
         }
-        // Behind where one type broke off, the others may not go on.
+        // If one type's scan timed out, drop the other types' matches beyond that point.
         if let brokenOff { matches.removeAll { $0.place > brokenOff } }
         matches.sort { $0.place < $1.place }
         guard matches.count > limit else { return (matches, brokenOff) }
@@ -60,10 +60,10 @@ struct QueryRun {
         return total <= most ? total : nil
     }
 
-    /// The first `count` matches behind the cursor; `nil` if the plan cannot tell them.
+    /// The first `count` matches after the cursor; `nil` if the plan cannot determine them.
     ///
-    /// `brokenOff` is the last row that was looked at, where that took too long. There may be
-    /// millions that do not match, or that who asks never sees.
+    /// `brokenOff` is the last row scanned before a timeout: millions of rows may be hidden or not
+    /// match.
     private func first(
         _ count: Int, _ planner: QueryPlanner, _ plan: QueryPlan
     ) throws -> (matches: [Match], brokenOff: IndexCursor?)? {
@@ -128,7 +128,7 @@ struct QueryRun {
 }
 
 extension Array {
-    /// The first place from which on all elements belong to the second part.
+    /// The index of the first element of the second partition, by binary search.
     fileprivate func partitioningIndex(where isInSecondPart: (Element) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {

@@ -5,7 +5,7 @@ import GRDB
 /// A key's bytes are 0 and the value, or 1 where there is none. A number is 8 bytes, a text ends
 /// with 0, and both are inverted where the order descends.
 struct SortOrder {
-    /// Texts that agree this far are in the order of creation: a cursor holds them.
+    /// Texts sort by this many bytes, then by creation, because cursors contain them.
     fileprivate static let textBytesMax = 128
 
     private let sort: IndexSort
@@ -86,7 +86,7 @@ struct SortOrder {
                 "\(table) \(joined) \(parameters[0])", key.isDescending ? "k.high" : "k.low"
             )
             for case .entry(parameters[0], .date(let dates)) in clauses where key.isSingleValued {
-                // The sign keeps SQLite from leaving the order for the other index.
+                // The unary `+` keeps SQLite from choosing the other index and losing the order.
                 let conditions = dates.flatMap {
                     $0.conditions(
                         low: key.isDescending ? "+k.low" : "k.low",
@@ -109,7 +109,7 @@ struct SortOrder {
                 + (key.isDescending ? " DESC" : ""), arguments: arguments)
     }
 
-    /// Whether a row of `walk`, and so all that follow and were not seen, come behind a place.
+    /// Whether a row of `walk`, and so every unseen row after it, sorts after `place`.
     func isBehind(_ row: Row, _ place: IndexCursor) -> Bool {
         let (key, column) = (keys[0].key, IndexRow.entriesColumn + 1)
         let bytes =
