@@ -40,7 +40,7 @@ package enum AllCores {
             self.body = body
         }
 
-        /// Does what nobody else does, until nothing is left.
+        /// Claims and runs items until none is left.
         func run() {
             while let number = take() {
                 let result = Result { try body(number) }

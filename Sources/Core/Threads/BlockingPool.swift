@@ -3,7 +3,7 @@ import Synchronization
 
 /// Runs blocking system calls on threads of the vault's own.
 ///
-/// Not on a Dispatch queue: on Linux its threads are the cooperative ones' as well, and a few slow
+/// Not on a Dispatch queue: on Linux it shares threads with the cooperative pool, and a few slow
 /// disks would hold up the whole node. The number of packs in flight bounds the jobs.
 package enum BlockingPool {
     /// Threads for system calls that block, each some tens of KiB: two packs to six disks each, and
@@ -46,6 +46,6 @@ package enum BlockingPool {
         }
     }
 
-    /// Runs a job for which nobody waits here.
+    /// Starts a job without waiting for it.
     package static func start(_ job: @escaping @Sendable () -> Void) { pool.submit { _ in job() } }
 }

@@ -1,7 +1,7 @@
 import Glibc
 import NIOPosix
 
-/// A thread for calculations that nobody waits for: it has the processor when others leave it.
+/// A low-priority thread for background computation.
 package final class IdleThread: TaskExecutor {
     private static let shared = IdleThread()
     private static let pool: NIOThreadPool = {
@@ -11,7 +11,7 @@ package final class IdleThread: TaskExecutor {
         return pool
     }()
 
-    /// Runs `body` there, but for what it has others do.
+    /// Runs `body` on this thread, except for work that it hands to other executors.
     package static func run<Value, Failure: Error>(
         _ body: () async throws(Failure) -> Value
     ) async throws(Failure) -> Value {

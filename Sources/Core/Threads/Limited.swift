@@ -1,6 +1,6 @@
-/// Work that is given up after a while.
+/// Runs work with a timeout.
 package enum Limited {
-    /// Runs it; `nil` where time was up first. It MUST end soon after it was cancelled.
+    /// Runs `work`; `nil` on a timeout. `work` MUST end soon after cancellation.
     package static func run<Value: Sendable>(
         seconds: Int, _ work: @escaping @Sendable () async -> Value
     ) async -> Value? {

@@ -1,12 +1,11 @@
 import NIOCore
 import NIOPosix
 
-/// Threads for async code that waits for providers. The cooperative ones may be busy with
-/// calculations for a while; a fragment that has come, and a patience that has ended, do not wait
-/// for that.
+/// An executor for async code that awaits storage backends, so that responses and timeouts are not
+/// delayed by computation on the cooperative pool.
 package final class StorageThreads: TaskExecutor {
     private static let shared = StorageThreads()
-    /// Threads for code that waits for providers and checks what comes: it does not block.
+    /// Threads for code that waits for backends and checks what comes: it does not block.
     private static let threads = 4
     private static let pool = BlockingPool.started(threads: threads)
 
@@ -25,7 +24,7 @@ package final class StorageThreads: TaskExecutor {
         }
     }
 
-    /// Pauses, less long where the task is cancelled.
+    /// Sleeps, returning early if the task is cancelled.
     package static func pause(milliseconds: Int) async {
         let loop = MultiThreadedEventLoopGroup.singleton.any()
         let over = loop.makePromise(of: Void.self)
