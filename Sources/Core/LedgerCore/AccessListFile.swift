@@ -1,32 +1,33 @@
-/// How a node commits to the receipts of reads: for each subject a chain of hashes over theirs, and
-/// over all subjects one map, whose root stands on the ledger. See docs/guides/audit-log.md.
+/// Commits to audit events with a hash chain per subject and one map over all subjects. The map's
+/// root is on the ledger. See docs/guides/audit-log.md.
 package enum AccessChain {
-    /// What a receipt counts as in its subject's chain.
+    /// The digest of an audit event in its subject's chain.
     package static func digest(of receipt: WireAccessReceipt) -> Digest {
         let (rest, reader) = receipt.withoutReader
         return digest(of: rest, reader: reader)
     }
 
-    /// The same of one that does not say who read, but has a hash of that.
+    /// The digest of an audit event whose reader fields are replaced by their hash.
     package static func digest(of rest: WireAccessReceipt, reader: Digest) -> Digest {
         Domain.accessReceipt.digest(reader, Wire.encode(rest))
     }
 
-    /// Takes one more receipt into a subject's chain.
+    /// Appends an audit event to a subject's chain.
     package static func add(_ receipt: Digest, to access: inout WireSubjectAccess) {
         let head = Digest(access.head) ?? .zero
         access.count += 1
         access.head = Domain.accessChain.digest(head, receipt).bytes.field
     }
 
-    /// The subject's key in the map. What is about nobody, or found nothing, is under zeros.
+    /// The subject's key in the map; zeros for reads that had no subject or found nothing.
     package static func key(of subject: some Sequence<UInt8>) -> [UInt8] {
         Identifier(subject)?.bytes ?? [UInt8](repeating: 0, count: Identifier.size)
     }
 
-    /// Whose chains a receipt stands in: its subject's, and another one by which two members' nodes
-    /// know how far the one has told the other. That is of the member that keeps the records, where
-    /// copies were read, and of the node that told it, where the records are kept.
+    /// The keys of the chains that include an audit event.
+    ///
+    /// Besides the subject's, a second chain tracks forwarding between members: it is keyed by the
+    /// custodian where a copy was read, and by the forwarding node at the custodian.
     package static func keys(of receipt: WireAccessReceipt) -> [[UInt8]] {
         let other = receipt.hasTold ? receipt.told.node : receipt.custodian
         return [key(of: receipt.subject)] + (other.isEmpty ? [] : [key(of: other)])
@@ -34,7 +35,7 @@ package enum AccessChain {
 }
 
 extension WireAccessReceipt {
-    /// All but who read, and the hash that stands for that.
+    /// The event without its reader fields, and the hash of those fields.
     package var withoutReader: (rest: WireAccessReceipt, reader: Digest) {
         var (reader, rest) = (WireAccessReceipt(), self)
         swap(&reader.person, &rest.person)
@@ -50,16 +51,16 @@ extension WireAccessReceipt {
     }
 }
 
-/// The file form of a subject's receipts: a magic line, the canonical encoding, and SHA-256 over
-/// all before it.
+/// The file format of a subject's audit events: a magic line, the canonical encoding, and SHA-256
+/// over both.
 package enum AccessListFile {
     /// The format that this code writes.
     package static let version: UInt32 = 1
     /// The first line.
     package static let magic = Array("cairn-access-1\n".utf8)
-    /// A patient's receipts of many years, beside a proof.
+    /// Size limit: years of a patient's audit events, plus a proof.
     package static let bytesMax = WireLimit.proofBytes
-    /// One receipt: 64 records, and names of an application and a workstation.
+    /// Largest audit event: 64 records, plus application and workstation names.
     package static let receiptBytesMax = 16 * 1024
 
     /// The file of a list.

@@ -1,7 +1,6 @@
 import Crypto
 
-/// The digest of a block header, hashed twice (DESIGN section 4): what the next header and the
-/// log's seal leaf hold.
+/// The double hash of a block header, stored in the next header and the log's header leaf.
 package enum BlockHash {
     package static func of(header bytes: [UInt8]) -> Digest {
         Digest(SHA256.hash(data: Domain.header.digest(bytes).bytes))
@@ -15,13 +14,13 @@ package struct Batch: Hashable, Sendable {
     /// Exact bytes of submissions, in order.
     package var submissions: [[UInt8]]
 
-    /// What the block's header says of the state. The raw values are the wire's.
+    /// Which state root the block's header carries. The raw values are the wire's.
     package enum Seal: Int, Sendable {
         case none = 0
         /// The root of the state after this block.
         case now = 1
-        /// A seal of the state after this block begins, and a later header carries its root; this
-        /// one carries the root of the seal that was begun before it, if there is one.
+        /// Starts computing the root after this block, for a later header. This header carries the
+        /// root whose computation started earlier, if any.
         case begin = 2
     }
 
@@ -62,12 +61,12 @@ package struct Header: Hashable, Sendable {
     package var acceptedCount: Int
     package var refusedRoot: Digest
     package var refusedCount: Int
-    /// Leaves of the log before this block's seal, and the root over them.
+    /// The size and root of the log before this block's header leaf.
     package var logSize: UInt64
     package var logRoot: Digest
     package var stateWrites: Digest
     package var stateRoot: Digest?
-    /// How many blocks before this one the state was as `stateRoot` says; 0: after this one.
+    /// The age of `stateRoot` in blocks; 0 means the state after this block.
     package var stateLag: UInt64
     package var ordering: Ordering
     package var batch: Digest
@@ -165,7 +164,7 @@ package struct Block: Sendable {
             self.reason = reason
         }
 
-        /// The leaf of the header's root of refusals.
+        /// A refusal's leaf in the tree under the header's `refusedRoot`.
         package static func leaf(id: Digest, reason: String) -> Digest {
             Domain.refusal.digest(id.bytes, Array(reason.utf8))
         }
@@ -198,7 +197,7 @@ package struct Block: Sendable {
         return Wire.encode(wire)
     }
 
-    /// The block hash: the seal leaf, and what the next header names.
+    /// The block hash: the log's header leaf, and the next header's `previous`.
     package var hash: Digest { BlockHash.of(header: headerBytes) }
 }
 
@@ -238,6 +237,6 @@ package struct StateWrite: Hashable, Sendable {
         return Digest(hasher.finalize())
     }
 
-    /// Hashed at once.
+    /// Bytes buffered per hasher update.
     private static let partBytes = 16 * 1024
 }

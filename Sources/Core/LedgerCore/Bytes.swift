@@ -3,7 +3,7 @@
 /// Bytes are `[UInt8]` at the seams; these types keep 16 and 32 bytes inline, so that millions of
 /// them cost no allocation.
 
-/// 32 bytes: a SHA-256 digest or another value of that size (a claim's id, a key's id).
+/// 32 bytes: a SHA-256 digest or another value of that size, such as a key id.
 package struct Digest: Hashable, Sendable, Comparable {
     private var words: (UInt64, UInt64, UInt64, UInt64)
 
@@ -114,7 +114,7 @@ package struct Identifier: Hashable, Sendable, Comparable {
         self.low = low
     }
 
-    /// The same for loops in other targets, where the generic initialiser is not specialised.
+    /// Takes exactly 16 bytes; for loops in other targets, where generics are not specialised.
     package init?(raw bytes: UnsafeRawBufferPointer) {
         guard bytes.count == Identifier.size else { return nil }
         high = UInt64(bigEndian: bytes.loadUnaligned(as: UInt64.self))
@@ -126,7 +126,7 @@ package struct Identifier: Hashable, Sendable, Comparable {
         self.low = low
     }
 
-    /// Draws 16 bytes from `generator`; pure code is handed one, it never owns one.
+    /// Draws 16 bytes from `generator`, which is injected to keep callers pure.
     package init(using generator: inout some RandomNumberGenerator) {
         high = generator.next()
         low = generator.next()
@@ -164,8 +164,7 @@ extension Identifier: CustomStringConvertible {
     }
 }
 
-/// Bytes of any number as the key of a table: hashed in one go. An array is hashed element by
-/// element.
+/// A dictionary key that hashes its bytes in one call; an array hashes element by element.
 package struct ByteKey: Hashable, Sendable {
     package let bytes: [UInt8]
 

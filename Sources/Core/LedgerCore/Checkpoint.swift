@@ -41,7 +41,7 @@ package struct Checkpoint: Hashable, Sendable {
         else { throw malformed }
         self.init(origin: String(lines[0]), size: size, root: root)
         for line in lines[4...] { signatures.append(try NoteSignature(line: String(line))) }
-        // By bytes: two texts that Unicode calls equal are two notes.
+        // Compare bytes, because `String` equality normalises Unicode.
         guard self.note.utf8.elementsEqual(note.utf8) else {
             throw MalformedBytes("checkpoint", .notCanonical)
         }
@@ -141,8 +141,8 @@ package struct NoteKey: Hashable, Sendable {
         return NoteSignature(name: name, keyHash: hash, bytes: time + signature)
     }
 
-    /// Whether one of the checkpoint's signatures is this key's and holds; gives the cosignature's
-    /// time (0 for algorithm 1), `nil` where none holds.
+    /// Returns the time of this key's valid signature on the checkpoint (0 for algorithm 1), or
+    /// `nil` if there is none.
     package func verify(_ checkpoint: Checkpoint) -> UInt64? {
         guard let key = try? PublicKey(scheme: .ed25519, bytes: publicKey),
             let parsed = try? ParsedKey(key)

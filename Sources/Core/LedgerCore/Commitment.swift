@@ -3,11 +3,11 @@ import Crypto
 /// A keyed commitment to content as its author sent it: without the secret a random-looking value,
 /// with it as binding as SHA-256.
 package struct Commitment: Hashable, Sendable {
-    /// What it is over. The raw values are the wire's.
+    /// What the commitment covers. The raw values are the wire's.
     package enum Scheme: Int, Sendable {
         /// HMAC-SHA-256 over the bytes.
         case bytes = 1
-        /// That, and an ``ElementTree``: the elements of a resource can be shown one by one.
+        /// The bytes and an ``ElementTree``, so that elements can be disclosed singly.
         case elements
     }
 
@@ -27,7 +27,7 @@ package struct Commitment: Hashable, Sendable {
         self = hasher.finish()
     }
 
-    /// Commits to the bytes of content that passes by in pieces.
+    /// Computes a commitment over streamed content.
     package struct Hasher: ~Copyable {
         private var hmac: HMAC<SHA256>
 
@@ -45,8 +45,8 @@ package struct Commitment: Hashable, Sendable {
 }
 
 extension Commitment {
-    /// Hands over the elements of a content, a line each, in their order; gives whether it has any.
-    /// Who knows FHIR knows that, and this target does not.
+    /// Passes each element to `take` as a line, in order, and returns whether there are any. The
+    /// caller supplies it because this target does not know FHIR.
     package typealias Elements = (_ take: ([UInt8]) -> Void) -> Bool
 
     /// Commits to content and to each of its elements; to its bytes alone where it has none.
@@ -60,7 +60,7 @@ extension Commitment {
         self.init(whole: whole.value, root: tree.root)
     }
 
-    /// What content comes to whose bytes give `whole` and whose elements give `root`.
+    /// Combines the byte commitment `whole` with the element tree's `root`.
     package init(whole: Digest, root: Digest) {
         self.init(scheme: .elements, value: Domain.commitmentElements.digest(whole, root))
     }

@@ -1,8 +1,6 @@
-/// `did:key` (W3C CCG): a public key as an identifier that others' software resolves by itself, for
-/// the key is in it.
+/// `did:key` (W3C CCG): an identifier that embeds a public key, so it resolves without a lookup.
 package enum DIDKey {
-    /// `did:key:z…`; `nil` for ML-DSA, which the method does not have. A passkey has the same as
-    /// another P-256 key with its bytes.
+    /// `did:key:z…`; `nil` for ML-DSA, which the method lacks. Passkeys are encoded as P-256 keys.
     package static func text(_ scheme: StampScheme, _ bytes: [UInt8]) -> String? {
         multibase(scheme, bytes).map { "did:key:\($0)" }
     }
@@ -25,9 +23,9 @@ enum Base58 {
     private static let digits = Array(
         "123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz".utf8)
 
-    /// Takes time by the square of the length: for keys.
+    /// Takes quadratic time, so use it only for keys.
     static func encode(_ bytes: [UInt8]) -> String {
-        // The number that the bytes are, the lowest digit first.
+        // Base-58 digits, least significant first.
         var number = [Int]()
         for byte in bytes {
             var carry = Int(byte)
@@ -40,7 +38,7 @@ enum Base58 {
                 carry /= 58
             }
         }
-        // Zeros before it would be lost: each is a digit of its own.
+        // Each leading zero byte becomes one zero digit.
         let zeros = bytes.prefix { $0 == 0 }.map { _ in digits[0] }
         return String(decoding: zeros + number.reversed().map { digits[$0] }, as: UTF8.self)
     }

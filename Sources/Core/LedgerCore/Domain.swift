@@ -92,7 +92,7 @@ package struct Domain: Sendable {
         }
     }
 
-    /// Parts beyond this are not put together for hashing: copying them would cost more.
+    /// Longer parts are hashed in place, because copying them costs more than it saves.
     private static let togetherBytesMax = 1024
 
     /// The digest of a digest and what follows it.
@@ -105,8 +105,7 @@ package struct Domain: Sendable {
         second.withUnsafeBytes { digest(first, rest: $0) }
     }
 
-    /// Puts the parts together first: a step of the hasher costs more than copying a short part,
-    /// and short ones lie on the stack.
+    /// Concatenates the parts on the stack first, which is cheaper than a hasher update for each.
     func digest(_ first: Digest, rest: UnsafeRawBufferPointer) -> Digest {
         let size = prefix.count + Digest.size + rest.count
         return withUnsafeTemporaryAllocation(byteCount: size, alignment: 8) {
@@ -122,7 +121,7 @@ package struct Domain: Sendable {
 }
 
 extension SHA256 {
-    /// One hash over bytes that lie together.
+    /// Hashes one contiguous buffer.
     static func hash(together bytes: UnsafeRawBufferPointer) -> SHA256.Digest {
         var hasher = SHA256()
         hasher.update(bufferPointer: bytes)

@@ -1,16 +1,15 @@
 extension EStamp {
-    /// Why a stamp does not hold under the key that it names.
+    /// Why a stamp is invalid under the key that it names.
     package enum Fault: Hashable, Sendable {
         /// The stamp says another scheme than its key's.
         case scheme
-        /// The second form of a signature, which whoever saw the first one can make: of ECDSA an s
-        /// above half the order, of Ed25519 an S that is not below it.
+        /// A malleated signature: an ECDSA s above half the order, or an unreduced Ed25519 S.
         case malleable
-        /// It names no place under the signed root of many intents.
+        /// The position or Merkle path in a batch signature is invalid.
         case place
         /// The signature is over something else, or by another key.
         case signature
-        /// What browser and authenticator said is not what the ledger asks for.
+        /// The WebAuthn client data or authenticator data is invalid.
         case webauthn(WebAuthnFault)
     }
 
@@ -47,7 +46,7 @@ extension EStamp {
         }
         var signed = message(intent: intent)
         if scheme == .webauthn {
-            // A key that was registered for no page: nothing to compare with.
+            // A key without a relying party has no origin to check against.
             guard let webauthn, let party = key.relyingParty else { return .signature }
             if let fault = webauthn.fault(challenge: .sha256(signed), at: party) {
                 return .webauthn(fault)

@@ -1,4 +1,4 @@
-/// What a stamp says. The raw values are the wire's.
+/// The purpose of a signature. The raw values are the wire's.
 package enum StampPurpose: Int, Sendable, CaseIterable {
     /// The author's own key.
     case author = 1
@@ -8,9 +8,9 @@ package enum StampPurpose: Int, Sendable, CaseIterable {
     case handOver = 3
     /// The receiver took it.
     case accept = 4
-    /// A sibling approval.
+    /// An approval, outside any hand-over chain.
     case approve = 5
-    /// A sibling refusal.
+    /// A refusal, outside any hand-over chain.
     case refuse = 6
 }
 
@@ -27,7 +27,7 @@ package struct EStamp: Hashable, Sendable {
     package var receiver: Digest?
     /// Where the signature covers many intents: the place of this one.
     package var batch: BatchPlace?
-    /// WebAuthn's two documents.
+    /// WebAuthn's authenticator data and client data.
     package var webauthn: WebAuthnEvidence?
 
     /// The place of an intent under a signed RFC 6962 root.
@@ -43,7 +43,7 @@ package struct EStamp: Hashable, Sendable {
         }
     }
 
-    /// W3C WebAuthn Level 2, section 7.2: what an authenticator and a browser say.
+    /// The signed parts of a WebAuthn assertion (W3C WebAuthn Level 2, section 7.2).
     package struct WebAuthnEvidence: Hashable, Sendable {
         package var authenticatorData: [UInt8]
         package var clientDataJSON: [UInt8]
@@ -68,7 +68,7 @@ package struct EStamp: Hashable, Sendable {
         self.batch = batch
     }
 
-    /// Stamps one intent; in a hand-over chain with the stamp before, and with the receiver's key.
+    /// Signs one intent; `previous` and `receiver` link the signature into a hand-over chain.
     package init(
         intent: Digest, purpose: StampPurpose, after previous: EStamp? = nil,
         to receiver: Digest? = nil, signingWith signer: SigningKey
@@ -124,7 +124,7 @@ package struct EStamp: Hashable, Sendable {
             + root.bytes
     }
 
-    /// What the next stamp of a hand-over chain names this one by: the digest of all of it.
+    /// The digest of this stamp, which the next one in a hand-over chain references.
     package var link: Digest { Domain.stampLink.digest(Wire.encode(wire)) }
 
     /// What an authenticator is asked to sign: the digest of what a raw key signs, so that purpose

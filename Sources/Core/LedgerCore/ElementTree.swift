@@ -1,12 +1,11 @@
-/// The tree by which elements of a content are shown without the others
-/// (docs/reference/proof-format.md, "Disclosures").
+/// The Merkle tree for selective disclosure of elements (docs/reference/proof-format.md,
+/// "Disclosures").
 ///
-/// Each element is a line of text, hashed with a salt of its own, so that a hidden one cannot be
-/// guessed from a small choice. Leaves lie in the order of their hashes, among others that stand
-/// for nothing: a place says nothing about its element, and their number only how many there may
-/// be.
+/// Each element is a line of text, hashed with its own salt so that a hidden one cannot be guessed.
+/// Leaves are mixed with padding and sorted by hash, so a position reveals nothing about its
+/// element, and the size only bounds their number.
 package struct ElementTree: Sendable {
-    /// So many leaves at least: small resources look alike.
+    /// The minimum leaf count, so that small resources look alike.
     package static let leavesMin = 16
     /// Beyond what FHIR resources have, and few enough to be hashed in a fraction of a second.
     package static let leavesMax = 65_536
@@ -22,8 +21,7 @@ package struct ElementTree: Sendable {
         hashes.append(ElementTree.hash(line, salt: salt(hashes.count)))
     }
 
-    /// What keys the hash of an element, by its number. One secret gives them all; none gives
-    /// another.
+    /// An element's salt. All salts derive from one secret, and none reveals another.
     package func salt(_ element: Int) -> Digest {
         let number = UInt32(truncatingIfNeeded: element).bigEndian
         return withUnsafeBytes(of: number) { Domain.elementSalt.digest(secret, rest: $0) }
@@ -48,8 +46,7 @@ package struct ElementTree: Sendable {
         return ElementTree.root(leaves[...])
     }
 
-    /// The elements' hashes, then what fills the tree: salts that key nothing, which nobody can
-    /// tell from hashes.
+    /// The elements' hashes, padded with unused salts, which are indistinguishable from hashes.
     private var all: [Digest] { hashes + (hashes.count..<size).map(salt) }
 
     private static func root(_ leaves: ArraySlice<Digest>) -> Digest {
@@ -64,10 +61,10 @@ package struct ElementTree: Sendable {
     }
 }
 
-// MARK: Parts of it
+// MARK: Pieces
 
 extension ElementTree {
-    /// One element that is shown, or the largest subtree around a place that shows none.
+    /// One disclosed element, or a maximal subtree without any.
     package struct Piece: Hashable, Sendable {
         /// The first of its leaves.
         package let place: Int
@@ -89,9 +86,9 @@ extension ElementTree {
     package enum Fault: Error {
         /// They are not in the order of their places.
         case disordered
-        /// Something was taken out.
+        /// The pieces leave a gap.
         case missing
-        /// Something stands where another piece does.
+        /// A piece overlaps another or lies beyond the tree.
         case added
         /// A piece is no subtree, or could be larger.
         case malformed
@@ -119,7 +116,7 @@ extension ElementTree {
         return pieces
     }
 
-    /// The root of a tree of so many leaves that lies in pieces.
+    /// Recomputes the root of a tree of `size` leaves from its pieces.
     package static func root(of pieces: [Piece], size: Int) throws(Fault) -> Digest {
         guard zip(pieces, pieces.dropFirst()).allSatisfy({ $0.place <= $1.place }) else {
             throw .disordered

@@ -42,17 +42,17 @@ extension WireSignedReceipt {
         signature = try key.sign(Domain.erasureReceipt.prefix + bytes).field
     }
 
-    /// What the ledger names it by.
+    /// The digest that identifies the receipt on the ledger.
     package var digest: Digest { Domain.erasureReceipt.digest([UInt8](receipt)) }
 
-    /// What it says, whoever signed it; `nil` where it does not read back.
+    /// The receipt, with its signature unchecked; `nil` if it is malformed.
     package var unchecked: WireErasureReceipt? {
         try? Wire.decode(
             WireErasureReceipt.self, from: [UInt8](receipt), what: "receipt",
             limitBytes: CertificateFile.bytesMax)
     }
 
-    /// What it says, where the node's key signed it.
+    /// The receipt, or `nil` if `key` did not sign it.
     package func read(key: ParsedKey) throws(MalformedBytes) -> WireErasureReceipt? {
         let bytes = [UInt8](receipt)
         guard key.verifies([UInt8](signature), over: Domain.erasureReceipt.prefix + bytes) else {
@@ -73,7 +73,7 @@ extension WireSignedAnswer {
         signature = try key.sign(Domain.erasureAnswer.prefix + bytes).field
     }
 
-    /// What it says, where the node's key signed it.
+    /// The answer, or `nil` if `key` did not sign it.
     package func read(key: ParsedKey) throws(MalformedBytes) -> WireErasureAnswer? {
         let bytes = [UInt8](answer)
         guard key.verifies([UInt8](signature), over: Domain.erasureAnswer.prefix + bytes) else {

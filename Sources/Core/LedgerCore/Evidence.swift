@@ -1,17 +1,16 @@
-/// Two signed statements of one node that cannot both be true: it showed one history to some and
-/// another to others. It stands alone, for anyone who knows the network's genesis.
+/// Proof of a fork: two contradictory statements signed by one node. Anyone who has the network's
+/// genesis can verify it.
 package struct Evidence: Sendable {
     package let network: Digest
     package let first: SignedHeader
     package let contradiction: Contradiction
 
-    /// What cannot be true beside the first header.
+    /// The statement that contradicts the first header.
     package enum Contradiction: Sendable {
         /// Another header of the same height, or the next header with another predecessor.
         case header(SignedHeader)
-        /// A checkpoint of the log up to the first header's seal with another root, with the one
-        /// signature line that convicts. `edge` holds the roots of the complete subtrees before
-        /// the seal.
+        /// A checkpoint that ends at the first header's leaf but has another root, with only the
+        /// offender's signature. `edge` holds the roots of the complete subtrees before that leaf.
         case checkpoint(Checkpoint, edge: [Digest])
     }
 
@@ -46,7 +45,7 @@ package struct Evidence: Sendable {
             var edge = [Digest]()
             for hash in wire.edge { edge.append(try Digest(field: hash, of: "evidence")) }
             let checkpoint = try Checkpoint(note: note)
-            // What does not convict has no place here: any byte that is altered counts.
+            // Reject extra signatures, so that every byte of the file is verified.
             guard checkpoint.signatures.count == 1 else {
                 throw MalformedBytes("evidence", .badField)
             }
@@ -68,7 +67,7 @@ package struct Evidence: Sendable {
         return Evidence.magic + Wire.encode(wire)
     }
 
-    /// Why evidence shows nothing.
+    /// Why evidence proves no fork.
     package enum Problem: String, Error, Sendable {
         /// A statement is of another network or channel than the others.
         case mixed = "evidence-of-another-network"
@@ -78,11 +77,11 @@ package struct Evidence: Sendable {
         case consistent = "evidence-not-contradictory"
     }
 
-    /// What the statements show, in words.
+    /// Verifies the evidence and describes the contradiction.
     ///
     /// - Parameters:
-    ///   - stampKeys: that the node had which both headers name.
-    ///   - noteKeys: with which the checkpoint may be signed: the log's and the member's.
+    ///   - stampKeys: the signing keys of the node that both headers name.
+    ///   - noteKeys: the keys that may sign the checkpoint: the log's and the member's.
     package func shows(stampKeys: [PublicKey], noteKeys: [NoteKey]) throws(Problem) -> String {
         guard first.header.network == network else { throw .mixed }
         guard stampKeys.contains(where: first.holds) else { throw .unsigned }

@@ -1,5 +1,5 @@
 extension WireFinalityQuorum {
-    /// Whether this release can count by it.
+    /// Whether this release supports the quorum rule.
     package var isKnown: Bool { self == .majority || self == .twoThirds }
 
     /// How many of so many members must cosign.

@@ -44,8 +44,8 @@ package struct Genesis: Sendable {
     /// What the founders stamp.
     private static func stampedID(_ body: [UInt8]) -> Digest { Domain.genesisBody.digest(body) }
 
-    /// The last time that a block may take from its batch: the end of the year 9999. Beyond it,
-    /// times only count on, so that no batch can bring a chain near the end of its numbers.
+    /// The latest block time that a batch may set: the end of the year 9999. Later times only
+    /// increment, so that no batch can push the chain towards an overflow.
     package static let timeMsMax: UInt64 = 253_402_300_799_999
 
     /// Whether the parts of a body fit together: names are valid and unique, and every channel,
@@ -83,13 +83,13 @@ package struct Genesis: Sendable {
         }
         var missing = Set(keys.keys)
         for (place, stamp) in stamps.enumerated() {
-            // Once each, and nothing else: a network's name has no room for others' additions.
+            // Exactly one signature per founder, so that nobody else can vary the network's digest.
             guard let key = keys[stamp.key], missing.remove(stamp.key) != nil,
                 stamp.purpose == .approve, stamp.batch == nil,
                 stamp.holds(for: id, key: key, parsed: try ParsedKey(key))
             else { throw StampProblem.doesNotHold(stamp.key, .signature, at: place) }
         }
-        // The founder whose stamp would come next.
+        // Report the first founder whose signature is missing.
         if let key = missing.min() { throw StampProblem.unknownKey(key, at: stamps.count) }
     }
 }

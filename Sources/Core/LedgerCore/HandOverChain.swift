@@ -1,15 +1,14 @@
-/// The hand-overs among a transaction's stamps: from the author to a receiver, from that one to the
-/// next, each accepted.
+/// The chain of accepted hand-overs among a transaction's stamps, starting at the author.
 ///
-/// Stamps of a chain stand in its order. A hand-over names the stamp before it (the author's, or
-/// the accepting one) and the key that alone may accept; an accepting stamp names its hand-over.
-/// Whether signatures hold, and whose keys they are, is asked elsewhere.
+/// Stamps appear in chain order. A hand-over names the previous stamp (the author's or an
+/// acceptance) and the only key that may accept; an acceptance names its hand-over. Signatures and
+/// key ownership are checked elsewhere.
 package struct HandOverChain: Hashable, Sendable {
     /// One step that was offered and taken.
     package struct Hop: Hashable, Sendable {
-        /// Key of who gave away.
+        /// The sender's key id.
         package let from: Digest
-        /// Key of who accepted.
+        /// The receiver's key id.
         package let to: Digest
         /// Places of both stamps in the transaction.
         package let handOver: Int
@@ -19,7 +18,7 @@ package struct HandOverChain: Hashable, Sendable {
     /// In order; empty where nothing was handed over.
     package let hops: [Hop]
 
-    /// Where a chain does not hold.
+    /// Where and why a chain is invalid.
     package struct Fault: Error, Hashable, Sendable {
         /// Place of the first stamp that does not fit; of the hand-over, where its acceptance is
         /// missing.
@@ -31,7 +30,7 @@ package struct HandOverChain: Hashable, Sendable {
             self.kind = kind
         }
 
-        /// The raw values are stable: they stand in blocks and in what verifiers say.
+        /// The raw values are stable: they appear in blocks and in verifier output.
         package enum Kind: String, Hashable, Sendable, CaseIterable {
             /// A stamp that belongs to no chain: it names nothing before it, or something else.
             case broken = "hand-over-broken"
@@ -49,7 +48,7 @@ package struct HandOverChain: Hashable, Sendable {
     /// Follows the chain through `stamps`.
     package init(_ stamps: [EStamp]) throws(Fault) {
         var hops = [Hop]()
-        // What a next hand-over may name, and who may sign it; the author may have several stamps.
+        // The links that the next hand-over may name, each with the key that may sign it.
         var held: [Digest: Digest?] = [:]
         var handedOver = Set<Digest>()
         var accepted = Set<Digest>()
@@ -60,7 +59,7 @@ package struct HandOverChain: Hashable, Sendable {
                 guard stamp.previous == nil, stamp.receiver == nil else {
                     throw Fault(stamp: place, kind: .broken)
                 }
-                // Which key of the author's hands over is the contracts' question.
+                // The contracts check that the first hand-over uses one of the author's keys.
                 if hops.isEmpty, pending == nil { held[stamp.link] = .some(nil) }
             case .approve, .refuse:
                 guard stamp.previous == nil, stamp.receiver == nil else {
@@ -107,14 +106,14 @@ package struct HandOverChain: Hashable, Sendable {
         self.hops = hops
     }
 
-    /// Key of who holds it at the end; `nil` where nothing was handed over.
+    /// The final holder's key id; `nil` if nothing was handed over.
     package var holder: Digest? { hops.last?.to }
 }
 
 extension WriteReceipt {
-    /// Key of whoever holds, by this receipt, what `transaction` wrote: the last who accepted.
+    /// The key id of the last receiver of what `transaction` wrote.
     ///
-    /// `nil` where the transaction is another one or was refused, or where nothing was handed over.
+    /// `nil` if the receipt is for another transaction or a refusal, or nothing was handed over.
     package func holder(of transaction: UnverifiedTransaction) -> Digest? {
         guard refused == nil, speaks(of: transaction) else { return nil }
         return (try? HandOverChain(transaction.stamps))?.holder

@@ -1,5 +1,4 @@
-/// What a member hands to another so that it can join: which network, which node to ask, and a
-/// secret that is good once.
+/// An invitation to join: the network, the inviting node's key and a single-use secret.
 package struct Invitation: Hashable, Sendable {
     /// Digest of the genesis: nobody can lead the guest into another network.
     package let network: Digest

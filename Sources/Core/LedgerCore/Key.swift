@@ -32,7 +32,7 @@ package struct PublicKey: Hashable, Sendable {
     package let bytes: [UInt8]
     /// Digest of scheme and bytes.
     package let id: Digest
-    /// Where an authenticator's key may be used; without it none of its stamps holds.
+    /// The relying party of a WebAuthn key; without it, none of the key's signatures is valid.
     package let relyingParty: RelyingParty?
 
     /// Checks that the bytes can be a key of the scheme: for P-256 a point of the curve, for
@@ -197,9 +197,8 @@ enum ReducedS {
     }
 }
 
-/// Ed25519 public keys that verification would take and stamps must not: under a point of small
-/// order anyone can make signatures that hold, and a coordinate beyond the field is a second name
-/// of a key.
+/// Rejects weak Ed25519 public keys that plain verification accepts. Anyone can forge signatures
+/// under a point of small order, and an unreduced coordinate is a second encoding of a key.
 enum Ed25519Point {
     /// The y coordinates, little-endian without the sign bit, of the points whose order divides 8
     /// (RFC 8032 section 5.1: the cofactor).
@@ -223,7 +222,7 @@ enum Ed25519Point {
         guard key.count == 32 else { return false }
         var y = key
         y[31] &= 0x7f
-        // The prime is 2^255 - 19: whatever ends like it and starts at 0xed or above is beyond it.
+        // Detects y >= 2^255 - 19, the field's prime.
         let beyondField = y[31] == 0x7f && y[0] >= 0xed && y[1..<31].allSatisfy { $0 == 0xff }
         return !beyondField && !smallOrder.contains(y)
     }

@@ -1,7 +1,7 @@
-/// Consistency of a log with what it was: the first leaves of the larger tree are the smaller one
-/// (RFC 6962 section 2.1.2; checked as RFC 9162 section 2.1.4.2 says).
+/// Consistency proofs, which show that a log extends an earlier one (RFC 6962 section 2.1.2;
+/// verified as in RFC 9162 section 2.1.4.2).
 package enum LogConsistency {
-    /// Hashes of the longest proof there is: C2SP tlog-witness allows no more lines.
+    /// The most hashes in a proof, as limited by C2SP tlog-witness.
     package static let pathMax = 63
 
     /// Whether a tree of `newSize` leaves with that root begins with the one of `oldSize` leaves.
@@ -42,8 +42,8 @@ package enum LogConsistency {
 }
 
 extension TileReader {
-    /// The proof that this tree begins with its first `oldSize` leaves; `nil` where it has fewer,
-    /// or a tile lacks. Empty for the empty tree and for the whole.
+    /// The consistency proof from `oldSize` leaves; `nil` if the tree is smaller or a tile is
+    /// missing. Empty if `oldSize` is 0 or the full size.
     package func consistency(from oldSize: UInt64) throws -> [Digest]? {
         guard oldSize <= size else { return nil }
         guard oldSize > 0, oldSize < size else { return [] }

@@ -1,8 +1,8 @@
-/// The log of a channel: an RFC 6962 tree over the digests of accepted transactions and of seals,
-/// grown leaf by leaf and kept as tiles of 256 hashes (C2SP tlog-tiles).
+/// A channel's log: an RFC 6962 tree over the digests of accepted transactions and block headers,
+/// stored as tiles of 256 hashes (C2SP tlog-tiles).
 ///
-/// The value holds only what appending needs, the right edge; complete subtree hashes go out as
-/// tiles, and proofs read them back.
+/// The value holds only the right edge, which appending needs. Complete subtree hashes are returned
+/// as tiles, from which proofs are built.
 package struct LogTree: Hashable, Sendable {
     /// Number of leaves.
     package private(set) var size: UInt64
@@ -21,8 +21,8 @@ package struct LogTree: Hashable, Sendable {
         partial = []
     }
 
-    /// A tree that is known by its edge alone: good for its root and for roots after more leaves;
-    /// its tiles are not. `nil` where the edge has not as many hashes as the size has bits set.
+    /// Creates a tree from its right edge, which yields valid roots but not valid tiles. `nil`
+    /// unless the edge has one hash per set bit of `size`.
     package init?(size: UInt64, edge: [Digest]) {
         guard edge.count == size.nonzeroBitCount else { return nil }
         self.size = size
@@ -88,7 +88,7 @@ package struct LogTree: Hashable, Sendable {
         partial[level].append(hash)
         touched.insert(level)
         if partial[level].count == LogTree.tileWidth {
-            // Counted before `size` moves: the tile that is just full is the next one of its level.
+            // `size` is not incremented yet, so this is the index of the tile that just filled.
             let index = size >> UInt64(LogTree.tileHeight * (level + 1))
             complete.append(Tile(level: UInt8(level), index: index, hashes: partial[level]))
             partial[level] = []

@@ -71,7 +71,7 @@ package struct MerkleTree: Sendable {
         root(leafHash: TreeHash.leaf(leaf), index: index, size: size, path: path)
     }
 
-    /// The same from the leaf's hash, for leaves that are no digests.
+    /// The root from a leaf's hash and path, for leaves that are not digests.
     static func root(leafHash: Digest, index: UInt64, size: UInt64, path: [Digest]) -> Digest? {
         guard index < size else { return nil }
         var position = index

@@ -30,7 +30,7 @@ package enum ProofFile {
             WireProof.self, from: Array(bytes[start..<end]), what: "proof",
             limitBytes: WireLimit.proofBytes)
         guard proof.version == version else { throw MalformedBytes("proof", .badField) }
-        // Version 1 knew none of these, and always had a subject.
+        // Version 1 has none of the newer fields, and always has a subject.
         let isWhole = proof.hasSubject ? proof.hasSeal : ProofFile.isStateAlone(proof)
         let isPlain =
             !proof.hasState && !proof.hasSince && proof.certificates.isEmpty
@@ -39,7 +39,7 @@ package enum ProofFile {
         return proof
     }
 
-    /// Whether a proof without a subject has nothing that would speak of one.
+    /// Whether the proof has a state part and no field that describes a subject.
     private static func isStateAlone(_ proof: WireProof) -> Bool {
         proof.hasState && !proof.hasSeal && proof.write == 0 && !proof.hasOpening
             && proof.record.isEmpty && proof.certificates.isEmpty

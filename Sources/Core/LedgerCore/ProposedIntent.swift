@@ -1,6 +1,5 @@
 extension UnverifiedTransaction {
-    /// The intent that this transaction proposes, to be carried out once others have stamped it;
-    /// `nil` where it proposes none.
+    /// The intent that this transaction proposes for approval, if any.
     package var proposed: Intent? {
         guard intent.contract == "approvals",
             let command = try? Wire.decode(

@@ -1,5 +1,5 @@
-/// The proof of one commit, for whoever wrote: the block's header under the answering node's
-/// signature, and the transaction's path to it.
+/// A writer's proof of commit: the block header, signed by the responding node, and the
+/// transaction's Merkle path.
 package struct WriteReceipt: Hashable, Sendable {
     package let transaction: Digest
     package let digest: Digest
@@ -28,11 +28,11 @@ package struct WriteReceipt: Hashable, Sendable {
     /// What the node signs, once per block.
     package static func message(block: Digest) -> [UInt8] { Domain.receipt.prefix + block.bytes }
 
-    /// Whether node, header and path agree: the node's block holds an accepted transaction of this
-    /// `digest`, or refused one of this `transaction` id for this reason.
+    /// Whether the signature and path prove that the block accepted `digest`, or refused
+    /// `transaction` for this reason.
     ///
-    /// The header binds accepted transactions by digest and refused ones by id. That the digest is
-    /// of a transaction with this id shows only with its bytes: ask `speaks(of:)`.
+    /// The header binds accepted transactions by digest and refused ones by id. Use `speaks(of:)`
+    /// to check that the digest and the id belong together.
     package func holds(key: PublicKey) -> Bool {
         guard let header = try? Header(bytes: headerBytes), let parsed = try? ParsedKey(key),
             parsed.verifies(

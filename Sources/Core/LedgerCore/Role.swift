@@ -36,15 +36,14 @@ package enum Role: String, Sendable, CaseIterable, Comparable {
 }
 
 extension WireParameters {
-    /// What somebody holds, with the built-in roles whose permissions come with it.
+    /// The `held` roles, plus the built-in roles whose permissions its custom roles have.
     package func withPermissions(_ held: [String]) -> [String] {
         guard !ownRoles.isEmpty else { return held }
         let more = ownRoles.filter { held.contains($0.name) }.map(\.like)
         return held + Set(more).subtracting(held).sorted()
     }
 
-    /// Whether each role that the network defines has a new name on the list, and the permissions
-    /// of a role whose holders write records.
+    /// Whether the custom roles are sorted, unique, listed in `roles` and valid.
     var hasGoodOwnRoles: Bool {
         zip(ownRoles, ownRoles.dropFirst()).allSatisfy { $0.name < $1.name }
             && ownRoles.allSatisfy { roles.contains($0.name) && $0.isGood }
@@ -57,8 +56,7 @@ extension WireParameters {
 }
 
 extension WireOwnRole {
-    /// Whether its name is none of the built-in ones, and it has the permissions of one whose
-    /// holders write records.
+    /// Whether the name is valid and not an original role's, and `like` is a record author role.
     package var isGood: Bool {
         Name.isValid(name) && Role(original: name) == nil
             && Role.recordAuthors.contains { $0.rawValue == like }

@@ -1,5 +1,5 @@
-/// A block's header under the stamp key of the node that serves it. Whoever holds two of one node
-/// that contradict each other has evidence: see ``Evidence``.
+/// A block header signed by the node that serves it. Two contradictory ones from the same node are
+/// ``Evidence`` of a fork.
 package struct SignedHeader: Hashable, Sendable {
     package let headerBytes: [UInt8]
     package let header: Header
@@ -48,7 +48,7 @@ package struct SignedHeader: Hashable, Sendable {
     }
 }
 
-/// One message of the stream of blocks: a block, or a sign of life.
+/// One message of the block stream: a block or a heartbeat.
 package struct BlockMessage: Sendable {
     package let head: SignedHeader
     /// `nil`: the sender has no further block at the moment.
@@ -73,7 +73,7 @@ package struct BlockMessage: Sendable {
         }
     }
 
-    /// The message behind its length.
+    /// The message with a length prefix.
     package var framed: [UInt8] {
         var wire = WireBlockMessage()
         wire.head = head.wire

@@ -16,7 +16,7 @@ package struct SnapshotBlock: Sendable {
 
     /// An accepted transaction, in the order of the log.
     package struct Accepted: Sendable, Hashable {
-        /// In a block that is not whole, nothing but the snapshot's maker vouches for it.
+        /// If the block's body is omitted, only the snapshot's creator vouches for the id.
         package let id: Digest
         package let digest: Digest
         /// Its place among all transactions of the block.
@@ -45,8 +45,8 @@ package struct SnapshotBlock: Sendable {
         /// The transaction itself.
         package var transaction: UnverifiedTransaction { submission.transactions[index] }
 
-        /// As a snapshot and a node that began with one keep them, in the order of the log. What
-        /// was handed in together stands there once: with each it could take more than memory has.
+        /// Encodes entries in log order for a snapshot, or a node started from one. A shared
+        /// submission is stored once, because repeating it could exhaust memory.
         package static func wires(_ all: [Membership]) -> [WireSnapshotMembership] {
             var first: Membership?
             return all.map { one in
@@ -63,8 +63,8 @@ package struct SnapshotBlock: Sendable {
             }
         }
 
-        /// Whether the other one's submission is this one's, too. The signature alone does not say
-        /// so: of P-256 somebody can make one that fits two.
+        /// Whether both entries come from the same submission. Equal signatures do not prove that,
+        /// because one P-256 signature can be crafted to fit two messages.
         private func came(with other: Membership) -> Bool {
             let there = other.submission
             return submission.node == there.node && submission.signature == there.signature
@@ -72,9 +72,9 @@ package struct SnapshotBlock: Sendable {
                 && there.transactions[index].digest == transaction.digest
         }
 
-        /// Reads it back.
+        /// Decodes an entry.
         ///
-        /// - Parameter known: gives the submission of one that was read before, by its id.
+        /// - Parameter known: returns the submission of an earlier entry by its transaction id.
         package init(
             _ wire: WireSnapshotMembership, known: (Digest) throws -> Submission?
         ) throws {
@@ -140,7 +140,7 @@ package struct SnapshotBlock: Sendable {
             .blockMismatch, "the block at height \(header.height) does not match its header")
     }
 
-    /// The lists of a block that is not whole.
+    /// Decodes the accepted transactions listed for a block without a body.
     private static func accepted(_ wire: WireSnapshotBlock) throws -> [Accepted] {
         let count = wire.digests.count / Digest.size
         guard wire.digests.count == count * Digest.size, wire.ids.count == wire.digests.count,
@@ -181,8 +181,8 @@ package struct SnapshotBlock: Sendable {
         }
     }
 
-    /// What a whole block holds: its transactions, the accepted ones among them by its refusals,
-    /// all compared with the header.
+    /// Extracts a full block's accepted and membership transactions, checking its batch and
+    /// refusals against the header.
     package static func contents(
         _ block: Block, _ header: Header, firstLeaf: UInt64
     ) throws -> (accepted: [Accepted], membership: [Membership]) {

@@ -23,7 +23,7 @@ package enum SnapshotFile {
     }
 }
 
-/// Why a snapshot is not taken: a stable reason, and a line for a person.
+/// Why a snapshot is rejected: a stable reason code and a readable message.
 package struct SnapshotRefusal: Error, Hashable, Sendable {
     package let reason: Reason
     package let message: String
@@ -33,7 +33,7 @@ package struct SnapshotRefusal: Error, Hashable, Sendable {
         self.message = message
     }
 
-    /// Every reason by its word.
+    /// The stable reason codes.
     package enum Reason: String, Sendable, CaseIterable {
         /// No snapshot, or a byte of it was altered: magic, length, digest or encoding.
         case damaged = "snapshot-damaged"
@@ -45,17 +45,17 @@ package struct SnapshotRefusal: Error, Hashable, Sendable {
         case outOfOrder = "snapshot-out-of-order"
         /// A version of the format that this program does not know.
         case versionUnknown = "snapshot-version-unknown"
-        /// The genesis in it does not hold.
+        /// The snapshot's genesis is invalid.
         case genesisInvalid = "genesis-invalid"
         /// It is of another network than the trusted genesis.
         case genesisNotTrusted = "genesis-not-trusted"
-        /// Block 0 is not what the genesis founds.
+        /// Block 0 does not match the genesis.
         case genesisSeal = "genesis-seal"
         /// A header is malformed or does not follow the one before it.
         case headerBroken = "header-broken"
-        /// What is shown of a block is not what its header says.
+        /// A block's contents do not match its header.
         case blockMismatch = "block-mismatch"
-        /// A block so new that its transactions could come again is not whole.
+        /// A block within the replay window has no body.
         case bodyMissing = "body-missing"
         /// A header or the checkpoint names another log than the leaves lead to.
         case logMismatch = "log-mismatch"
@@ -71,9 +71,9 @@ package struct SnapshotRefusal: Error, Hashable, Sendable {
         case quorumMissing = "quorum-missing"
         /// A membership transaction is refused, misplaced, or one is missing.
         case membershipInvalid = "membership-invalid"
-        /// It ends before the checkpoint that is known.
+        /// The snapshot ends before the known checkpoint.
         case olderThanKnown = "older-than-known"
-        /// Its log does not go on from the checkpoint that is known.
+        /// The snapshot's log does not extend the known checkpoint.
         case otherHistory = "other-history"
     }
 }
@@ -124,7 +124,7 @@ package struct SnapshotChunks {
         }
     }
 
-    /// The next chunk, whose digest holds.
+    /// Reads the next chunk and verifies its digest.
     package mutating func next() throws -> WireSnapshotChunk.OneOf_Part {
         let length = try whole(4).reduce(0) { $0 << 8 | Int($1) }
         guard (1...SnapshotFile.chunkBytesMax).contains(length) else {

@@ -1,16 +1,16 @@
-/// What a snapshot says of itself; nothing of it is believed before the walk ends.
+/// A snapshot's description of itself, untrusted until the walk completes.
 package struct SnapshotManifest: Sendable {
     package let genesis: Genesis
     package let channel: String
-    /// The block whose state the entries are.
+    /// The height of the state that the entries make up.
     package let stateHeight: UInt64
     /// The block whose header carries that state's root.
     package let rootHeight: UInt64
-    /// Blocks from here on are whole.
+    /// The first height whose block has a body.
     package let firstBody: UInt64
     /// The newest block.
     package let height: UInt64
-    /// Of the log up to the newest block's seal.
+    /// The checkpoint of the log up to the newest block's header leaf.
     package let checkpoint: Checkpoint
 
     init(_ wire: WireSnapshotManifest) throws(SnapshotRefusal) {
@@ -55,10 +55,11 @@ package struct SnapshotEntry: Sendable {
     package let leaf: Digest
 }
 
-/// Goes through a snapshot once, with memory for one chunk, and checks all of it that needs no
-/// contract: chunks and order; that each header follows the one before; that blocks are what their
-/// headers say; the log's root in every header and in the checkpoint; the state's root from the
-/// entries. Who the members are, and so whose cosignatures count, is the visitor's matter.
+/// Verifies a snapshot in one pass, holding one chunk in memory.
+///
+/// It checks what needs no contract: chunk order, header links, block contents, the log root in
+/// each header and the checkpoint, and the state root. The visitor must check membership and
+/// cosignatures.
 package struct SnapshotWalk {
     /// Sees the parts in their order, each when it was checked against those before.
     package struct Visitor {
@@ -85,19 +86,19 @@ package struct SnapshotWalk {
         package let transactions: UInt64
         package let entries: UInt64
         package let stateRoot: Digest
-        /// Of the newest block, milliseconds since 1970.
+        /// The newest block's time, in ms since 1970.
         package let timeMs: UInt64
         package let hash: Digest
     }
 
-    /// Where the blocks stand.
+    /// Progress through the blocks.
     private struct Position {
         var next: UInt64 = 0
         var hash = Digest.zero
         var timeMs: UInt64 = 0
         var log = LogTree()
         var transactions: UInt64 = 0
-        /// The time of the newest block that is not whole.
+        /// The time of the newest block without a body.
         var lightMs: UInt64?
         var stateRoot: Digest?
     }

@@ -1,10 +1,10 @@
 import Crypto
 
-/// The stamp of a request whose intents author and node both build: from a seed, so that a bundle
-/// of thousands of writes is stamped by a header of 200 bytes.
+/// The signature of a request whose intents both author and node derive from a seed, so that a
+/// 200-byte header signs a bundle of thousands of writes.
 ///
-/// Write `i` of the request gets its record id, nonce and commitment secret from
-/// HKDF-SHA-256(seed, info = domain ‖ kind ‖ i), RFC 5869.
+/// Write `i` of the request gets its record id, nonce and commitment secret from HKDF-SHA-256(seed,
+/// info = domain ‖ kind ‖ i), RFC 5869.
 package struct StampedRequest: Hashable, Sendable {
     /// 32 fresh random bytes.
     package let seed: Digest
@@ -80,7 +80,7 @@ package struct StampedRequest: Hashable, Sendable {
         return Identifier(high: high, low: low)
     }
 
-    /// The record of write `index`: the one that is followed, or a new one.
+    /// The record id of write `index`: the updated record's, or a derived one.
     package func record(_ index: Int) -> Identifier {
         follows?.record ?? identifier(.record, index)
     }

@@ -3,19 +3,17 @@
 package enum PageName {
     /// Bytes of the version at the end of a name.
     package static let versionSize = 8
-    /// The row that holds the newest root slot; with a version behind it, the root of that version.
+    /// The row with the newest root slot; with a version suffix, the root of that version.
     package static let root: [UInt8] = [0xfd]
-    /// Where the root's row lay before leaves were kept with their keys: who finds it there has
-    /// pages of an earlier form.
+    /// The root row of the old page format, whose leaves had no keys; it identifies such stores.
     package static let rootOfEarlierForms: [UInt8] = [0xfe]
 
-    /// A name without its version.
+    /// Appends a version to a page name.
     package static func versioned(_ place: [UInt8], _ version: UInt64) -> [UInt8] {
         place + withUnsafeBytes(of: (UInt64.max - version).bigEndian) { [UInt8]($0) }
     }
 
-    /// The version at the end of a name; `nil` for the newest root's row and for rows that stand
-    /// beside the tree.
+    /// The version at the end of a name; `nil` for the newest root's row and for non-tree rows.
     package static func version(of name: UnsafeRawBufferPointer) -> UInt64? {
         guard name.count > versionSize, name[0] <= root[0] else { return nil }
         return UInt64.max
@@ -121,7 +119,7 @@ package enum SlotCoding {
     }
 }
 
-/// A state entry's key among other bytes: its length in two bytes, big-endian, then the key.
+/// Encodes a state key with a two-byte big-endian length prefix.
 package enum StateKeyCoding {
     private static let lengthSize = MemoryLayout<UInt16>.size
 
@@ -136,7 +134,7 @@ package enum StateKeyCoding {
         bytes.append(contentsOf: key)
     }
 
-    /// Reads a key at `position`, and moves that behind it.
+    /// Reads a key at `position` and advances past it.
     package static func take(
         from bytes: [UInt8], _ position: inout Int
     ) throws(MalformedBytes) -> ArraySlice<UInt8> {

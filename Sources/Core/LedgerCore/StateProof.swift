@@ -1,7 +1,6 @@
-/// Whether the state had an entry, shown against a state root: siblings from the entry's place up
-/// to the root, and what stands at that place.
+/// A Merkle proof that a state entry is present or absent.
 package struct StateProof: Hashable, Sendable {
-    /// What stands where the entry's path ends.
+    /// What is found at the end of the entry's path.
     package enum Place: Hashable, Sendable {
         /// The entry, with this value.
         case present(value: [UInt8])
@@ -47,7 +46,7 @@ package struct StateProof: Hashable, Sendable {
         return climb(from: hash, at: path)
     }
 
-    /// The root that the siblings lead to from what stands at their place.
+    /// Hashes from `bottom` up through the siblings to the root.
     private func climb(from bottom: Digest, at path: Digest) -> Digest {
         var hash = bottom
         for (level, sibling) in siblings.enumerated() {
@@ -64,9 +63,8 @@ package struct StateProof: Hashable, Sendable {
         self.root(of: StateTree.path(of: key)) == root
     }
 
-    /// Whether what it shows as another entry is an inner node under `root`: in place of path and
-    /// value stand the node's two children. Nodes and entries are hashed apart, so that this proves
-    /// nothing; whoever tries it means to deceive.
+    /// Whether the proof is a forgery that presents an inner node's children as another entry's
+    /// path and value. Nodes and entries hash under different domains, so it never verifies.
     package func showsInnerNode(key: [UInt8], root: Digest) -> Bool {
         guard siblings.count <= StateProof.siblingsMax, case .other(let left, let value) = place,
             let right = Digest(value)
@@ -77,10 +75,10 @@ package struct StateProof: Hashable, Sendable {
 }
 
 extension StateProof {
-    /// Where a path ends in a tree, before the value of what stands there is known.
+    /// The slot at the end of a path and its siblings, before the entry's value is loaded.
     package struct Walk: Hashable, Sendable {
         package let end: StateTree.Slot
-        /// As in a proof.
+        /// Sibling hashes, from the slot up to the root.
         package let siblings: [Digest]
     }
 
@@ -103,7 +101,7 @@ extension StateProof {
                 throw StatePageGone(version: version)
             }
             var range = try PageCoding.decode(bytes)[...]
-            // Level by level: where fewer than two entries are left, the tree ends here already.
+            // Descend bit by bit, stopping at a subtree with fewer than two entries.
             for bit in 0..<StateTree.nibbleBits {
                 guard case .branch = slot else { break }
                 let middle = range.startIndex + range.count / 2
@@ -119,7 +117,7 @@ extension StateProof {
     }
 }
 
-/// A page that a state's tree names is not kept any more: that state is older than what is kept.
+/// A page of the state tree was pruned: the state is older than the retained history.
 package struct StatePageGone: Error, Hashable, Sendable {
     /// The version that the page has: the height of the state in which it last changed.
     package let version: UInt64

@@ -67,7 +67,7 @@ package struct StateRoot {
             path: right.path)
     }
 
-    /// The same leaves seen from a place nearer the root: beside a branch, an empty half counts.
+    /// Rehashes a subtree up to `depth`, with an empty sibling at each level; a leaf is unchanged.
     private static func lift(_ subtree: Subtree, to depth: Int) -> Subtree {
         guard var at = subtree.depth else { return subtree }
         var lifted = subtree

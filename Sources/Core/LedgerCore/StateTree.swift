@@ -27,11 +27,11 @@ package enum StateTree {
     /// A change of one entry: its new leaf hash, or `nil` where it was removed.
     package struct Change: Hashable, Sendable {
         package let key: [UInt8]
-        /// That of the key.
+        /// The key's path.
         package let path: Digest
         package let leaf: Digest?
 
-        /// What the entry is from now on; without a value it is removed.
+        /// Sets the entry's value, or removes the entry if `value` is `nil`.
         package init(key: [UInt8], value: [UInt8]?) {
             let path = StateTree.path(of: key)
             self.init(
@@ -46,8 +46,8 @@ package enum StateTree {
         }
     }
 
-    /// A page to store under a name; rows beside the pages may also be deleted. A page without
-    /// bytes says that from its version on there is none at its place.
+    /// A write of a named page; `nil` bytes delete a non-tree row. An empty page is a tombstone
+    /// from its version on.
     package struct PageWrite: Hashable, Sendable {
         package let name: [UInt8]
         package let bytes: [UInt8]?
@@ -58,7 +58,7 @@ package enum StateTree {
         }
     }
 
-    /// What stands at one place of the tree.
+    /// The content of one position in the tree.
     package enum Slot: Hashable, Sendable {
         case empty
         /// One entry. The key is a slice of the page that it was read from, so that a page is

@@ -6,9 +6,9 @@ package struct StateTreeUpdate {
     private var written: [[StateTree.PageWrite]] = []
     private var newest: StateTree.Slot?
     private let finished: (([StateTree.PageWrite]) throws -> Void)?
-    /// Subtrees at this depth are told of one by one: 256 of them.
+    /// The depth of the 256 subtrees that are passed to `finished` one by one.
     private static let finishedDepth = 2
-    /// Into so many parts the work falls at most.
+    /// The maximum number of parts passed to `finished`.
     package static let finishedParts = 256
 
     /// - Parameters:
@@ -107,7 +107,7 @@ package struct StateTreeUpdate {
         return combined
     }
 
-    /// Gives away what is below `finishedDepth`.
+    /// Passes the pages at `finishedDepth` and deeper to `finished`, and drops them.
     private mutating func handOver(
         to finished: ([StateTree.PageWrite]) throws -> Void
     ) throws {

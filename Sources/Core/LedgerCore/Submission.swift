@@ -3,8 +3,7 @@ package struct Submission: Sendable {
     package let node: Identifier
     package let transactions: [UnverifiedTransaction]
     package let signature: [UInt8]
-    /// Where the signature is known to hold, because it was made or checked here: the network, and
-    /// the id of the key.
+    /// The network and key id for which the signature was already made or verified.
     private var known: (network: Digest, key: Digest)?
 
     /// Stamps transactions as the node `node`.
@@ -57,8 +56,7 @@ package struct Submission: Sendable {
             + root.bytes
     }
 
-    /// Whether the node's stamp holds. What was made or checked here under that key is not checked
-    /// again.
+    /// Whether the node's signature is valid; skips the check if it was already done for `key`.
     package func holds(network: Digest, under key: PublicKey) throws -> Bool {
         if let known, known == (network, key.id) { return true }
         return holds(network: network, key: try ParsedKey(key))

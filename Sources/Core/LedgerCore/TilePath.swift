@@ -2,7 +2,7 @@
 /// all but the last of them after an `x`.
 package struct TilePath: Hashable, Sendable {
     package let index: UInt64
-    /// Hashes or entries that are asked for: 256, or fewer of a tile that still grew.
+    /// The number of hashes or entries: 256, or fewer for a partial tile.
     package let width: Int
 
     /// Groups of three digits that a 64-bit index can have.
@@ -13,7 +13,7 @@ package struct TilePath: Hashable, Sendable {
         self.width = width
     }
 
-    /// Reads the segments of a path; `nil` where they are not the one text of a tile.
+    /// Parses path segments; `nil` unless they are a tile's canonical path.
     package init?(segments: [String]) {
         var groups = segments[...]
         var width = LogTree.tileWidth
@@ -39,7 +39,7 @@ package struct TilePath: Hashable, Sendable {
             index = sum
         }
         self.init(index: index, width: width)
-        // One tile has one path: no groups of zeros before the first that counts.
+        // Reject non-canonical paths, such as those with leading groups of zeros.
         guard self.segments == segments else { return nil }
     }
 

@@ -1,6 +1,7 @@
-/// What a member's node says to another of a read of copies: docs/guides/audit-log.md.
+/// An audit event for a read of shared copies, forwarded to the custodian
+/// (docs/guides/audit-log.md).
 extension WireSignedToldRead {
-    /// Of 64 records, and of as many roles as anybody has.
+    /// Largest encoded audit event: 64 records and all roles.
     package static let readBytesMax = 4_096
 
     /// Signed by the node that has the copies.
@@ -12,7 +13,7 @@ extension WireSignedToldRead {
         signature = try key.sign(Domain.toldRead.prefix + bytes).field
     }
 
-    /// What it says, where one of the keys signed it; else `nil`.
+    /// The event, or `nil` if none of `keys` signed it.
     package func verified(by keys: [ParsedKey]) throws(MalformedBytes) -> WireToldRead? {
         let message = Domain.toldRead.prefix + [UInt8](read)
         let signature = [UInt8](signature)
@@ -27,7 +28,6 @@ extension WireSignedToldRead {
 }
 
 extension WireAccessReceipt {
-    /// What another member's node said of it, which was checked when it came; `nil` where it was
-    /// read here.
+    /// The event as another member's node forwarded it, verified on arrival; `nil` for local reads.
     package var there: WireToldRead? { hasTold ? try? told.said() : nil }
 }

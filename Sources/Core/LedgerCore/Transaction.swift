@@ -1,6 +1,6 @@
 /// A transaction as it came: decoded, its stamps not yet checked. It cannot be applied.
 package struct UnverifiedTransaction: Sendable {
-    /// One reference, for it passes through many hands.
+    /// Boxed, because transactions are copied often.
     private let parts: Parts
 
     private final class Parts: Sendable {
@@ -21,7 +21,7 @@ package struct UnverifiedTransaction: Sendable {
                 stamps: wire.stamps, attachment: try Attachment(bytes: [UInt8](wire.attachment)))
         }
 
-        /// `bytes` hold the other parts.
+        /// `bytes` is the encoding of the other arguments.
         init(
             bytes: [UInt8], intent: ReceivedIntent, stamps wires: [WireStamp],
             attachment: Attachment
@@ -65,8 +65,7 @@ package struct UnverifiedTransaction: Sendable {
             ReceivedIntent(bytes: intentBytes), stamps: stamps, attachment: attachment)
     }
 
-    /// Puts the parts together. What is encoded here is not decoded again, but held to the same
-    /// limits.
+    /// Assembles a transaction, enforcing the decoding limits without decoding it again.
     package init(
         _ intent: ReceivedIntent, stamps: [EStamp], attachment: Attachment
     ) throws(MalformedBytes) {
@@ -84,10 +83,9 @@ package struct UnverifiedTransaction: Sendable {
             attachment: try Attachment(attached))
     }
 
-    /// Checks every stamp against the key it names; `key` gives the key with that id, or `nil`.
+    /// Verifies every stamp; `key` looks up a public key by id.
     ///
-    /// Whether a key may speak for the author at a given height is the contracts' question, asked
-    /// against state; this answers only whether the signatures hold.
+    /// This checks only the signatures. The contracts decide whether a key may act for the author.
     package func verified(
         key: (Digest) throws -> (PublicKey, ParsedKey)?
     ) throws -> VerifiedTransaction {
@@ -95,7 +93,7 @@ package struct UnverifiedTransaction: Sendable {
         return try verified(after: &last, key: key)
     }
 
-    /// The same for one of several transactions in a row, which may share a signature.
+    /// Verifies every stamp, skipping a batch signature that `last` has already verified.
     package func verified(
         after last: inout LastValidSignature, key: (Digest) throws -> (PublicKey, ParsedKey)?
     ) throws -> VerifiedTransaction {
@@ -111,8 +109,7 @@ package struct UnverifiedTransaction: Sendable {
     }
 }
 
-/// The first of a transaction's stamps that was not accepted: its key, and its place among them.
-/// One key may have stamped twice.
+/// A transaction's first invalid stamp, by key and index, since one key may sign twice.
 package enum StampProblem: Error, Hashable, Sendable {
     case unknownKey(Digest, at: Int)
     case doesNotHold(Digest, EStamp.Fault, at: Int)
@@ -131,16 +128,16 @@ package struct Attachment: Hashable, Sendable {
     /// One entry for each write of a records command; empty for other contracts.
     package var writes: [WriteAttachment] = []
     package var claims: [Claim] = []
-    /// Claims that end with this transaction.
+    /// Reservations that this transaction releases.
     package var released: [Digest] = []
     package var onBehalf: OnBehalf?
 
     package init() {}
 
-    /// Whether it has nothing to say about records, as the other contracts demand.
+    /// Whether it has no writes or reservations, as contracts other than `records` require.
     package var namesNoRecord: Bool { writes.isEmpty && claims.isEmpty && released.isEmpty }
 
-    /// Where a write's sealed content lies, or which record made it needless.
+    /// Where a write's encrypted content is stored, or which existing record satisfied it.
     package struct WriteAttachment: Hashable, Sendable {
         package var locator: Identifier
         package var paddedSizeBytes: UInt64
@@ -158,7 +155,7 @@ package struct Attachment: Hashable, Sendable {
         package var id: Digest
         package var kind: Kind
         package var write: Int
-        /// Block time in ms; `nil` lasts.
+        /// Expiry as a block time in ms; `nil` never expires.
         package var expiresMs: UInt64?
 
         package enum Kind: Int, Sendable { case condition = 1, idempotency, name }
@@ -171,14 +168,14 @@ package struct Attachment: Hashable, Sendable {
         }
     }
 
-    /// How the node knew the author for whom it stamped.
+    /// How the node authenticated the author for whom it signed.
     package struct OnBehalf: Hashable, Sendable {
-        /// Of a record, the digest of that of the token or the signed request, and the intent's id;
-        /// of an emergency, the former.
+        /// For an emergency, the digest of the token or signed request. For a record, a digest of
+        /// that digest and the intent's id.
         package var evidence: Digest
         package var tier: UInt32
 
-        /// DESIGN section 7 knows tiers 0, 1 and 2.
+        /// The highest authentication tier.
         package static let tierMax: UInt32 = 2
 
         package init(evidence: Digest, tier: UInt32) {

@@ -1,10 +1,9 @@
-/// Where a block's transactions begin in the block's bytes, so that one of them is read without all
-/// the others.
+/// The offsets of a block's transactions, so that one can be read without decoding the block.
 ///
-/// It only saves work: whoever reads by it compares what was read with what the log says.
+/// Only an optimisation: callers check what they read against the log.
 package struct TransactionStarts: Hashable, Sendable {
-    /// For each transaction, refused ones included, where its length stands: its bytes follow. The
-    /// topmost bit marks the first transaction of a submission.
+    /// The offset of each transaction's length prefix, refused ones included. The top bit marks the
+    /// first transaction of a submission.
     package let places: [UInt32]
 
     /// A block has less than 2^31 bytes.
@@ -35,8 +34,8 @@ package struct TransactionStarts: Hashable, Sendable {
         self.places = places.count == sizes.count ? places : []
     }
 
-    /// Of one submission; none where their sizes are others: then it did not decode when the block
-    /// was made, and was left out.
+    /// The offsets in one submission; empty if its sizes do not match, which means that it was
+    /// skipped as malformed when the block was made.
     private static func transactions(
         _ fields: WireFields, _ sizes: ArraySlice<Int>, _ start: Int
     ) -> [UInt32] {
@@ -51,8 +50,8 @@ package struct TransactionStarts: Hashable, Sendable {
         return found
     }
 
-    /// Where the length of a transaction stands, and the 16 bytes with the id of the node that
-    /// handed it in; `nil` where it is not known.
+    /// The offset of a transaction's length prefix and the range of the submitting node's id; `nil`
+    /// if unknown.
     package func place(of index: Int) -> (length: Int, node: Range<Int>)? {
         guard places.indices.contains(index),
             let first = places[...index].last(where: { $0 & TransactionStarts.mark != 0 })
@@ -77,10 +76,10 @@ package struct WireFields {
     private var position: Int
     private let end: Int
 
-    /// A field whose value has a length.
+    /// A length-delimited field.
     package struct Field: Equatable {
         package let number: Int
-        /// Where its length stands.
+        /// The offset of the length prefix.
         package let length: Int
         package let value: Range<Int>
     }
@@ -91,7 +90,7 @@ package struct WireFields {
         end = range?.upperBound ?? bytes.count
     }
 
-    /// The next field that has a length; `nil` at the end, and where this is no message.
+    /// The next length-delimited field; `nil` at the end or on malformed input.
     package mutating func next() -> Field? {
         while let tag = number() {
             switch tag & 7 {
@@ -121,8 +120,8 @@ package struct WireFields {
         return nil
     }
 
-    /// Where the value lies whose length stands at `start`; it may reach beyond the bytes. `nil`
-    /// where no length stands there.
+    /// The range of the value whose length prefix is at `start`; it may extend past `bytes`. `nil`
+    /// if the prefix is invalid.
     package static func value(at start: Int, of bytes: [UInt8]) -> Range<Int>? {
         bytes.withUnsafeBytes { bytes in
             var fields = WireFields(bytes, min(start, bytes.count)..<bytes.count)
@@ -131,7 +130,7 @@ package struct WireFields {
         }
     }
 
-    /// The bytes that a length takes.
+    /// The size of `count` as a varint.
     static func lengthSize(_ count: Int) -> Int {
         max(1, (Int.bitWidth - count.leadingZeroBitCount + 6) / 7)
     }

@@ -11,7 +11,7 @@ package struct RelyingParty: Hashable, Sendable {
     package static let idBytesMax = 253
     /// A domain name, its scheme and port, with room.
     package static let originBytesMax = 300
-    /// Pages of one key.
+    /// The most origins per key.
     package static let originsMax = 8
 
     /// Checks the texts: a lowercase domain name, origins of printable ASCII that JSON writes as
@@ -54,26 +54,26 @@ package struct RelyingParty: Hashable, Sendable {
     }
 }
 
-/// What of an authenticator's answer the ledger does not take. The raw values stand in blocks.
+/// Why the ledger rejects a WebAuthn assertion. The raw values appear in blocks.
 package enum WebAuthnFault: String, Hashable, Sendable, CaseIterable {
-    /// A document is cut, too long, or not as browsers write it.
+    /// The client or authenticator data is truncated, too long or badly formatted.
     case malformed = "webauthn-malformed"
     /// Made to register a key, not to sign.
     case type = "webauthn-type"
     /// Another intent, purpose or hop.
     case challenge = "webauthn-challenge"
-    /// Another page, or a page inside another one.
+    /// An unregistered origin, or a cross-origin frame.
     case origin = "webauthn-origin"
-    /// Another domain's.
+    /// The RP ID hash does not match.
     case relyingParty = "webauthn-relying-party"
-    /// Nobody touched the authenticator, or it did not find out who.
+    /// The user-present or user-verified flag is not set.
     case userNotVerified = "webauthn-user-not-verified"
 }
 
 extension EStamp.WebAuthnEvidence {
     /// Hash of the RP ID, flags, counter (WebAuthn section 6.1).
     private static let authenticatorDataBytesMin = 37
-    /// With extensions; what browsers send is far below.
+    /// Size limit of client or authenticator data, with ample room for extensions.
     package static let documentBytesMax = 4096
     /// User present and user verified.
     private static let flags: UInt8 = 0b0000_0101
@@ -102,9 +102,8 @@ extension EStamp.WebAuthnEvidence {
     }
 }
 
-/// What a browser says of the page that asked, read as WebAuthn section 5.8.1.2 has it for
-/// verifiers without a whole JSON parser: type, challenge, origin and crossOrigin come first and in
-/// this order, and whatever follows is covered by the signature and means nothing here.
+/// Client data, parsed by the limited algorithm of WebAuthn section 5.8.1.2. Type, challenge,
+/// origin and crossOrigin come first, in this order; the rest is signed but ignored.
 private struct ClientData {
     let type: String
     let challenge: String
@@ -134,7 +133,7 @@ private struct ClientData {
         self.challenge = challenge
         self.origin = origin
         isCrossOrigin = skip(#","crossOrigin":true"#)
-        // Some browsers leave it out where the page stands alone.
+        // Some browsers omit `crossOrigin` when it is false.
         if !isCrossOrigin { _ = skip(#","crossOrigin":false"#) }
         guard rest.first == UInt8(ascii: ",") || rest.count == 1 else { return nil }
     }

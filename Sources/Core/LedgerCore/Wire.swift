@@ -38,7 +38,7 @@ package enum WireLimit {
     package static let genesisBytes = 1024 * 1024
     /// A proof carries every membership transaction since genesis.
     package static let proofBytes = 256 * 1024 * 1024
-    /// FHIR transactions have up to 4,096 entries (DESIGN section 4).
+    /// FHIR transactions have up to 4,096 entries.
     package static let writesPerIntent = 4096
     /// An author, a node, approvers: more is abuse.
     package static let stampsPerTransaction = 64

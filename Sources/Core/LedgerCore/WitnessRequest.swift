@@ -14,7 +14,7 @@ package struct WitnessRequest: Hashable, Sendable {
         self.checkpoint = checkpoint
     }
 
-    /// The one text of the request.
+    /// The request's canonical text.
     package var text: String {
         "old \(oldSize)\n" + path.map { Base64.encode($0.bytes) + "\n" }.joined() + "\n"
             + checkpoint.note
