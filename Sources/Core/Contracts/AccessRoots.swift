@@ -1,8 +1,7 @@
 package import LedgerCore
 
-/// Roots over the receipts of reads: each node's word that this is all that was read there, so that
-/// whoever has a list can show it if a later one leaves a receipt out
-/// (docs/design/access-control.md).
+/// Records each node's root over its audit events, so that the holder of a list can prove that a
+/// later one omits an event (docs/design/access-control.md).
 package enum AccessRoots: LedgerContract {
     package static let name = Contracts.Name.access
     package static let admitsNodes = true
@@ -24,7 +23,7 @@ package enum AccessRoots: LedgerContract {
             guard !overflow else { throw Refusal(.malformed) }
             entry.restarts = restarts
         } else if let known {
-            // The same once more says that nobody read anything since.
+            // Repeating the same root attests that there were no reads since.
             let isSame = commit.receipts == known.receipts && commit.root == known.root
             guard commit.receipts > known.receipts || isSame else {
                 throw Refusal(.receiptsBehind)

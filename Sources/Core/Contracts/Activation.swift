@@ -6,7 +6,7 @@ enum Activation {
     /// Longest name of a release in bytes: `0.10.2`, with room.
     static let releaseBytesMax = 32
 
-    /// Plans versions for a height that is to come. One activation waits at a time.
+    /// Schedules contract versions for a future height. Only one activation can be pending.
     static func activate(
         _ command: WireActivate, _ context: BlockContext, _ state: inout StateOverlay
     ) throws {
@@ -28,7 +28,7 @@ enum Activation {
         }
         let next = rows(table.contracts, command.versions)
         let members = next.first { $0.name == Contracts.Name.members.rawValue }
-        // Whoever begins versions begins with what can begin more of them.
+        // The result must include a `members` version that supports further activations.
         guard let members, members.newest >= ContractVersions.membersVersion,
             next.count <= ContractVersions.contractsMax,
             table.begun.count < ContractVersions.activationsMax
@@ -37,7 +37,7 @@ enum Activation {
         state.set(.contracts, table)
     }
 
-    /// Takes back what waits, named by its height.
+    /// Cancels the pending activation, identified by its height.
     static func cancel(_ command: WireCancelActivation, _ state: inout StateOverlay) throws {
         var table = try ContractVersions.table(state)
         guard table.hasPending, table.pending.height == command.height else {
@@ -47,7 +47,7 @@ enum Activation {
         state.set(.contracts, table)
     }
 
-    /// Stops or lets go on one contract, from the next transaction on.
+    /// Pauses or resumes a contract, from the next transaction on.
     static func pause(_ contract: String, _ paused: Bool, _ state: inout StateOverlay) throws {
         // Without the members contract nothing could be resumed.
         guard contract != Contracts.Name.members.rawValue else { throw Refusal(.notPausable) }
@@ -55,15 +55,15 @@ enum Activation {
         guard let index = table.contracts.firstIndex(where: { $0.name == contract }) else {
             throw Refusal(.unknownSubject)
         }
-        // Nothing refuses an emergency. Ledgers without that contract give the reason that they
-        // always gave.
+        // Break-glass cannot be paused. This follows the lookup, so that ledgers without the
+        // contract keep their refusal reason.
         guard contract != Contracts.Name.emergency.rawValue else { throw Refusal(.notPausable) }
         guard table.contracts[index].paused != paused else { throw Refusal(.alreadyExists) }
         table.contracts[index].paused = paused
         state.set(.contracts, table)
     }
 
-    /// Refuses a list of versions that is not one: names, order, numbers.
+    /// Checks the count, names, order and numbers of a version list.
     static func check(_ versions: [WireContractVersion]) throws {
         guard (1...ContractVersions.contractsMax).contains(versions.count),
             versions.allSatisfy({

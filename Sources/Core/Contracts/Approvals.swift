@@ -1,12 +1,11 @@
 package import LedgerCore
 
-/// Acts that wait on the ledger for stamps: proposed as an intent, approved or refused by those
-/// whom the policy asks for, carried out in the block in which the policy is met
-/// (docs/design/ledger.md).
+/// Proposals: intents that wait on the ledger for approvals and run in the block in which their
+/// policy is met (docs/design/ledger.md).
 ///
-/// What is decided here follows from the transactions' bytes and their order alone. A stamp counts
-/// as made at the end of its own window, and deadlines count from the beginning of the proposal's,
-/// so that whoever replays the log without the blocks' times comes to the same.
+/// Outcomes depend only on the transactions' bytes and order. A signature counts as made at the end
+/// of its own window, and deadlines count from the start of the proposal's, so that a replay
+/// without block times gives the same result.
 package enum Approvals {
     /// Longest intent that is kept on the ledger.
     static let intentBytesMax = 64 * 1024
@@ -21,7 +20,7 @@ package enum Approvals {
         switch command.command {
         case .propose(let propose):
             let id = Intent.id(of: [UInt8](propose.intent))
-            // It was asked for first before the ledger came to its stricter rules.
+            // Ledgers without the stricter rules check for a duplicate first.
             let isKnown = try !ContractVersions.isStrict(state) && isDuplicate(id)
             guard !isKnown, try state.value(.proposal(id)) == nil else {
                 throw Refusal(.duplicate)
@@ -48,7 +47,7 @@ package enum Approvals {
             let intent = try? Intent(bytes: [UInt8](propose.intent))
         else { throw Refusal(.malformed) }
         try check(intent, outer, context, state)
-        // Now its window is open: who began with a snapshot has ids of before on somebody's word.
+        // Check this after the window: a node started from a snapshot cannot verify older ids.
         guard try !isDuplicate(id) else { throw Refusal(.duplicate) }
         var proposal = WireProposalState()
         if propose.hasPolicy {
@@ -91,8 +90,7 @@ package enum Approvals {
         guard try ContractVersions.active(intent, state).isProposable else {
             throw Refusal(.notProposable)
         }
-        // Whom somebody trusts goes by an intent's beginning: it cannot be one from before that
-        // changed (`Recovery`).
+        // `Recovery` picks trusted people by the intent's start, so limit how far it is backdated.
         guard intent.notBeforeMs <= outer.notBeforeMs, context.timeMs <= intent.notAfterMs,
             try outer.notBeforeMs - intent.notBeforeMs <= state.memo.windowMaxMs(state)
         else { throw Refusal(.outsideWindow) }
@@ -112,7 +110,7 @@ package enum Approvals {
         }
         guard proposal.standing == .pending else { throw Refusal(.proposalClosed) }
         guard context.timeMs <= proposal.deadlineMs else { throw Refusal(.proposalExpired) }
-        // Who else stands behind a proposal says so with a transaction of their own.
+        // Each further approver must sign a separate transaction.
         guard transaction.stamps.allSatisfy({ $0.purpose == .author }),
             let key = transaction.stamps.first?.key,
             let signer = try Authority.signer(
@@ -160,8 +158,8 @@ package enum Approvals {
         let ballot = try rules.ballot(proposal, state)
         switch rules.policy.standing(ballot) {
         case .open: break
-        // Roles and members change: older stamps may suffice by now. Whoever refuses does not carry
-        // it out, and a key that others give would be good at once.
+        // After role or member changes, earlier approvals may suffice. A refusal must not run the
+        // intent, or a key added by others would be valid at once.
         case .met where reason != nil: break
         case .met:
             try run(rules, proposal, ballot, context, &state)
@@ -183,7 +181,7 @@ package enum Approvals {
         proposal.intent = [UInt8]().field
     }
 
-    /// The intent, as if its author had handed it in here with all these stamps.
+    /// Runs the intent as if its author had submitted it now with the collected signatures.
     private static func run(
         _ rules: Rules, _ proposal: WireProposalState, _ ballot: SignaturePolicy.Ballot,
         _ context: BlockContext, _ state: inout StateOverlay
@@ -205,10 +203,9 @@ package enum Approvals {
 }
 
 extension Proposals {
-    /// Whether stamps made from `nowMs` on can still bring a pending proposal about.
+    /// Whether signatures made from `nowMs` on can still complete a pending proposal.
     ///
-    /// No contract asks this, for it is a matter of time: people are told, so that nobody waits in
-    /// vain.
+    /// For display only: no contract calls it, because the result depends on the clock.
     package static func isOpen(
         _ proposal: WireProposalState, atMs nowMs: UInt64, _ state: StateOverlay
     ) throws -> Bool {
@@ -217,14 +214,14 @@ extension Proposals {
         do {
             rules = try Rules(proposal, state)
         } catch is Refusal {
-            // Nobody can be asked any more: somebody took back whom they trust, or left.
+            // The policy no longer resolves: a recovery plan was withdrawn, or somebody left.
             return false
         }
         guard try !Recovery.isOutdated(rules.intent, atMs: nowMs, state) else { return false }
         return rules.policy.isReachable(try rules.ballot(proposal, state), fromMs: nowMs)
     }
 
-    /// Whether a proposal still takes somebody's approval. No contract asks this either.
+    /// Whether a proposal still needs this person's approval. No contract calls it.
     package static func awaits(
         _ person: Identifier, _ proposal: WireProposalState, atMs nowMs: UInt64,
         _ state: StateOverlay
@@ -233,7 +230,7 @@ extension Proposals {
             let signer = try Authority.signer(person, state, untilMs: nowMs)
         else { return false }
         let rules = try Rules(proposal, state)
-        // It has those alone whose keys still hold: the others can stamp again.
+        // The ballot omits signatures by revoked keys, so those people can sign again.
         let ballot = try rules.ballot(proposal, state)
         return !(ballot.approved + ballot.refused).contains { $0.person == person }
             && rules.policy.use(of: signer, approves: true, ballot) == .counts
@@ -262,7 +259,7 @@ private struct Rules {
             ? .and([declared.policy, try SignaturePolicy(proposal.policy)]) : declared.policy
     }
 
-    /// The stamps whose keys still hold, by people as they are now.
+    /// The signatures whose keys are not revoked, with the signers' current roles.
     func ballot(
         _ proposal: WireProposalState, _ state: StateOverlay
     ) throws -> SignaturePolicy.Ballot {

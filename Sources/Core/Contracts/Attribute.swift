@@ -1,7 +1,6 @@
 import LedgerCore
 
-/// What a person has at their member beside roles, for example `specialty=cardiology`. Who vouches
-/// for it, `Vouching` says.
+/// A person's attribute at their member, such as `specialty=cardiology`. See `Vouching`.
 package struct Attribute: Hashable, Sendable {
     package let name: String
     package let value: String

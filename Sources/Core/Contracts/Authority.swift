@@ -1,6 +1,6 @@
 package import LedgerCore
 
-/// Who stands behind a transaction: the author, the node that handed it in, the signers.
+/// The parties to a transaction: the author, the submitting node and the signers.
 package struct Authority {
     package let author: Identifier
     package let member: Identifier
@@ -8,9 +8,9 @@ package struct Authority {
     package let signers: [SignaturePolicy.Signer]
     /// The keys that stamped.
     let keys: [Digest]
-    /// Who accepted last, where the author handed over what the transaction writes.
+    /// The last receiver in the hand-over chain, if any.
     var holder: Identifier?
-    /// When all keys that stamped are good, in ms since 1970: for intents whose window begins then.
+    /// The earliest intent window start at which all signing keys are valid, in ms since 1970.
     private(set) var keysFromMs: UInt64 = 0
 
     /// The authority of people whose stamps were collected.
@@ -73,7 +73,7 @@ package struct Authority {
                 guard let approver = Identifier(key.person) else { throw Refusal(.stampInvalid) }
                 signer = approver
             case .handOver, .accept:
-                // Passing on and taking over is a person's own act, and approves nothing.
+                // Only people sign hand-overs and acceptances, and these are not approvals.
                 guard takesHandOvers else { throw Refusal(.stampNotAllowed) }
                 guard Identifier(key.person) != nil else { throw Refusal(.stampInvalid) }
                 continue
@@ -96,7 +96,7 @@ package struct Authority {
         }
     }
 
-    /// A node that speaks for itself, under its own stamp alone. It holds no role.
+    /// The authority of a node that is the author and only signer. It holds no role.
     private init(
         itself node: Identifier, _ entry: WireNodeState, of member: Identifier,
         _ stamps: [EStamp], _ state: StateOverlay
@@ -107,15 +107,14 @@ package struct Authority {
         guard let key = try state.value(.key(stamp.key), as: WireKeyState.self),
             Identifier(key.node) == node
         else { throw Refusal(.stampInvalid) }
-        // A revoked one that still hands in speaks for the node alone, an ended one for nobody.
+        // A revoked key is accepted only while it is still among the node's signing keys.
         if key.revoked, !entry.stampKeys.contains(key.key), try ContractVersions.isStrict(state) {
             throw Refusal(.keyRevoked)
         }
         self.init(author: node, member: member, node: node, signers: [], keys: [stamp.key])
     }
 
-    /// Who holds it at the end of the chain of hand-overs among the stamps; `nil` where there is
-    /// none.
+    /// The last receiver in the hand-over chain; `nil` if there is no chain.
     private static func holder(
         _ stamps: [EStamp], author: Identifier, _ state: StateOverlay
     ) throws -> Identifier? {
@@ -137,8 +136,7 @@ package struct Authority {
         try state.value(.key(key), as: WireKeyState.self).flatMap { Identifier($0.person) }
     }
 
-    /// A person as a signer, with roles and attributes as they are now; `nil` for people of a
-    /// member that was struck.
+    /// A person as a signer, with current roles and attributes; `nil` if their member was removed.
     package static func signer(
         _ person: Identifier, _ state: StateOverlay, untilMs: UInt64 = 0
     ) throws -> SignaturePolicy.Signer? {

@@ -1,16 +1,16 @@
 import LedgerCore
 import SwiftProtobuf
 
-/// What most transactions of a block ask for, worked out once.
+/// A per-block cache of lookups that most transactions share.
 ///
-/// `entries` never holds what the block itself wrote; what follows from entries is forgotten
-/// whenever one that many transactions read is written or taken back.
+/// `entries` never holds the block's own writes. Derived values are dropped whenever a shared entry
+/// is written or rolled back.
 final class BlockMemo {
     /// Entries of the applied state (parameters, nodes, people, keys), decoded.
     var entries: [ByteKey: any SwiftProtobuf.Message] = [:]
-    /// Asked for by every transaction, and not there.
+    /// Shared keys known to be absent.
     var absent = Set<ByteKey>()
-    /// Values as they are applied, and `nil` for what is not there.
+    /// Raw values of the applied state; `nil` for absent entries.
     var applied: [ByteKey: [UInt8]?] = [:]
     /// Whether the block wrote an entry that many transactions read.
     private(set) var hasWrittenShared = false
@@ -20,7 +20,7 @@ final class BlockMemo {
     private var recordWriters: [RecordWriter: Bool] = [:]
     private var active: (contract: String, version: UInt32, name: Contracts.Name)?
 
-    /// Whose authority it is: one author under one own stamp, through one node.
+    /// The cache key for a transaction signed only by its author.
     private struct AuthorityKey: Hashable {
         let author: Identifier
         let node: Identifier
@@ -28,7 +28,7 @@ final class BlockMemo {
         let contract: Contracts.Name
         let version: UInt32
 
-        /// `nil` where the stamps say more than that.
+        /// `nil` if the transaction has any other stamp.
         init?(
             _ transaction: UnverifiedTransaction, _ node: Identifier, _ contract: Contracts.Name
         ) {
@@ -48,7 +48,7 @@ final class BlockMemo {
         forget()
     }
 
-    /// Something that was written is as before.
+    /// Called after writes are rolled back.
     func undone() { if hasWrittenShared { forget() } }
 
     private func forget() {
@@ -58,7 +58,7 @@ final class BlockMemo {
         active = nil
     }
 
-    /// Who stands behind a transaction.
+    /// The transaction's authority, cached where possible.
     func authority(
         _ transaction: UnverifiedTransaction, submittedBy node: Identifier,
         contract: Contracts.Name, state: StateOverlay
@@ -109,7 +109,7 @@ final class BlockMemo {
         return found
     }
 
-    /// The contract that an intent speaks to, where the ledger runs that version now.
+    /// The intent's contract, if that version is active.
     func active(_ intent: Intent, _ state: StateOverlay) throws -> Contracts.Name {
         if let active, active.version == intent.contractVersion, active.contract == intent.contract
         {

@@ -1,10 +1,10 @@
 package import LedgerCore
 
 extension [WireProposalStamp] {
-    /// Keeps somebody's stamp in the place of the one that they made before.
+    /// Adds a person's signature, replacing their earlier one.
     ///
     /// - Parameters:
-    ///   - untilMs: it was made no later than this.
+    ///   - untilMs: the latest time at which it can have been made.
     ///   - refusal: the reason; `nil` approves.
     package mutating func add(
         _ key: Digest, of person: Identifier, untilMs: UInt64, refusal: String?
@@ -21,7 +21,7 @@ extension [WireProposalStamp] {
 }
 
 extension SignaturePolicy.Ballot {
-    /// The stamps whose keys still hold, by people as they are now.
+    /// Collects the signatures whose keys are not revoked, with the signers' current roles.
     package init(
         _ stamps: [WireProposalStamp], at member: Identifier, sinceMs: UInt64, _ state: StateOverlay
     ) throws {

@@ -8,7 +8,7 @@ package enum Consensus {
     package static let endpointsMax = 9
     /// A host name of 253 bytes with scheme and port.
     private static let endpointBytesMax = 267
-    /// Changes of the quorum in a ledger's life; the state keeps each.
+    /// The most quorum changes in a ledger's life; the state keeps each.
     private static let quorumChangesMax = 1_000
 
     /// The etcd cluster that the members have chosen; `nil` while the founder's node orders.

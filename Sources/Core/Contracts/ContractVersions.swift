@@ -7,13 +7,13 @@ package import LedgerCore
 /// that programs of different age decide alike; one that lacks a version stops before the block in
 /// which it begins.
 package enum ContractVersions {
-    /// Contracts of one ledger, and so versions in one activation.
+    /// The most contracts on a ledger, and so in one activation.
     static let contractsMax = 64
     /// Activations in a ledger's life; the state keeps their heights.
     static let activationsMax = 1_000
-    /// The version of the members contract that knows activations, pauses and the roll.
+    /// The `members` version that adds activations, pauses and the voter set.
     static let membersVersion: UInt32 = 2
-    /// The version of it with which roles come and go, and all contracts are stricter.
+    /// The `members` version that adds custom roles and makes all contracts stricter.
     static let strictVersion: UInt32 = 4
     /// The version of the records contract from which officers and administrators write.
     package static let officersVersion: UInt32 = 3
@@ -31,12 +31,12 @@ package enum ContractVersions {
         return table
     }()
 
-    /// The entry; `nil` where no activation was ever accepted on a ledger that was founded without.
+    /// The version table; `nil` on a ledger founded without one, until its first activation.
     static func entry(_ state: StateOverlay) throws -> WireContractsState? {
         try state.value(.contracts, as: WireContractsState.self)
     }
 
-    /// What the ledger runs.
+    /// The active contract versions.
     package static func table(_ state: StateOverlay) throws -> WireContractsState {
         try entry(state) ?? before
     }
@@ -50,11 +50,10 @@ package enum ContractVersions {
         }
     }
 
-    /// Whether the ledger has come to the stricter rules, which hold for commands of all versions.
-    /// Without them its blocks go on leading to what they always led to.
+    /// Whether the stricter rules, which apply to commands of all versions, are active.
     ///
-    /// All members' nodes then know what came with them, also in what they send each other: others
-    /// have halted.
+    /// If so, every running node also understands the peer messages added with them, because older
+    /// nodes have halted.
     package static func isStrict(_ state: StateOverlay) throws -> Bool {
         try table(state).contracts.contains {
             $0.name == Contracts.Name.members.rawValue && $0.newest >= strictVersion
@@ -66,7 +65,7 @@ package enum ContractVersions {
         try table(state).contracts.contains { $0.name == contract && $0.paused }
     }
 
-    /// The contract that an intent speaks to, where the ledger runs that version now.
+    /// The intent's contract; throws unless that version is active and not paused.
     static func active(_ intent: Intent, _ state: StateOverlay) throws -> Contracts.Name {
         let entry = try entry(state)
         let rows = (entry ?? before).contracts
@@ -74,7 +73,7 @@ package enum ContractVersions {
             throw Refusal(.unknownContract)
         }
         guard row.oldest <= intent.contractVersion, intent.contractVersion <= row.newest else {
-            // Before versions were in the state this was the reason, and replay must come to it.
+            // Ledgers without a version table must keep their old refusal reason for replay.
             throw Refusal(entry == nil ? .unknownContract : .versionNotActive)
         }
         guard !row.paused else { throw Refusal(.contractPaused) }
@@ -85,8 +84,7 @@ package enum ContractVersions {
         return name
     }
 
-    /// Whether an intent may begin versions, or take that back, on a ledger whose members contract
-    /// does not know them yet.
+    /// Whether an intent activates or cancels versions on a ledger still at `members` 1.
     static func isFirst(_ intent: Intent, _ state: StateOverlay) throws -> Bool {
         guard intent.contract == Contracts.Name.members.rawValue,
             intent.contractVersion == membersVersion,
@@ -99,7 +97,7 @@ package enum ContractVersions {
         }
     }
 
-    /// Founds a ledger with the versions that its genesis names; none: as before they could be.
+    /// Writes the version table from the genesis; an empty list leaves the ledger without one.
     static func found(_ versions: [WireContractVersion], state: inout StateOverlay) throws {
         guard !versions.isEmpty else { return }
         try Activation.check(versions)
@@ -110,10 +108,9 @@ package enum ContractVersions {
         state.set(.contracts, table)
     }
 
-    /// Lets an activation take effect whose height has come: the first thing in its block. Its
-    /// migrations are part of that block.
+    /// Applies a due activation and its migrations, before the block's transactions.
     ///
-    /// - Throws: `LackedVersion` where this program lacks a version.
+    /// - Throws: `LackedVersion` if this program lacks a version.
     package static func begin(height: UInt64, state: inout StateOverlay) throws {
         guard var table = try entry(state), table.hasPending, table.pending.height <= height else {
             return
@@ -132,7 +129,7 @@ package enum ContractVersions {
         }
     }
 
-    /// What this program lacks to make the block of that height; `nil` where it lacks nothing.
+    /// The contract version that this program lacks for the block at `height`, if any.
     package static func lacked(at height: UInt64, _ state: StateOverlay) throws -> LackedVersion? {
         let table = try table(state)
         do {
@@ -171,7 +168,7 @@ package struct LackedVersion: Error, Hashable, Sendable {
         self.release = release
     }
 
-    /// What is lacked, and where to get it.
+    /// Names the missing version and, if known, the release that has it.
     package var message: String {
         let needed = release.isEmpty ? "" : "; Cairn \(release) supports it"
         return "this build lacks version \(version) of the contract \(contract)\(needed)"

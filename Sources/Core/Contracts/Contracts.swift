@@ -37,19 +37,20 @@ package enum Contracts {
         package static let emergency = Name(rawValue: "emergency")
         package static let access = Name(rawValue: "access")
 
-        /// Whether a command can wait on the ledger for more stamps. What names sealed content
-        /// cannot: the content is kept for one short window only (docs/design/vault.md).
+        /// Whether commands can be proposed for later approval. Those that name encrypted content
+        /// cannot, because uncommitted content is kept only briefly (docs/design/vault.md).
         var isProposable: Bool { self == .members || self == .people }
 
-        /// Whether what it accepts says who takes part. Proofs and snapshots carry all of it.
+        /// Whether the contract affects membership. Proofs and snapshots carry all its
+        /// transactions.
         package var isMembership: Bool { isProposable || self == .approvals }
 
-        /// Whether a node may stamp for people of its own member there.
+        /// Whether a node may sign this contract's commands for its member's people.
         var admitsOnBehalf: Bool { self == .records || self == .emergency }
     }
 
-    /// Whether a transaction says who takes part: proofs carry all of these, and whoever replays
-    /// them needs no record.
+    /// Whether a transaction affects membership. Proofs carry all of these, and they can be
+    /// replayed without records.
     package static func isMembership(_ transaction: UnverifiedTransaction) -> Bool {
         Name(rawValue: transaction.intent.contract).isMembership
     }
@@ -67,8 +68,7 @@ package enum Contracts {
             isDuplicate: isDuplicate)
     }
 
-    /// - Parameter reads: what the transaction asks the applied state for, where it was read
-    ///   already.
+    /// - Parameter reads: the transaction's prefetched state entries, if any.
     static func apply(
         _ verified: VerifiedTransaction, submittedBy node: Identifier, in context: BlockContext,
         reads: RecordReads?, state: inout StateOverlay, isDuplicate: (Digest) throws -> Bool
@@ -86,8 +86,7 @@ package enum Contracts {
         } catch let refusal as Refusal {
             guard try ContractVersions.isFirst(intent, state) else { throw refusal }
             do { try run(.members) } catch let problem as Refusal {
-                // On a ledger without versions whatever does not begin them is refused as it was
-                // before they existed.
+                // A ledger without a version table must keep its old refusal reason for replay.
                 throw try ContractVersions.entry(state) == nil ? refusal : problem
             }
             return
@@ -102,8 +101,8 @@ package enum Contracts {
     ) throws {
         let intent = transaction.intent
         try checkWindow(intent, of: name, context, state)
-        // An emergency may come again at any time, and whoever began with a snapshot has old ids on
-        // somebody's word. So its own entry tells.
+        // Emergencies can arrive at any time, and a node started from a snapshot cannot verify old
+        // ids, so detect their duplicates by state entry.
         let isKnown =
             name == .emergency
             ? try state.value(.emergency(transaction.id)) != nil : try isDuplicate(transaction.id)
@@ -150,7 +149,7 @@ package enum Contracts {
         }
     }
 
-    /// The policy that such a command declares; whether its version is active is no matter.
+    /// The policy of a `members` or `people` command, whether or not its version is active.
     static func declared(
         by intent: Intent, author member: Identifier, _ state: StateOverlay
     ) throws -> DeclaredPolicy {
@@ -175,7 +174,7 @@ package enum Contracts {
         guard intent.network == context.network else { throw Refusal(.wrongNetwork) }
         guard intent.channel == context.channel else { throw Refusal(.wrongChannel) }
         guard intent.notBeforeMs <= context.timeMs else { throw Refusal(.outsideWindow) }
-        // A node that was alone for days hands in what happened then, and it counts.
+        // Accept late break-glass events, since a node may have been offline for days.
         if name == .emergency { return }
         guard context.timeMs <= intent.notAfterMs else { throw Refusal(.outsideWindow) }
         guard try intent.notAfterMs - intent.notBeforeMs <= state.memo.windowMaxMs(state) else {

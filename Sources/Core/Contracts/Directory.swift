@@ -6,7 +6,7 @@ package enum Directory {
     static let memberNameBytesMax = 200
     /// Largest certificate in bytes.
     static let certificateBytesMax = 16 * 1024
-    /// Keys of one person.
+    /// The most keys per person.
     static let keysPerPersonMax = 16
     /// X-Wing public key in bytes (draft-connolly-cfrg-xwing-kem section 5.3).
     static let sealingKeyBytes = 1216
@@ -117,16 +117,17 @@ package enum Directory {
         }
     }
 
-    /// Whether nobody else has an id. Commands about keys name people and nodes alike: by a node
-    /// with a person's id another member would decide about that person's keys. What is older than
-    /// version 3 of people stays as it was.
+    /// Whether no entry of the other kind, person or node, has the id; enforced from `people` 3.
+    ///
+    /// Key commands name both kinds alike, so a node with a person's id would let another member
+    /// control that person's keys.
     private static func isFree(_ other: StateKey, _ state: StateOverlay) throws -> Bool {
         try state.value(other) == nil || !Recovery.isThere(state)
     }
 
-    /// Registers a person's key and gives its id.
+    /// Registers a person's key and returns its id.
     ///
-    /// - Parameter fromMs: for intents whose window begins then it is good.
+    /// - Parameter fromMs: the earliest intent window start for which the key is valid.
     static func addKey(
         _ key: WirePublicKey, person: [UInt8], fromMs: UInt64 = 0, state: inout StateOverlay
     ) throws -> [UInt8] {
@@ -168,7 +169,7 @@ package enum Directory {
         guard roles.allSatisfy(known.contains) else { throw Refusal(.unknownRole) }
     }
 
-    /// Holds the role and a key to act with: a role that nobody can exercise keeps no member alive.
+    /// Whether the person has the administrator role and a key with which to use it.
     static func canAdminister(_ person: WirePersonState) -> Bool {
         person.roles.contains(Role.administrator.rawValue) && !person.keys.isEmpty
     }
@@ -180,7 +181,7 @@ package enum Directory {
         guard let id = Identifier(member),
             var entry = try state.value(.member(id), as: WireMemberState.self)
         else { throw Refusal(.unknownSubject) }
-        // More than a field can hold is no member's house.
+        // Refuse a count that does not fit the field.
         guard let count = UInt32(exactly: Int(entry.administrators) + change) else {
             throw Refusal(change > 0 ? .malformed : .lastAdministrator)
         }

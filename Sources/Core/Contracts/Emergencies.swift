@@ -1,15 +1,13 @@
 package import LedgerCore
 
-/// Broken glass: who took what they needed in an emergency, and who looked at it afterwards
-/// (docs/design/access-control.md).
+/// Break-glass events and their reviews (docs/design/access-control.md).
 ///
-/// Nothing that the ledger holds refuses a well-formed event: the contract cannot be paused, an
-/// event that arrives late counts, and whoever is asked need not be there. What was not justified
-/// shows afterwards.
+/// No well-formed event is refused: the contract cannot be paused, late events count, and the named
+/// custodian need not exist. Unjustified access is caught by review.
 package enum Emergencies: LedgerContract {
     package static let name = Contracts.Name.emergency
 
-    /// How long a broken glass lasts, in ms from its event: a day.
+    /// How long break-glass access lasts after its event, in ms: a day.
     package static let lastsMs: UInt64 = 86_400_000
     /// What a review can come to.
     package static let findings = ["justified", "not-justified"]
@@ -22,8 +20,8 @@ package enum Emergencies: LedgerContract {
         switch command.command {
         case .glass(let event): try note(event, transaction.id, authority, context, &state)
         case .review(let review):
-            // An event may arrive late, and a node may tell of it. A review is one person's act:
-            // whoever broke the glass does not stamp it under another's name.
+            // Unlike an event, a review must be on time and signed by the reviewer alone, so that
+            // nobody can review their own access under another name.
             guard context.timeMs <= transaction.intent.notAfterMs else {
                 throw Refusal(.outsideWindow)
             }
@@ -59,7 +57,7 @@ package enum Emergencies: LedgerContract {
         share.operations = [ShareOperation.read.rawValue]
         share.purpose = PurposeOfUse.etreat.rawValue
         share.sinceMs = context.timeMs
-        // A clock that is ahead opens nothing for longer.
+        // A fast clock must not extend the access.
         share.untilMs = min(event.atMs, context.timeMs) + lastsMs
         share.terms = event.terms
         share.opener = entry.person

@@ -7,9 +7,9 @@ package struct LedgerTip: Sendable {
     package var hash: Digest
     package var timeMs: UInt64
     package var log: LogTree
-    /// What was written since a seal was last begun, block by block. The store keeps a row of each.
+    /// Per-block changes since the last root computation began. The store keeps a row for each.
     package var unsealed: [Unsealed] = []
-    /// The seal that was begun and whose root no header carries yet.
+    /// The root computation in progress, whose result no header carries yet.
     package var begun: BegunSeal?
 
     package init(height: UInt64, hash: Digest, timeMs: UInt64, log: LogTree) {
@@ -29,7 +29,7 @@ package struct ExecutedBlock: Sendable {
     package let header: Header
     package let tip: LedgerTip
     package let writes: [StateWrite]
-    /// What the entries were that it changed or removed.
+    /// The previous values of the entries that the block changed or removed.
     package let former: [FormerEntry]
     package let pages: [StateTree.PageWrite]
     package let tiles: [LogTree.Tile]
@@ -91,7 +91,7 @@ package struct Execution {
     let lookUp: LookUp
     /// All members that have an applied entry, in any order.
     let members: () throws -> [Identifier]
-    /// Gives what a seal that was begun comes to.
+    /// Returns the result of a deferred root computation.
     let sealed: (BegunSeal) throws -> SealedState
 
     package init(
@@ -115,7 +115,7 @@ package struct Execution {
         self.sealed = sealed ?? { try $0.sealed(page: page) }
     }
 
-    /// Block 0: the state that the genesis file founds, sealed.
+    /// Builds block 0 from the genesis file, with its state root.
     package func genesis(_ genesis: Genesis) throws -> ExecutedBlock {
         var state = StateOverlay(contracts: contracts, base: entry, members: members)
         try Directory.found(genesis, channel: channel, state: &state)
@@ -126,15 +126,15 @@ package struct Execution {
             batch: batch, outcomes: [], state: state)
     }
 
-    /// The block after `tip`.
+    /// Executes the block after `tip`.
     ///
     /// - Parameters:
-    ///   - submissions: the batch's submissions, decoded; one that did not decode is left out.
-    ///   - verified: transactions whose stamps were checked beforehand, by digest. Others are
-    ///     checked here, against the state as it is at their place.
-    ///   - refused: transactions with a stamp that was found not to hold under its key, by digest:
-    ///     it never will. A key that was not known may be by now, and is asked for again.
-    /// - Throws: `LackedVersion` where the ledger has moved to a version that this program has not.
+    ///   - submissions: the batch's submissions, decoded; malformed ones are left out.
+    ///   - verified: transactions with preverified signatures, by digest. Others are verified here,
+    ///     against the state at their position.
+    ///   - refused: transactions that failed preverification, by digest. An invalid signature is
+    ///     final; an unknown key is looked up again.
+    /// - Throws: `LackedVersion` if the ledger needs a contract version that this program lacks.
     package func apply(
         _ batch: Batch, submissions: [Submission], verified: [Digest: VerifiedTransaction],
         refused: [Digest: StampProblem] = [:], after tip: LedgerTip
@@ -196,7 +196,7 @@ package struct Execution {
         return ExecutedBlock(
             block: block, header: header, tip: tip, writes: writes,
             former: zip(written, changes).compactMap { entry, change in
-                // An entry that is new has none.
+                // A new entry has no former value.
                 guard let value = entry.applied, value != entry.write.value else { return nil }
                 return ExecutedBlock.FormerEntry(path: change.path, value: value)
             }, pages: sealed.pages, tiles: tiles, outcomes: outcomes, accepted: accepted,
@@ -260,8 +260,7 @@ private struct Run {
         }
     }
 
-    /// The node's key that made the stamp on a submission, which covers every attachment; or why
-    /// there is none.
+    /// The node key that signed the submission, attachments included, or the refusal reason.
     private func stampKey(
         of submission: Submission, _ state: StateOverlay
     ) throws -> (key: WirePublicKey?, problem: RefusalReason?) {
@@ -274,8 +273,8 @@ private struct Run {
         return (key, key == nil ? .stampInvalid : nil)
     }
 
-    /// Whether an accepted transaction ended the key under which it was handed in. What follows it
-    /// in the submission is then under none: whoever replays the log checks each by itself.
+    /// Whether an accepted transaction ended the key that signed its submission. The rest of the
+    /// submission is then refused, as it would be in a replay of single transactions.
     private func ends(
         _ key: WirePublicKey?, _ transaction: UnverifiedTransaction, of node: Identifier,
         _ state: StateOverlay
@@ -294,8 +293,8 @@ private struct Run {
         do {
             let checked: VerifiedTransaction
             if let known = verified[transaction.digest] {
-                // Whoever checked beforehand may have known keys from elsewhere: what the ledger
-                // does not know is refused at the same point as without that help.
+                // Preverification may have used keys that the ledger lacks. Refuse those exactly as
+                // verification here would.
                 if !state.memo.knowsKey(of: transaction, submittedBy: node) {
                     try requireKeys(of: transaction.stamps[...], state)
                 }

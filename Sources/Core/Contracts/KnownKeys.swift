@@ -1,17 +1,14 @@
 package import LedgerCore
 
-/// Keys by which others know a node and its member, and what takes their place: commands of the
-/// members contract, from its version 3 on (docs/design/ledger.md).
+/// Rotation of node and member keys, from `members` 3 (docs/design/ledger.md).
 ///
-/// A key that was replaced stays in force beside the new one until it is ended, so that nothing
-/// fails that was made with it a moment before. Stamp and checkpoint keys stay known for good: what
-/// they signed is checked for as long as the ledger stands.
+/// A replaced key stays valid until it is ended, so that requests in flight do not fail. Signing
+/// and checkpoint keys are kept forever, to verify what they signed.
 enum KnownKeys {
-    /// Keys that were replaced and are still in force, of a node or a member: each may have to be
-    /// tried.
+    /// The most replaced keys still valid per node or member, since each may have to be tried.
     static let inForceMax = 8
-    /// Keys that were replaced, of a node or a member: one a month for twenty years. ML-DSA-65's
-    /// have 2 kB each, and what a state entry holds must be read (`WireLimit.transactionBytes`).
+    /// The most replaced keys per node or member: one a month for twenty years. ML-DSA-65 keys take
+    /// 2 kB each, and the entry must fit `WireLimit.transactionBytes`.
     static let formerMax = 256
 
     static func replace(
@@ -34,14 +31,14 @@ enum KnownKeys {
             try keep(former, in: &node.former)
             node.description_p.transportKey = key
         case .sealing(let key):
-            // Whoever seals takes the newest; the node opens what came before.
+            // Senders encrypt to the newest key, so the old one is not kept on the ledger.
             guard key.count == Directory.sealingKeyBytes else { throw Refusal(.malformed) }
             former.key.sealing = node.description_p.sealingKey
             node.description_p.sealingKey = key
         case .checkpoint(let key):
             guard Directory.isCheckpointKey(key) else { throw Refusal(.malformed) }
             former.key.checkpoint = house.description_p.checkpointKey
-            // Which one signs a checkpoint follows from its place in the log.
+            // No overlap is needed: a checkpoint's position in the log determines its key.
             former.ended = true
             try keep(former, in: &house.former)
             house.description_p.checkpointKey = key
@@ -146,18 +143,17 @@ extension WireFormerKey {
 }
 
 extension WireNodeState {
-    /// With each of these the node may hand in and speak to others; the newest first.
+    /// The node's valid signing keys, newest first.
     package var stampKeys: [WirePublicKey] {
         [description_p.stampKey] + former.reversed().filter { !$0.ended }.compactMap(\.stamp)
     }
 
-    /// Those, and all that were ended: with which it signed what is checked later.
+    /// All signing keys, including ended ones, for verifying old signatures.
     package var everyStampKey: [WirePublicKey] {
         [description_p.stampKey] + former.reversed().compactMap(\.stamp)
     }
 
-    /// The key that the node had when a block was made: with it that block's header is signed,
-    /// however late.
+    /// The key that signs the header at `height`, even after a later rotation.
     package func stampKey(ofBlock height: UInt64) -> WirePublicKey {
         former.lazy.filter { height <= $0.until }.compactMap(\.stamp).first
             ?? description_p.stampKey

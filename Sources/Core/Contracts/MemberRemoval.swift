@@ -1,13 +1,12 @@
 package import LedgerCore
 
-/// Members that take no part any more: struck by the majority, or gone by their own word; from
-/// version 3 of members on (docs/design/ledger.md).
+/// Removal of a member by majority vote or at its own request, from `members` 3
+/// (docs/design/ledger.md).
 ///
-/// Their people and nodes stay known, so that what they signed is checked for as long as the ledger
-/// stands. They say nothing new: no transaction of theirs is taken, and no stamp of theirs counts.
+/// Its people and nodes stay in the state, so that past signatures remain verifiable. Their new
+/// transactions are refused and their signatures no longer count.
 enum MemberRemoval {
-    /// The member that a command names, where it can be struck: asked before there are votes, so
-    /// that nobody votes in vain.
+    /// The member to remove. Throws if it cannot be removed, which is checked before any votes.
     static func member(
         _ command: WireStrikeMember, _ state: StateOverlay
     ) throws -> (id: Identifier, entry: WireMemberState) {
@@ -15,7 +14,7 @@ enum MemberRemoval {
         guard let entry = try state.value(.member(id), as: WireMemberState.self), !entry.isStruck
         else { throw Refusal(.unknownSubject) }
         if try Consensus.etcd(state) == nil {
-            // A founder's node orders, and no other can take its place.
+            // Under local ordering, a founder cannot be removed, because its node orders.
             guard entry.since > 0 else { throw Refusal(.memberOrders) }
         } else if try state.value(.roll, as: WireMembersRoll.self)?.members.count == 1 {
             throw Refusal(.lastMember)
@@ -35,12 +34,12 @@ enum MemberRemoval {
 }
 
 extension WireMemberState {
-    /// Whether it takes no part any more.
+    /// Whether the member has been removed.
     package var isStruck: Bool { until != 0 }
 }
 
 extension StateOverlay {
-    /// Whether somebody is a member: admitted, and not struck since.
+    /// Whether the member was admitted and has not been removed.
     package func takesPart(_ member: Identifier) throws -> Bool {
         try value(.member(member), as: WireMemberState.self)?.isStruck == false
     }

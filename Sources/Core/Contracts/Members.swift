@@ -59,11 +59,10 @@ enum Members {
         }
     }
 
-    /// The version from which on keys by which others know a member change, and members are struck.
+    /// The version that adds key rotation and member removal.
     private static let keysVersion: UInt32 = 3
 
-    /// Whether a version has a command. Programs that had no more could not read it, also where it
-    /// was proposed.
+    /// Whether `version` has the command. Older programs cannot decode it, even in a proposal.
     static func isKnown(_ command: WireMembersCommand, version: UInt32) -> Bool {
         switch command.command {
         case .replaceKey, .endKey, .strike: version >= keysVersion
@@ -73,15 +72,15 @@ enum Members {
         }
     }
 
-    /// What version 1 does not know: it refuses such commands as releases before version 2 did,
-    /// which could not read them.
+    /// Whether the command needs version 2; version 1 refuses it as older releases did.
     private static func isOfVersion2(_ command: WireMembersCommand) -> Bool {
         isForAll(command) || namesRelyingParty(command)
     }
 
-    /// Whoever is admitted has a vote. So from version 2 on those who have one decide, whatever
-    /// version the command names; before, any administrator did. They also decide who is struck;
-    /// a member leaves by its own word.
+    /// Whether the command needs a majority of members.
+    ///
+    /// Admission creates a vote, so it needs one once version 2 is active, whatever version the
+    /// command names. So does removal, unless the member removes itself.
     private static func takesMajority(
         _ command: WireMembersCommand, by author: Identifier, _ state: StateOverlay
     ) throws -> Bool {

@@ -1,7 +1,7 @@
 import LedgerCore
 
-/// What a version of a contract changes in the state when it begins: contract runs without a
-/// transaction, in the block of their activation, whose writes its header covers like all others.
+/// State migrations. They run in the activation block without a transaction, and its header covers
+/// their writes.
 enum Migration {
     /// Runs, in order, what the versions after `old` up to `new` ask for; `old` is 0 where the
     /// contract is new to the ledger.
@@ -33,17 +33,17 @@ enum Migration {
     }
 }
 
-/// The members of a ledger as one entry: who has a vote, and how many make a majority. One state
-/// proof shows it; before version 2 of members nothing in the state said that a list is whole.
+/// The list of voting members as one state entry, so that one proof shows that it is complete. It
+/// exists from `members` 2.
 enum VoterSet {
-    /// Writes it from the members that are there.
+    /// Creates the voter set from the existing members.
     static func found(_ state: inout StateOverlay) throws {
         var roll = WireMembersRoll()
         roll.members = try state.members().map { $0.bytes.field }
         state.set(.roll, roll)
     }
 
-    /// Adds a member where there is a roll.
+    /// Adds a member, if the voter set exists.
     static func add(_ member: Identifier, _ state: inout StateOverlay) throws {
         guard var roll = try state.value(.roll, as: WireMembersRoll.self) else { return }
         roll.members.append(member.bytes.field)
@@ -51,7 +51,7 @@ enum VoterSet {
         state.set(.roll, roll)
     }
 
-    /// Takes a member off it.
+    /// Removes a member, if the voter set exists.
     static func remove(_ member: Identifier, _ state: inout StateOverlay) throws {
         guard var roll = try state.value(.roll, as: WireMembersRoll.self) else { return }
         roll.members.removeAll { Identifier($0) == member }

@@ -21,7 +21,7 @@ package enum NodeRecords {
         record.bytes.suffix(suffix.count).elementsEqual(suffix)
     }
 
-    /// The id of a new one, which begins as a random id does.
+    /// Turns a random id into a node record's id by replacing its suffix.
     package static func id(from random: Identifier) -> Identifier {
         Identifier(Array(random.bytes.dropLast(suffix.count)) + suffix) ?? random
     }

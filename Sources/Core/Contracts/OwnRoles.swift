@@ -1,12 +1,10 @@
 import LedgerCore
 
-/// Roles that the network defines: the majority adds and retires them, from version 4 of members on
-/// (docs/design/ledger.md).
+/// Custom roles, which a majority adds and retires, from `members` 4 (docs/design/ledger.md).
 ///
-/// One that is retired is on the list no more, so that nobody gets it. Whoever holds it keeps it:
-/// its permissions stand where they stood.
+/// A retired role can no longer be granted, but its holders keep it and its permissions.
 enum OwnRoles {
-    /// With the retired ones. They stand in an entry that most transactions read.
+    /// The most custom roles, retired ones included; most transactions read their entry.
     static let countMax = 256
 
     /// Adds a role, or retires it where the command names no permissions.
@@ -23,7 +21,7 @@ enum OwnRoles {
             guard role.isGood, known != nil || parameters.ownRoles.count < countMax else {
                 throw Refusal(.malformed)
             }
-            // Who still holds one that was retired gets no other permissions.
+            // A retired role can return only with the same permissions, since people may hold it.
             guard !isListed, known == nil || known == role else { throw Refusal(.alreadyExists) }
             parameters.roles = (parameters.roles + [role.name]).sorted()
             if known == nil {

@@ -1,9 +1,9 @@
 import LedgerCore
 
-/// The people of a member: their keys, roles and attributes. From version 2 on also further keys of
-/// its nodes, with which these stamp on people's behalf; from version 3 on people leave, take back
-/// keys of their own, and get new ones by those whom they trust (`Recovery`); from version 4 on the
-/// members say who vouches for attributes (`Vouching`).
+/// A member's people: their keys, roles and attributes.
+///
+/// Version 2 adds node keys that sign on people's behalf. Version 3 adds leaving, revoking one's
+/// own keys, and `Recovery`. Version 4 adds attribute authorities (`Vouching`).
 enum People {
     /// A member's administrator decides about its people.
     static let policy = SignaturePolicy.role(.administrator)
@@ -20,7 +20,7 @@ enum People {
             try Vouching.policy(for: revoke.name, of: member, state)
         case .plan: .person(id)
         case .recover: try Recovery.policy(of: person, atMs: atMs)
-        // Whoever loses a device cannot wait for an office to open.
+        // People can revoke their own keys, because a lost device cannot wait.
         case .revokeKey where version > 2: .or([policy, .person(id)])
         default: policy
         }
@@ -35,7 +35,7 @@ enum People {
         by command: WirePeopleCommand, version: UInt32, atMs: UInt64, author: Identifier,
         _ state: StateOverlay
     ) throws -> DeclaredPolicy {
-        // Programs that lack these versions cannot read them, also where they are only proposed.
+        // Older programs cannot decode these commands, even in a proposal.
         let first = firstVersion(of: command)
         guard first < 3 || version >= first else { throw Refusal(.malformed) }
         if let node = try node(of: command, version: version, state),
@@ -142,7 +142,7 @@ enum People {
         try Recovery.noteChange(command, of: intent, by: authority, &state)
     }
 
-    /// The node whose keys a command changes; `nil` where it names nobody's node in service.
+    /// The active node whose keys the command changes, if any.
     private static func node(
         of command: WirePeopleCommand, version: UInt32, _ state: StateOverlay
     ) throws -> WireNodeState? {
@@ -158,8 +158,8 @@ enum People {
         return node
     }
 
-    /// The key in a node's description goes on signing what the node hands in, also once it is
-    /// revoked: it stamps for nobody then.
+    /// Adds or revokes a node's key. Once revoked, the key in the node's description still signs
+    /// submissions, but no longer signs on anyone's behalf.
     private static func changeNode(
         _ command: WirePeopleCommand, _ state: inout StateOverlay
     ) throws {
@@ -198,7 +198,7 @@ enum People {
         if person.keys.isEmpty, try Recovery.isThere(state) { person.hadKeys = true }
     }
 
-    /// Ends all that somebody may do, at once. What they did stands.
+    /// Removes all of a person's keys, roles, attributes and recovery plans.
     private static func leave(
         _ person: inout WirePersonState, _ state: inout StateOverlay
     ) throws {
@@ -210,8 +210,7 @@ enum People {
         guard person != before else { throw Refusal(.alreadyExists) }
     }
 
-    /// The first version that knows a command; the ones before refuse it like one that they cannot
-    /// read.
+    /// The first version with this command; earlier ones refuse it as malformed.
     private static func firstVersion(of command: WirePeopleCommand) -> UInt32 {
         switch command.command {
         case .authorities: 4

@@ -1,20 +1,20 @@
 import LedgerCore
 
-/// Which proposals the state keeps, and until when: pending ones, and what was decided until no
-/// window can reach it any more, so that it is neither proposed nor handed in again.
+/// Retention of proposals in the state. Decided ones are kept until no validity window can reach
+/// them, so that they cannot be proposed or submitted again.
 package enum Proposals {
-    /// Proposals of one member's people whose deadline has not passed.
+    /// The most unexpired proposals per member.
     static let perMemberMax = 256
-    /// Of these, one person's: nobody takes their member's room.
+    /// The most unexpired proposals per person, so that nobody exhausts their member's quota.
     static let perPersonMax = 16
-    /// All that are kept of one member, ended ones too. They stand in one entry, and no node goes
-    /// on that cannot read it: 17,189 fill `WireLimit.transactionBytes`.
+    /// The most proposals kept per member, expired ones included. They share one entry, which must
+    /// stay decodable: 17,189 would fill `WireLimit.transactionBytes`.
     static let keptMax = 4_096
 
-    /// Keeps a place for a proposal.
+    /// Registers a proposal against the quotas.
     ///
-    /// - Parameter fromMs: the beginning of the proposal's window. What ended before it does not
-    ///   count, whether or not it is dropped already.
+    /// - Parameter fromMs: the start of the proposal's window. Proposals that expired before it do
+    ///   not count, even if they are still stored.
     static func add(
         _ id: Digest, deadlineMs: UInt64, by person: Identifier, at member: Identifier,
         fromMs: UInt64, state: inout StateOverlay
@@ -35,7 +35,7 @@ package enum Proposals {
                 $1.deadlineMs, Digest($1.intent) ?? .zero
             )
         }
-        // Whatever is beyond has ended, for fewer are open: its intent comes too late anyway.
+        // The excess has expired, since far fewer can be open, so it cannot be resubmitted.
         let gone = kept.places.prefix(max(0, kept.places.count - keptMax))
         for place in gone { if let id = Digest(place.intent) { state.remove(.proposal(id)) } }
         kept.places.removeFirst(gone.count)
@@ -67,7 +67,7 @@ package enum Proposals {
         }
     }
 
-    /// Writes a member's places, and its earliest deadline beside the others'.
+    /// Stores a member's proposals, and its earliest deadline in the shared index.
     private static func keep(
         _ kept: WireMemberProposals, of member: Identifier, _ state: inout StateOverlay
     ) throws {

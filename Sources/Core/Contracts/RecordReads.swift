@@ -1,7 +1,7 @@
 import LedgerCore
 
-/// What one records transaction asks the applied state for, read ahead together with the others of
-/// its submission: for a store many reads at once cost less than one by one.
+/// The state entries of one records transaction, prefetched with the rest of its submission because
+/// batched reads are cheaper.
 struct RecordReads: Sendable {
     /// The command, decoded.
     let command: WireRecordsCommand
@@ -10,13 +10,13 @@ struct RecordReads: Sendable {
     /// Whether a transaction of this id was accepted in an earlier block.
     let isAccepted: Bool
 
-    /// A command, and which of the transactions it is of.
+    /// A decoded command and its transaction's index.
     private struct Decoded {
         let place: Int
         let command: WireRecordsCommand
     }
 
-    /// Fewer are not worth it.
+    /// Smaller submissions are not worth prefetching.
     private static let transactionsMin = 8
     /// Keys looked up at once, so that a hostile submission takes no more memory than that.
     private static let keysMax = 16_384

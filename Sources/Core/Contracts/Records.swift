@@ -19,7 +19,7 @@ enum Records {
         guard try isNode || state.memo.mayWriteRecords(authority) || isOfficer(authority, state)
         else { throw Refusal(.policyNotMet) }
         var written = Set<Identifier>()
-        // What is the same in each entry.
+        // Fields shared by all entries.
         var entry = WireRecordState()
         entry.custodian = authority.member.bytes.field
         entry.transaction = transaction.id.bytes.field
@@ -57,8 +57,8 @@ enum Records {
         try claim(transaction, command, authority, context, &state)
     }
 
-    /// Whether an officer or administrator writes, as they may in commands of any version once the
-    /// ledger runs version 3. What they may write, their node decides.
+    /// Whether an officer or administrator signed and `records` 3 is active, whatever the command's
+    /// version. Their node limits what they may write.
     private static func isOfficer(_ authority: Authority, _ state: StateOverlay) throws -> Bool {
         let officers = SignaturePolicy.or([
             .role(.insurerOfficer), .role(.supplyChainOfficer), .role(.administrator),
@@ -70,7 +70,7 @@ enum Records {
             }
     }
 
-    /// Whether the version that a transaction speaks to knows a commitment's scheme.
+    /// Whether the transaction's contract version supports a commitment's scheme.
     private static func takes(
         _ scheme: WireCommitmentScheme, _ transaction: UnverifiedTransaction
     ) -> Bool {
@@ -112,7 +112,7 @@ enum Records {
         _ claims: [Digest], _ authority: Authority, _ context: BlockContext,
         _ state: inout StateOverlay
     ) throws {
-        // Claims are a member's own, so there is no other's to release.
+        // Reservations are stored per member, so this cannot release another member's.
         for id in claims where try state.value(.claim(id, of: authority.member)) != nil {
             state.remove(.claim(id, of: authority.member))
         }
@@ -133,8 +133,7 @@ enum Records {
             var next = WireClaimState()
             next.kind = WireClaimKind(rawValue: claim.kind.rawValue) ?? .unspecified
             next.custodian = authority.member.bytes.field
-            // A write that an existing record satisfies creates nothing: the claim leads to that
-            // one.
+            // If an existing record satisfied the write, the reservation points to that record.
             next.record =
                 transaction.attachment.writes[claim.write].satisfiedBy?.bytes.field
                 ?? command.writes[claim.write].record

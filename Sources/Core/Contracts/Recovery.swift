@@ -1,29 +1,27 @@
 package import LedgerCore
 
-/// New keys that somebody gets from others: from those whom they named for it, or from an
-/// administrator. Such a key is good only after a delay, in which the person, or an administrator,
-/// can still revoke it: whoever could give somebody a key at once could stamp in their name.
+/// Key recovery through trustees or an administrator.
 ///
-/// Proofs replay this without the blocks' times. So a stamp counts as made at the end of its
-/// window.
+/// A recovered key is valid only after a delay, during which the person or an administrator can
+/// revoke it. Otherwise whoever adds a key could sign in the person's name at once.
+///
+/// Proofs replay this without block times, so a signature counts as made at the end of its window.
 enum Recovery {
     /// Longest delay in ms: a year.
     static let delayMaxMs = UInt64(SignaturePolicy.Limit.seconds) * 1000
-    /// The delay of who named nobody, in ms: three days. They pass before the first plan counts,
-    /// too.
+    /// The delay without a plan, and before a first plan takes effect, in ms: three days.
     static let delayMs: UInt64 = 3 * 86_400_000
-    /// The version of people that knows all this.
+    /// The `people` version that adds recovery.
     private static let version: UInt32 = 3
 
-    /// Whether the ledger has come to that version: what is older stays as it was, and afterwards
-    /// it holds for commands of every version.
+    /// Whether that version is active. From then on its rules apply to commands of every version.
     static func isThere(_ state: StateOverlay) throws -> Bool {
         try ContractVersions.table(state).contracts.contains {
             $0.name == Contracts.Name.people.rawValue && $0.newest >= version
         }
     }
 
-    /// Whose stamps it takes, by an intent whose window begins at `atMs`.
+    /// The signatures needed to recover a key, for an intent whose window starts at `atMs`.
     static func policy(of person: WirePersonState, atMs: UInt64) throws -> SignaturePolicy {
         guard let plan = person.recovery(atMs: atMs) else { throw Refusal(.noRecovery) }
         let people = plan.trustees.compactMap { Identifier($0) }.map { SignaturePolicy.person($0) }
@@ -33,7 +31,7 @@ enum Recovery {
         return .outOf(Int(plan.threshold), people + members)
     }
 
-    /// Whether a proposal stands on a plan whose place another has taken by `atMs`.
+    /// Whether a proposal relies on a recovery plan that has been replaced by `atMs`.
     static func isOutdated(
         _ intent: Intent, atMs: UInt64, _ state: StateOverlay
     ) throws -> Bool {
@@ -47,12 +45,11 @@ enum Recovery {
         return intent.notBeforeMs < person.nextRecoveryMs && person.nextRecoveryMs <= atMs
     }
 
-    /// Notes whom a person trusts. None: nobody.
+    /// Sets a person's recovery plan; an empty plan removes it.
     ///
-    /// Whom they trusted before still counts for the delay of that plan: who has stolen a key
-    /// neither shuts them out nor brings accomplices in at once. A plan that does not count yet
-    /// ends with the next one. Before the ledger came to its stricter rules, the first plan counted
-    /// at once.
+    /// The previous plan stays in force for its delay, so that a key thief can neither remove
+    /// trustees nor add accomplices at once. A new plan replaces a pending one. Without the
+    /// stricter rules, a first plan takes effect at once.
     static func plan(
         _ plan: WirePlanRecovery, of intent: Intent, by authority: Authority,
         _ person: inout WirePersonState, _ state: StateOverlay
@@ -68,7 +65,7 @@ enum Recovery {
             if plan.threshold > 0 { person.recovery = plan }
             return
         }
-        // Where nobody takes the place of nobody, there is nothing to wait for.
+        // Replacing no plan with no plan needs no delay.
         guard before != nil || plan.threshold > 0 else { return }
         if let before { person.recovery = before }
         person.nextRecovery = plan
@@ -79,8 +76,8 @@ enum Recovery {
         }
     }
 
-    /// A key was revoked: what was planned with it alone, and does not count yet, never will. Of
-    /// plans from before the stricter rules nobody knows the keys, and they stay.
+    /// Cancels a pending plan once all keys that signed it are revoked. Plans from before the
+    /// stricter rules do not record their keys, and remain.
     static func endPlan(
         by key: [UInt8], _ intent: Intent, _ authority: Authority,
         _ person: inout WirePersonState
@@ -119,7 +116,7 @@ enum Recovery {
         return ids
     }
 
-    /// When a key is good that trustees give: the person's delay after the last stamp.
+    /// When a recovered key becomes valid: the person's delay after the last signature.
     static func goodFromMs(
         of intent: Intent, by authority: Authority, _ person: WirePersonState
     ) throws -> UInt64 {
@@ -127,8 +124,8 @@ enum Recovery {
         return try end(of: delayMs, after: intent, by: authority)
     }
 
-    /// When a key is good that an administrator adds: at once where the person stamped that as
-    /// well, or never had one.
+    /// When a key added by an administrator becomes valid: at once if the person also signed or
+    /// never had a key.
     static func goodFromMs(
         ofAdded intent: Intent, by authority: Authority, to id: Identifier,
         _ person: WirePersonState, _ state: StateOverlay
@@ -151,7 +148,7 @@ enum Recovery {
         return fromMs
     }
 
-    /// Notes when somebody was changed, so that they can be told.
+    /// Records when a person was last changed, so that they can be notified.
     static func noteChange(
         _ command: WirePeopleCommand, of intent: Intent, by authority: Authority,
         _ state: inout StateOverlay
@@ -169,7 +166,7 @@ enum Recovery {
         collectedMs(authority) ?? intent.notAfterMs
     }
 
-    /// When a change was made. A proposal's window may have begun before what counts by now.
+    /// When a change counts as made. A proposal's window may predate the current plan.
     private static func madeMs(_ intent: Intent, by authority: Authority) -> UInt64 {
         collectedMs(authority) ?? intent.notBeforeMs
     }
@@ -182,13 +179,13 @@ enum Recovery {
 }
 
 extension WirePersonState {
-    /// Who gives them a new key, by intents whose window begins at `atMs`; `nil`: nobody.
+    /// The recovery plan in force for intents whose window starts at `atMs`, if any.
     package func recovery(atMs: UInt64) -> WirePlanRecovery? {
         let plan = hasNextRecovery && nextRecoveryMs <= atMs ? nextRecovery : recovery
         return plan.threshold > 0 ? plan : nil
     }
 
-    /// Forgets the plan that was to count later.
+    /// Clears the pending plan.
     mutating func clearPlanAhead() {
         clearNextRecovery()
         nextRecoveryMs = 0
@@ -197,7 +194,7 @@ extension WirePersonState {
 }
 
 extension WirePeopleCommand {
-    /// Who is told of it: whose keys, roles, attributes or trustees it changes.
+    /// The person to notify: the one whose keys, roles, attributes or trustees change.
     package var person: Identifier? {
         switch command {
         case .addKey(let add): Identifier(add.person)

@@ -78,10 +78,9 @@ package struct RefusalReason: Hashable, Sendable, CustomStringConvertible {
     package static let webauthnRelyingParty = RefusalReason("webauthn-relying-party")
     package static let webauthnUserNotVerified = RefusalReason("webauthn-user-not-verified")
 
-    /// What a block says of a stamp that does not hold.
+    /// The refusal reason for an invalid signature.
     init(_ problem: StampProblem) {
-        // What browser and authenticator said wrong has a name of its own; for the other schemes
-        // the word has always been the same.
+        // WebAuthn faults have their own reasons; all others are `stamp-invalid`.
         if case .doesNotHold(_, .webauthn(let fault), _) = problem {
             self = RefusalReason(fault.rawValue)
         } else {
@@ -89,7 +88,7 @@ package struct RefusalReason: Hashable, Sendable, CustomStringConvertible {
         }
     }
 
-    /// What a block says of a hand-over that does not hold.
+    /// The refusal reason for an invalid hand-over chain.
     init(_ kind: HandOverChain.Fault.Kind) {
         switch kind {
         case .broken: self = .handOverBroken

@@ -15,21 +15,21 @@ package struct Unsealed: Hashable, Sendable {
 /// A state root with what the store keeps of the tree that leads to it.
 package struct SealedState: Sendable {
     package let root: Digest
-    /// Pages of this version alone. They MAY be stored at any time before the rows: nothing names
-    /// them yet, and whoever works the seal out again comes to the same bytes.
+    /// This version's pages. They MAY be stored at any time before `rows`, because nothing
+    /// references them yet and recomputing gives the same bytes.
     package var pages: [StateTree.PageWrite]
-    /// What names the root; it goes with the block whose header carries it.
+    /// The rows that publish the root, stored with the block whose header carries it.
     package let rows: [StateTree.PageWrite]
 }
 
-/// A seal whose root no header carries yet: a later block's will.
+/// A deferred state root computation, whose result a later header will carry.
 ///
-/// The tree is brought up to date beside the blocks that follow, so that none of them waits for a
-/// pass over everything that a second of full load has written.
+/// The tree is updated concurrently with the following blocks, so that none of them waits for it
+/// under full load.
 package struct BegunSeal: Sendable {
     /// The block whose state it is.
     package let height: UInt64
-    /// What that block and those before it wrote since the last seal, oldest first.
+    /// The changes since the previous root, up to this block, oldest first.
     package let blocks: [Unsealed]
 
     /// The root, and the pages that lead to it.
@@ -62,17 +62,17 @@ package struct BegunSeal: Sendable {
     }
 }
 
-/// What a header says of the state, and what the store keeps for it.
+/// A header's state root and the pages to store with it.
 struct HeaderState {
     var root: Digest?
-    /// How many blocks before this one the state was as the root says.
+    /// The age of `root` in blocks.
     var lag: UInt64 = 0
     var pages: [StateTree.PageWrite]
 }
 
 extension LedgerTip {
-    /// Takes over what a block wrote and seals as its batch demands. Until a root is in a header,
-    /// rows keep what it covers, so that a restart knows it without replay.
+    /// Records a block's changes and computes a state root as its batch demands. Changes are kept
+    /// in rows until a header carries their root, so that a restart needs no replay.
     mutating func seal(
         _ seal: Batch.Seal, height: UInt64, changes: [StateTree.Change], by execution: Execution
     ) throws -> HeaderState {
@@ -107,7 +107,7 @@ extension LedgerTip {
             rows += begun.blocks.map(\.height)
             let all = before.pages + before.rows
             let written = Dictionary(uniqueKeysWithValues: all.map { ($0.name, $0.bytes) })
-            // The newest root's row comes with this very block's root.
+            // Omit the newest-root row, which this block's root replaces.
             pages = all.filter { $0.name != PageName.root }
             read = { name in
                 if let bytes = written[name] { return bytes }
@@ -123,7 +123,7 @@ extension LedgerTip {
                 + rows.sorted().map { UnsealedRow.clear(height: $0) })
     }
 
-    /// Splits what was read back: the rows up to `height` are those of a seal that was begun there.
+    /// Restores a deferred root computation at `height` from the loaded rows up to it.
     package mutating func begunSeal(at height: UInt64) {
         let blocks = unsealed.filter { $0.height <= height }
         unsealed.removeAll { $0.height <= height }
@@ -131,7 +131,7 @@ extension LedgerTip {
     }
 }
 
-/// Rows beside the state-tree pages: what was written at a height after the last seal.
+/// Rows stored with the state-tree pages, each with one block's changes since the last root.
 package enum UnsealedRow {
     /// First byte of a row's name; no page's name starts with it.
     package static let prefix: UInt8 = 0xff

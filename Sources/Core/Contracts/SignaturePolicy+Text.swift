@@ -41,10 +41,9 @@ extension SignaturePolicy {
         self = policy
     }
 
-    /// The one text of this policy.
+    /// The policy's canonical text.
     ///
-    /// - Parameter members: labels for members. One that is no name, that looks like an id, or that
-    ///   two members have, is not used.
+    /// - Parameter members: labels for members. Invalid, ambiguous and id-like labels are ignored.
     package func text(members: [Identifier: String] = [:]) -> String {
         func label(_ id: Identifier) -> String {
             guard let label = members[id], Name.isValid(label), Identifier(hex: label) == nil,

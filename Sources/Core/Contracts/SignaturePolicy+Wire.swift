@@ -17,7 +17,7 @@ extension SignaturePolicy {
         package static let textBytes = 16 * 1024
     }
 
-    /// Why a policy is none.
+    /// Why a policy is invalid.
     package enum Problem: String, Error, Sendable {
         case tooDeep = "it is nested too deeply"
         case tooLarge = "it has too many parts"

@@ -48,7 +48,7 @@ package indirect enum SignaturePolicy: Hashable, Sendable {
 }
 
 extension SignaturePolicy {
-    /// What was stamped so far, by people as they are at this block.
+    /// The signatures so far, with the signers' current roles.
     package struct Ballot: Sendable {
         package var approved: [Signer]
         package var refused: [Signer]
@@ -67,7 +67,7 @@ extension SignaturePolicy {
         }
     }
 
-    /// How far a policy has come.
+    /// A policy's status.
     package enum Standing: Hashable, Sendable {
         case met
         /// It may still be met.
@@ -76,7 +76,7 @@ extension SignaturePolicy {
         case refused
     }
 
-    /// How far this policy has come with the stamps of `ballot`.
+    /// This policy's status under the signatures of `ballot`.
     package func standing(_ ballot: Ballot) -> Standing { standing(ballot, untilMs: .max) }
 
     /// - Parameter untilMs: the earliest deadline around this part.
@@ -146,8 +146,7 @@ extension SignaturePolicy {
         return refused.count - single.count + Matching(candidates).size
     }
 
-    /// Where one signer, whoever it is, satisfies this part: the leaves of which one is enough,
-    /// each with its deadline.
+    /// If a single signer can satisfy this part, its alternative leaves and their deadlines.
     private func single(_ sinceMs: UInt64) -> [(SignaturePolicy, UInt64)]? {
         switch self {
         case .role, .attribute, .member, .person: return [(self, .max)]
@@ -182,7 +181,7 @@ extension SignaturePolicy {
     /// A part that one signer satisfies, and its deadline in seconds.
     struct Leaf: Hashable {
         let policy: SignaturePolicy
-        /// The largest number: it has none.
+        /// `.max` means no deadline.
         let seconds: UInt32
 
         /// Its deadline in ms since 1970, where the proposal began at `sinceMs`.
@@ -206,10 +205,10 @@ extension SignaturePolicy {
     /// What one more stamp would do.
     package enum Use { case counts, needless, stranger }
 
-    /// What `signer`'s stamp adds to those of `ballot` that say the same.
+    /// Whether `signer`'s approval or refusal adds anything to `ballot`.
     ///
-    /// A part that has as many stamps as there are parts has one whoever else is needed elsewhere,
-    /// so that more of them change nothing: a proposal's stamps have a bound.
+    /// A leaf with as many signers as the policy has leaves can always be filled, so more are
+    /// needless. This bounds the signatures that a proposal stores.
     package func use(of signer: Signer, approves: Bool, _ ballot: Ballot) -> Use {
         let leaves = leaves
         func admits(_ leaf: Leaf, _ signer: Signer) -> Bool {
@@ -232,8 +231,8 @@ extension SignaturePolicy {
         leaves.filter { $0.seconds != .max }.map { $0.end(sinceMs) }
     }
 
-    /// Whether stamps that are made from `nowMs` on can still have this policy met, by whomever it
-    /// takes: parts whose deadline has passed count by the stamps that they have.
+    /// Whether signatures made from `nowMs` on can still satisfy this policy. Parts past their
+    /// deadline count only with the signatures that they have.
     func isReachable(_ ballot: Ballot, fromMs nowMs: UInt64, untilMs: UInt64 = .max) -> Bool {
         func isOver(_ part: SignaturePolicy) -> Bool {
             part.leaves.allSatisfy { min(untilMs, $0.end(ballot.sinceMs)) < nowMs }
@@ -256,8 +255,8 @@ extension SignaturePolicy {
     }
 }
 
-/// The most parts that can each have a candidate of its own: augmenting paths (Kuhn), in the order
-/// of the parts, so that every node finds the same.
+/// A maximum bipartite matching of parts to signers, by augmenting paths (Kuhn). Parts are tried in
+/// order, so that every node gets the same result.
 private struct Matching {
     private(set) var size = 0
     private var partOf: [Int: Int] = [:]

@@ -22,8 +22,8 @@ package struct StateKey: Hashable, Sendable {
         self.init("z", [UInt8(clamping: name.count)] + name + id)
     }
 
-    /// Whether many transactions read this entry; records, claims, proposals, shares and what
-    /// concerns erasure are each read by their own.
+    /// Whether many transactions read this entry; records, reservations, proposals, shares and
+    /// erasure entries are each read by only a few.
     var isShared: Bool {
         switch bytes.first {
         case UInt8(ascii: "r"), UInt8(ascii: "c"), UInt8(ascii: "a"), UInt8(ascii: "e"),
@@ -59,10 +59,9 @@ package struct StateKey: Hashable, Sendable {
     package static func person(_ id: Identifier) -> StateKey { StateKey("p", id.bytes) }
     package static func key(_ id: Digest) -> StateKey { StateKey("k", id.bytes) }
     package static func record(_ id: Identifier) -> StateKey { StateKey("r", id.bytes) }
-    /// The key of a record's entry, by the bytes of its id as they came; of other bytes than an
-    /// identifier's, the key of nothing.
+    /// A record's key from unvalidated id bytes; a malformed id matches no entry.
     static func recordKey(_ id: some Sequence<UInt8>) -> [UInt8] { [UInt8(ascii: "r")] + id }
-    /// Claims are a member's own: another member cannot take one away by being first.
+    /// A reservation, stored per member so that one member cannot block another.
     package static func claim(_ id: Digest, of member: Identifier) -> StateKey {
         StateKey("c", member.bytes + id.bytes)
     }
@@ -78,7 +77,7 @@ package struct StateKey: Hashable, Sendable {
     package static let holdPrefix = [UInt8(ascii: "h")]
     /// A legal hold, by the id of the transaction that placed it.
     package static func hold(_ id: Digest) -> StateKey { StateKey("h", id.bytes) }
-    /// What stands in the way of a record's erasure.
+    /// A record's legal holds and pending erasure request.
     package static func recordGuard(_ id: Identifier) -> StateKey { StateKey("b", id.bytes) }
     /// How long a member keeps its records.
     package static func retention(of member: Identifier) -> StateKey {
@@ -94,7 +93,7 @@ package struct StateKey: Hashable, Sendable {
     }
     /// How the keys of bases' entries begin.
     package static let basisPrefix = [UInt8(ascii: "t")]
-    /// Why somebody may, or may not, by the id of the transaction that opened it.
+    /// A basis, such as a consent, by the id of the transaction that opened it.
     package static func basis(_ id: Digest) -> StateKey { StateKey("t", id.bytes) }
     /// What a member demands of its own staff.
     package static func accessPolicy(of member: Identifier) -> StateKey {
@@ -102,9 +101,9 @@ package struct StateKey: Hashable, Sendable {
     }
     /// How the keys of emergencies' entries begin.
     package static let emergencyPrefix = [UInt8(ascii: "x")]
-    /// A broken glass, by the id of its transaction.
+    /// A break-glass event, by the id of its transaction.
     package static func emergency(_ id: Digest) -> StateKey { StateKey("x", id.bytes) }
-    /// The root over all receipts of reads at a node.
+    /// The root over a node's audit events.
     package static func accessRoot(of node: Identifier) -> StateKey { StateKey("w", node.bytes) }
     /// Which members have proposals.
     package static let proposalQueues = StateKey("q", [])

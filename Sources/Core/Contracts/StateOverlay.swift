@@ -18,7 +18,7 @@ package struct StateOverlay {
     private struct Written {
         /// `nil`: removed.
         let value: [UInt8]?
-        /// What the applied state has there, where that is known; `.some(nil)` is nothing.
+        /// The applied state's value, if already read; `.some(nil)` means absent.
         let applied: [UInt8]??
     }
 
@@ -70,7 +70,7 @@ package struct StateOverlay {
         return message
     }
 
-    /// The same, where what the applied state holds was read already.
+    /// The decoded value, given the prefetched `applied` bytes.
     func value<Message: SwiftProtobuf.Message>(
         _ key: StateKey, as type: Message.Type, applied: [UInt8]?
     ) throws -> Message? {
@@ -136,8 +136,7 @@ package struct StateOverlay {
         return try base(key)
     }
 
-    /// The entries in the order of their keys, each with the start of its key, by which nearly all
-    /// are told apart.
+    /// The entries sorted by key, comparing an eight-byte prefix first for speed.
     private var sorted: [(start: UInt64, key: [UInt8], entry: Written)] {
         written.map { (StateOverlay.start(of: $0.key.bytes), $0.key.bytes, $0.value) }.sorted {
             $0.start == $1.start ? $0.key.lexicographicallyPrecedes($1.key) : $0.start < $1.start

@@ -7,21 +7,20 @@ package struct VouchedAttribute: Hashable, Sendable {
     package let member: Identifier
 }
 
-/// Who vouches for attributes of people, from version 4 of people on (docs/design/ledger.md): for
-/// names to which the majority gave authorities these do, whosever people they are; for all others
-/// a person's own member.
+/// Attribute authorities, from `people` 4 (docs/design/ledger.md).
 ///
-/// Whose word it was is kept, and looked at whenever somebody is asked for: it counts for as long
-/// as that member is an authority for the name.
+/// A majority can appoint members that vouch for an attribute name, for anyone's people. Otherwise
+/// a person's own member vouches. An attribute counts only while the member that vouched for it is
+/// still an authority for its name.
 enum Vouching {
     /// Attributes of one person for which the same member vouches.
     static let attributesMax = 16
-    /// Names with authorities.
+    /// The most attribute names with authorities.
     static let namesMax = 64
-    /// Authorities for one name: a policy has no more parts.
+    /// The most authorities per name, limited by the size of a policy.
     static let membersMax = SignaturePolicy.Limit.parts
 
-    /// Whose word is taken for which names.
+    /// The authorities for each attribute name.
     static func authorities(_ state: StateOverlay) throws -> WireAttributeAuthorities {
         try state.value(.authorities, as: WireAttributeAuthorities.self)
             ?? WireAttributeAuthorities()
@@ -36,7 +35,7 @@ enum Vouching {
         return person.attributes(under: try authorities(state)).map(\.text)
     }
 
-    /// Whose stamp a word about an attribute takes: one administrator's of any authority.
+    /// Granting or revoking an attribute needs an administrator of one of its authorities.
     static func policy(
         for name: String, of member: Identifier, _ state: StateOverlay
     ) throws -> SignaturePolicy {
@@ -46,8 +45,7 @@ enum Vouching {
             })
     }
 
-    /// Says who vouches for a name from now on, in the place of whoever did; nobody: each member
-    /// for its own people.
+    /// Replaces a name's authorities; with none, each member vouches for its own people.
     static func appoint(_ command: WireNameAuthorities, _ state: inout StateOverlay) throws {
         let members = command.members.compactMap { Identifier($0) }
         guard Name.isValid(command.attribute), members.count == command.members.count,
@@ -71,7 +69,7 @@ enum Vouching {
         }
     }
 
-    /// Keeps the word of the first authority whose administrator is among the signers.
+    /// Grants an attribute in the name of the first authority whose administrator signed.
     static func grant(
         _ attribute: Attribute, by signers: [SignaturePolicy.Signer],
         _ person: inout WirePersonState, _ state: StateOverlay
@@ -86,7 +84,7 @@ enum Vouching {
         else { throw Refusal(.policyNotMet) }
         guard !person.attributes(under: authorities).contains(where: { $0.text == attribute.text })
         else { throw Refusal(.alreadyExists) }
-        // A word that does not count any more gives way.
+        // Drop any earlier grant that no longer counts.
         person.removeAttribute(attribute.text)
         guard member != home else { return try grantOwn(attribute, &person) }
         let known = person.vouched.count { Identifier($0.member) == member }
@@ -105,14 +103,14 @@ enum Vouching {
         guard person != before else { throw Refusal(.unknownSubject) }
     }
 
-    /// The word of the person's own member: before version 4 there was no other.
+    /// Grants an attribute in the name of the person's own member, the only way before version 4.
     static func grantOwn(_ attribute: Attribute, _ person: inout WirePersonState) throws {
         guard !person.attributes.contains(attribute.text) else { throw Refusal(.alreadyExists) }
         guard person.attributes.count < attributesMax else { throw Refusal(.malformed) }
         person.attributes = (person.attributes + [attribute.text]).sorted()
     }
 
-    /// Takes that word back, and no other.
+    /// Revokes only an attribute that the person's own member granted.
     static func revokeOwn(_ attribute: Attribute, _ person: inout WirePersonState) throws {
         guard person.attributes.contains(attribute.text) else { throw Refusal(.unknownSubject) }
         person.attributes.removeAll { $0 == attribute.text }
@@ -120,7 +118,7 @@ enum Vouching {
 }
 
 extension WireAttributeAuthorities {
-    /// The members whose word is taken for a name, about people of `member`.
+    /// The members that may vouch for `name` for the people of `member`.
     package func members(for name: String, at member: Identifier) -> [Identifier] {
         names.first { $0.attribute == name }?.members.compactMap { Identifier($0) } ?? [member]
     }

@@ -1,13 +1,13 @@
 package import LedgerCore
 
-/// Who asks, as the ledger has them now.
+/// The caller, as currently recorded on the ledger.
 package struct AccessCaller: Hashable, Sendable {
     package let person: Identifier
     package let member: Identifier
     package let roles: [Role]
     /// `name=value`.
     package let attributes: [String]
-    /// Records of the care teams that they are in, as far as a rule speaks of these.
+    /// Record ids of the caller's care teams, loaded only if a rule names teams.
     package var teams: [Identifier] = []
 
     package init(person: Identifier, member: Identifier, roles: [Role], attributes: [String]) {
@@ -36,12 +36,12 @@ package enum RoleFit: Comparable, Hashable, Sendable {
     case beyond
 }
 
-/// What somebody wants to know or do, about one record.
+/// A request for access to one record.
 package struct AccessQuestion: Hashable, Sendable {
     package var caller: AccessCaller
     package var purpose: PurposeOfUse
     package var operation: AccessOperation
-    /// Whether the credential reaches that far: SMART scopes, the patient of a launch.
+    /// Whether the credential covers the request: SMART scopes and the launch patient.
     package var isInScope = true
     /// Whether the caller is the patient, or acts for them.
     package var isOwn = false
@@ -49,17 +49,16 @@ package struct AccessQuestion: Hashable, Sendable {
     /// record.
     package var isTreating = false
     package var record: Identifier
-    /// Visits, care plans and episodes that the record belongs to, and who wrote it, as far as a
-    /// rule speaks of these.
+    /// The record's visits, care plans, episodes and author, loaded only if a rule needs them.
     package var contexts: [Identifier] = []
     /// The member that keeps the record.
     package var custodian: Identifier
     package var sensitivity = Choice<Sensitivity>.none
-    /// When what it says was so, in ms since 1970.
+    /// The record's clinical date, in ms since 1970.
     package var dataMs: Int64 = 0
-    /// Whether it has no such time: who somebody is, and a file.
+    /// Whether the record has no clinical date, as with demographics and files.
     package var isTimeless = false
-    /// Whether it is about no patient, so that nobody can treat whom it is about.
+    /// Whether the record has no patient, so that no treatment relationship can apply.
     package var isAboutNobody = false
     package var roleFit = RoleFit.within
     package var timeMs: UInt64
@@ -77,9 +76,9 @@ package struct AccessQuestion: Hashable, Sendable {
     }
 }
 
-/// What holds at a node for all questions of one moment.
+/// The node's settings and status that apply to every access decision.
 package struct PolicyEnvironment: Hashable, Sendable {
-    /// The network's parameter: on what a member may let another read without the patient's word.
+    /// The network's rule for when a member may share records without explicit consent.
     package enum Model: String, Sendable, CaseIterable {
         case optIn = "opt-in"
         case optOut = "opt-out"
@@ -88,13 +87,13 @@ package struct PolicyEnvironment: Hashable, Sendable {
 
     package var member: Identifier
     package var model = Model.relationship
-    /// Whether own staff see only whom they treat; else their roles suffice.
+    /// Whether local staff need a treatment relationship in addition to their role.
     package var needsRelationship = false
     /// Whether own staff read only what their roles need: `AccessQuestion.roleFit` is then set.
     package var limitsRoles = false
-    /// Types whose ordinary records that limit leaves out.
+    /// Resource types whose non-sensitive records are exempt from `limitsRoles`.
     package var unlimitedTypes: Set<String> = []
-    /// What own staff see by consent or emergency alone.
+    /// Sensitivity classes that local staff see only with consent or in an emergency.
     package var restricted = Choice<Sensitivity>.none
     /// Whether the ledger here is recent enough to serve other members' records.
     package var isCurrent = true
@@ -110,12 +109,12 @@ package struct AccessDecision: Hashable, Sendable {
     package let isPermitted: Bool
     /// The step that decided; `nil` where no basis was found.
     package let step: AccessStep?
-    /// Of the rule that permitted.
+    /// The source of the rule that permitted access.
     package let source: Digest?
     /// Any of these would do.
     package let missing: [Missing]
 
-    /// Of a copy that is not shared any more.
+    /// The refusal for a copy whose share has ended.
     package static let shareOver = AccessDecision(
         isPermitted: false, step: .share, source: nil, missing: [.consent])
 }

@@ -1,12 +1,12 @@
 package import LedgerCore
 
 extension AccessRule {
-    /// Whether anybody whom the rule speaks to may be let read a record with data of this sort.
-    /// What nobody could read is not handed over at all.
+    /// Whether the rule could let anybody read such a record. Records that nobody could read are
+    /// not sent to the grantee.
     ///
     /// - Parameters:
     ///   - contexts: as `AccessQuestion.contexts`.
-    ///   - dataMs: when what it says was so; `nil`: it says nothing any more.
+    ///   - dataMs: the record's clinical date; `nil` if none applies.
     package func mayReach(
         _ record: Identifier, in contexts: [Identifier] = [], _ sensitivity: Choice<Sensitivity>,
         dataMs: Int64?
@@ -23,8 +23,8 @@ extension AccessRule {
             }
     }
 
-    /// The same for what was handed over by it: which records that are was chosen where they are
-    /// kept, and files go with the records that name them.
+    /// The rule as applied to received copies, without its record and context selection. The
+    /// custodian has already selected the records, and files accompany them.
     package var ofWhatCame: AccessRule {
         var rule = self
         (rule.records, rule.contexts) = ([], [])
@@ -32,10 +32,9 @@ extension AccessRule {
         return rule
     }
 
-    /// Whether an objection keeps data of this sort from all whom something reaches that is for
-    /// some purposes.
+    /// Whether this objection withholds such data from every recipient of a grant for `purposes`.
     ///
-    /// - Parameter dataMs: as `mayReach` has it.
+    /// - Parameter dataMs: as in `mayReach`.
     package func keepsBack(
         _ sensitivity: Choice<Sensitivity>, dataMs: Int64?, for purposes: Choice<PurposeOfUse>
     ) -> Bool {
@@ -45,23 +44,23 @@ extension AccessRule {
             && dataMs.map(provision.isFrom) ?? !provision.hasPeriod
     }
 
-    /// Whether an objection counts for each of the purposes for which somebody has something. Whom
-    /// a patient keeps out of treatment would else only have to name another one.
+    /// Whether this objection applies to all of `purposes`. An objection to treatment applies to
+    /// any list that includes it, or naming another purpose would bypass it.
     package func isToEach(of purposes: Choice<PurposeOfUse>) -> Bool {
         let own = provision.purposes
         return purposes.isCovered(by: own) || own.contains(.treat) && purposes.contains(.treat)
     }
 
-    /// Whether it keeps back all that there is for some purposes.
+    /// Whether this objection withholds all data for `purposes`.
     package func isToAll(for purposes: Choice<PurposeOfUse>) -> Bool {
         untouched.isEmpty && keepsBack(.none, dataMs: nil, for: purposes)
     }
 
-    /// Whether it matters when what the data say was so.
+    /// Whether the rule depends on a record's clinical date.
     package var hasPeriod: Bool { provision.hasPeriod || exceptions.contains(where: \.hasPeriod) }
 
-    /// What it says of what has no time: where data of some days are permitted, that comes along,
-    /// and where they are forbidden, that is not meant. `nil`: nothing.
+    /// The rule as applied to undated records: dated permissions include them, and dated
+    /// prohibitions do not. `nil` if the rule does not apply.
     var timeless: AccessRule? {
         var rule = self
         if kind == .objection {

@@ -1,6 +1,6 @@
 package import LedgerCore
 
-/// One basis as the decision reads it: what the ledger says of it, and the terms that lie beside.
+/// A basis for access, such as a consent: its ledger entry combined with its off-ledger terms.
 package struct AccessRule: Hashable, Sendable {
     /// What sort of basis it is.
     package enum Kind: String, Sendable, CaseIterable {
@@ -13,16 +13,14 @@ package struct AccessRule: Hashable, Sendable {
     package var fromMs: UInt64 = 0
     /// 0: until it is ended.
     package var untilMs: UInt64 = 0
-    /// These records alone, and what `contexts` names; none of either: all that is said of the
-    /// patient.
+    /// Limits the rule to these records and `contexts`; if both are empty, all of the patient's.
     package var records: [Identifier] = []
     /// Records whose `AccessQuestion.contexts` has any of these.
     package var contexts: [Identifier] = []
     package var provision: Provision
     /// Parts for which the rule says the opposite.
     package var exceptions: [Provision] = []
-    /// Classes of sensitive data of which it says nothing, whatever else it names: whoever said it
-    /// does not decide about them.
+    /// Sensitivity classes that the rule never affects, because its author cannot decide on them.
     package var untouched = Choice<Sensitivity>.none
 
     package init(_ kind: Kind, source: Digest, _ provision: Provision) {
@@ -31,7 +29,7 @@ package struct AccessRule: Hashable, Sendable {
         self.provision = provision
     }
 
-    /// Whom a provision speaks of. Nobody but staff is meant by a member.
+    /// Whom a provision applies to. Naming a member means only its staff.
     package enum Whom: Hashable, Sendable {
         case anyone
         case staff(of: Identifier)
@@ -47,15 +45,15 @@ package struct AccessRule: Hashable, Sendable {
         package var whom: Whom
         package var purposes = Choice<PurposeOfUse>.all
         package var operations = Choice<AccessOperation>.all
-        /// Where it permits: what it reaches beside ordinary data. Where it forbids: what it is
-        /// about; none: all data.
+        /// In a permission, the classes allowed besides ordinary data. In a prohibition, the
+        /// classes forbidden; empty means all data.
         package var sensitivity = Choice<Sensitivity>.none
         package var dataFromMs = Int64.min
         package var dataUntilMs = Int64.max
-        /// Of an exception: these records alone, and what `contexts` names; none of either: all
-        /// that the rule is about.
+        /// Limits an exception to these records and `contexts`; if both are empty, all of the
+        /// rule's.
         package var records: [Identifier] = []
-        /// As those of the rule.
+        /// As `AccessRule.contexts`.
         package var contexts: [Identifier] = []
 
         package init(_ whom: Whom) { self.whom = whom }
@@ -63,14 +61,14 @@ package struct AccessRule: Hashable, Sendable {
 }
 
 extension AccessRule {
-    /// Whether it may ever speak to a caller; what does not can be left out of `rules`.
+    /// Whether the rule may apply to the caller; other rules can be left out of `rules`.
     package func concerns(_ caller: AccessCaller) -> Bool {
-        // Who is in a team changes, and is looked up for those alone to whom it may matter.
+        // Team membership changes, so it is looked up later and only for callers at that member.
         if case .team(_, let member) = provision.whom { return caller.member == member }
         return provision.whom.includes(caller)
     }
 
-    /// Whether it takes `AccessCaller.teams` to decide by it.
+    /// Whether evaluating the rule needs `AccessCaller.teams`.
     package var namesTeams: Bool {
         provision.whom.team != nil || exceptions.contains { $0.whom.team != nil }
     }
@@ -78,7 +76,7 @@ extension AccessRule {
     /// The teams that it speaks of.
     package var teams: [Identifier] { ([provision] + exceptions).compactMap(\.whom.team) }
 
-    /// Whether it takes `AccessQuestion.contexts` to decide by it.
+    /// Whether evaluating the rule needs `AccessQuestion.contexts`.
     package var namesContexts: Bool {
         !contexts.isEmpty || exceptions.contains { !$0.contexts.isEmpty }
     }
@@ -88,7 +86,7 @@ extension AccessRule {
         kind == .objection || kind == .consent && !exceptions.isEmpty
     }
 
-    /// Whether it says anything at a moment.
+    /// Whether the rule is in force at `timeMs`.
     @inline(__always) package func isInForce(atMs timeMs: UInt64) -> Bool {
         fromMs <= timeMs && (untilMs == 0 || timeMs < untilMs)
     }
@@ -103,13 +101,13 @@ extension AccessRule {
             && !question.sensitivity.isForbidden(by: untouched)
     }
 
-    /// Of a rule that is for the question.
+    /// Requires `isFor(question)`.
     func permits(_ question: AccessQuestion) -> Bool {
         kind != .objection && provision.covers(question)
             && !exceptions.contains { $0.isAbout(question) }
     }
 
-    /// Of a rule that is for the question.
+    /// Requires `isFor(question)`.
     func forbids(_ question: AccessQuestion) -> Bool {
         if kind == .objection {
             return provision.isAbout(question) && !exceptions.contains { $0.covers(question) }
@@ -118,9 +116,8 @@ extension AccessRule {
             && exceptions.contains { $0.isAbout(question) }
     }
 
-    /// Whether a consent to read for treatment leaves out what is asked, also where that is for
-    /// another purpose, or to do something else with it. Else who is left out would only have to
-    /// say so.
+    /// Whether an exception in a consent to read for treatment matches, whatever the purpose or
+    /// operation. Otherwise an excluded caller could simply state another purpose.
     func leavesOut(_ question: AccessQuestion) -> Bool {
         guard kind == .consent, !exceptions.isEmpty, provision.purposes.contains(.treat),
             provision.operations.contains(.read)
@@ -136,7 +133,7 @@ extension AccessRule {
         AccessRule.isNamed(record, in: own, by: records, contexts)
     }
 
-    /// Whether a record is named, by itself or by a context that it has; by none, each is.
+    /// Whether the record or one of its contexts is listed; empty lists match every record.
     @inline(__always) fileprivate static func isNamed(
         _ record: Identifier, in own: [Identifier], by records: [Identifier],
         _ contexts: [Identifier]
@@ -147,7 +144,7 @@ extension AccessRule {
 }
 
 extension AccessRule.Provision {
-    /// Whether it speaks to the caller about this use, whatever the kind of data.
+    /// Whether the provision matches the request, ignoring sensitivity.
     func addresses(_ question: AccessQuestion) -> Bool {
         purposes.contains(question.purpose) && operations.contains(question.operation)
             && dataFromMs <= question.dataMs && question.dataMs <= dataUntilMs

@@ -1,8 +1,7 @@
 import LedgerCore
 
-/// The steps of the decision, in their order: the first that says anything decides.
-/// docs/reference/access-rules.md has the same table, in plain words. The raw values stand in
-/// receipts.
+/// The steps of an access decision, in order: the first with a verdict decides. The raw values
+/// appear in audit events. See docs/reference/access-rules.md.
 package enum AccessStep: String, Sendable, CaseIterable {
     case scope, emergency
     case currency = "stale-ledger"
@@ -12,13 +11,12 @@ package enum AccessStep: String, Sendable, CaseIterable {
 
 /// Who may do what with whose records: one pure function for every route and every row.
 package enum Access {
-    /// Decides one question.
+    /// Decides one access request.
     ///
     /// - Parameters:
-    ///   - rules: all that is there about the patient. Their order decides nothing but which of
-    ///     several that permit is named.
-    ///   - steps: others than all are for somebody who is held, and for tests that look whether a
-    ///     mistake would show.
+    ///   - rules: all rules for the patient. Their order only picks which permitting rule is
+    ///     reported.
+    ///   - steps: the steps to run; suspended callers, for example, get only a subset.
     package static func decide(
         _ question: AccessQuestion, at house: PolicyEnvironment, under rules: [AccessRule],
         steps: [AccessStep] = AccessStep.allCases
@@ -27,7 +25,7 @@ package enum Access {
         if question.isTimeless, rules.contains(where: { $0.hasPeriod }) {
             rules = rules.compactMap(\.timeless)
         }
-        // Of many rules most are for something else: they are looked at once, not at each step.
+        // Most rules do not apply, so filter once instead of at each step.
         let places = rules.indices.filter { rules[$0].isFor(question) }
         for step in steps {
             switch step.verdict(question, house, rules, places) {
@@ -57,7 +55,7 @@ extension AccessStep {
         _ question: AccessQuestion, _ house: PolicyEnvironment, _ rules: [AccessRule],
         _ places: [Int]
     ) -> Verdict {
-        // By their places: to hand out a rule copies it, which takes longer than to look at it.
+        // Use indices, because copying a rule costs more than evaluating it.
         func by(_ kind: AccessRule.Kind) -> Verdict {
             let place = places.first {
                 rules[$0].kind == kind && rules[$0].permits(question)
@@ -100,7 +98,7 @@ extension AccessStep {
             }
             return isHidden || isLeftOut ? .refuse([.consent, .emergency]) : .silent
         case .relationship:
-            // Staff open these, and there the patient's word is needed.
+            // Staff open relationships, so under opt-in they do not replace the patient's consent.
             return isAbroad && house.model == .optIn ? .silent : by(.relationship)
         case .share:
             let isEnough =

@@ -1,13 +1,13 @@
-/// A word of a closed list.
+/// A code from a closed value set.
 package protocol AccessWord: RawRepresentable<String>, CaseIterable, Hashable, Sendable {
-    /// What stands for it in a `Choice`: one bit, which stays its own for good.
+    /// The code's bit in a `Choice`, which must never change.
     var bit: UInt32 { get }
 }
 
 /// What somebody wants to do with a record.
 package enum AccessOperation: String, AccessWord {
     case read, write
-    /// To take content along: opened proofs, disclosures, released files.
+    /// Taking content out: proofs with content, disclosures and released files.
     case export
 
     package var bit: UInt32 {
@@ -41,10 +41,10 @@ package enum Sensitivity: String, AccessWord {
     case hiv, psy
     /// Drugs, or alcohol and drugs without saying which.
     case sud
-    /// Alcohol; opioids. Whoever speaks of `sud` means these, too.
+    /// Alcohol and opioid use; `sud` includes both.
     case ethud, opioidud
     case sex, gdis, sdv
-    /// Its author marked it, and did not say why.
+    /// Marked as restricted by the author, without a reason.
     case restricted = "r"
 
     package var bit: UInt32 {
@@ -62,7 +62,7 @@ package enum Sensitivity: String, AccessWord {
     }
 }
 
-/// Some words of a list, a bit for each.
+/// A set of codes, stored as a bit mask.
 package struct Choice<Word: AccessWord>: Hashable, Sendable {
     package var bits: UInt32
 
@@ -81,7 +81,7 @@ package struct Choice<Word: AccessWord>: Hashable, Sendable {
     package static var none: Choice { Choice(bits: 0) }
     package static var all: Choice { Choice(Array(Word.allCases)) }
 
-    /// As the wire has them.
+    /// The codes, sorted as on the wire.
     package var codes: [String] { Word.allCases.filter(contains).map(\.rawValue).sorted() }
     package var isEmpty: Bool { bits == 0 }
 

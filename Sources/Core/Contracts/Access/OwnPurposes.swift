@@ -3,8 +3,7 @@ package import LedgerCore
 extension PurposeOfUse {
     private static let treating = Set(Role.recordAuthors).subtracting([.registrationClerk])
 
-    /// What holders of roles may want records for. The first that somebody may is what they want
-    /// them for who do not say it.
+    /// The purposes of use that each role may state. A caller's first purpose is the default.
     private static let byRoles: [(holders: Set<Role>, purposes: [PurposeOfUse])] = [
         (treating, [.treat, .etreat, .hoperat, .pubhlth]),
         ([.registrationClerk], [.hoperat, .hpaymt]),
@@ -14,7 +13,7 @@ extension PurposeOfUse {
         ([.administrator, .auditor, .privacyOfficer, .supplyChainOfficer], [.hoperat]),
     ]
 
-    /// What somebody who holds these roles may want records for.
+    /// The purposes of use allowed for these roles, the default first.
     package static func own(of roles: Set<Role>) -> [PurposeOfUse] {
         byRoles.filter { !$0.holders.isDisjoint(with: roles) }.flatMap { $0.purposes }
     }

@@ -1,17 +1,17 @@
 package import LedgerCore
 
-/// Why somebody may see a member's records, or may not: consents, objections, relationships, orders
-/// and duties (docs/design/access-control.md).
+/// The bases for granting or denying access: consents, objections, relationships, orders and duties
+/// (docs/design/access-control.md).
 ///
-/// The ledger shows member and grantee, kind, purposes and window, and who may say so. Whose
-/// records they are and who exactly may see them stands in terms that both members' nodes have. A
-/// basis towards another member is a share as well, under the same id: keys, copies and purges go
-/// the way that shares go. Where a list of purposes or operations is empty, all are meant.
+/// The ledger holds the member, grantee, kind, purposes, period and signer's capacity. The patient
+/// and the exact audience are in terms that both members' nodes keep. A basis towards another
+/// member is also a share with the same id, which handles keys, copies and purges. An empty list of
+/// purposes or operations means all.
 package enum Basis: LedgerContract {
     package static let name = Contracts.Name.basis
     package static let admitsNodes = true
 
-    /// Laws for which a member says when patients see what they demanded: a country has a handful.
+    /// The most statutes with a delay before patients see reads; a country has a handful.
     private static let delaysMax = 64
 
     package static func apply(
@@ -58,7 +58,7 @@ package enum Basis: LedgerContract {
         share.grantee = basis.grantee
         share.handles = basis.handles
         share.operations = basis.operations
-        // Several purposes are the basis' matter.
+        // A share has one purpose; several are recorded only in the basis.
         share.purpose = basis.purposes.count == 1 ? basis.purposes[0] : ""
         share.sinceMs = fromMs
         share.untilMs = basis.untilMs
@@ -67,8 +67,7 @@ package enum Basis: LedgerContract {
         try Sharing.add(share, id, &state)
     }
 
-    /// Whoever may open such a basis may end it, and the grantee's staff give back what was given
-    /// to them.
+    /// Ends a basis, for anyone who may open its kind or for the grantee's staff.
     private static func end(
         _ end: WireEndBasis, _ authority: Authority, _ context: BlockContext,
         _ state: inout StateOverlay
@@ -87,7 +86,7 @@ package enum Basis: LedgerContract {
         guard !basis.isOver(atMs: context.timeMs) else { throw Refusal(.basisOver) }
         var capacities =
             isCustodian ? Capacity.allCases.filter { $0.kinds.contains(kind) } : [.staff]
-        // Its node knows when somebody is a guardian no longer.
+        // The custodian's node ends a guardian's basis when the guardianship ends.
         if isCustodian, basis.opened.capacity == Capacity.guardian.rawValue {
             capacities.append(.node)
         }
@@ -117,7 +116,7 @@ package enum Basis: LedgerContract {
         }
     }
 
-    /// What a member demands of its own staff: its privacy officer says it.
+    /// Sets a member's access policy for its own staff, which needs its privacy officer.
     private static func set(
         _ policy: WireAccessPolicy, _ authority: Authority, _ state: inout StateOverlay
     ) throws {
@@ -130,7 +129,7 @@ package enum Basis: LedgerContract {
         state.set(.accessPolicy(of: authority.member), policy)
     }
 
-    /// Some laws, sorted, each once.
+    /// Whether the delays are within the limit, with valid, sorted and unique statute names.
     private static func areDelays(_ delays: [WireDutyDelay]) -> Bool {
         delays.count <= delaysMax && delays.allSatisfy { Name.isValid($0.statute) }
             && zip(delays, delays.dropFirst()).allSatisfy { $0.statute < $1.statute }
@@ -138,13 +137,13 @@ package enum Basis: LedgerContract {
 }
 
 extension WireBasisState {
-    /// Whether it says nothing any more.
+    /// Whether the basis has been ended or has expired.
     package func isOver(atMs timeMs: UInt64) -> Bool {
         !endedBy.isEmpty || opened.untilMs != 0 && opened.untilMs <= timeMs
     }
 }
 
 extension WireDutyDelay {
-    /// Days after which patients never see a read.
+    /// The delay that hides a read from the patient forever.
     package static let never = UInt32.max
 }

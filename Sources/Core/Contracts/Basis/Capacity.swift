@@ -1,7 +1,7 @@
 import LedgerCore
 
-/// In which capacity somebody opens a basis or ends one: the stamps that it takes, and what they
-/// may speak of. The raw values stand on the ledger.
+/// The capacity in which somebody opens or ends a basis, which sets the required signatures and
+/// allowed kinds. The raw values appear on the ledger.
 package enum Capacity: String, Sendable, CaseIterable {
     /// The patient, by their own key.
     case patient
@@ -12,10 +12,10 @@ package enum Capacity: String, Sendable, CaseIterable {
     case staff
     /// The privacy officer, who names the statute.
     case officer
-    /// A node of the member: what records say already, such as a referral.
+    /// The member's node, for a basis derived from a record such as a referral.
     case node
 
-    /// What may be opened so.
+    /// The kinds of basis that this capacity may open.
     package var kinds: [AccessRule.Kind] {
         switch self {
         case .patient, .guardian, .witnessed: [.consent, .objection]
@@ -24,7 +24,7 @@ package enum Capacity: String, Sendable, CaseIterable {
         }
     }
 
-    /// Whether those who stand behind a transaction act in this capacity, at the author's member.
+    /// Whether the transaction's signers have this capacity at the author's member.
     func isHeld(by authority: Authority) -> Bool {
         func isMet(_ policy: SignaturePolicy, alone: Bool = false) -> Bool {
             let signers = authority.signers.filter { !alone || $0.person == authority.author }

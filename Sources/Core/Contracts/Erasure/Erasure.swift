@@ -1,18 +1,18 @@
 package import LedgerCore
 
-/// Erasing records for good: who asked, who decided, what stands in the way, and whose nodes say
-/// that nothing is left (docs/design/vault.md).
+/// Permanent erasure of records: requests, decisions, legal holds and the nodes' reports of
+/// destruction (docs/design/vault.md).
 ///
-/// The ledger knows neither whose a record is nor how old, so it cannot judge a ground: the
-/// custodian's node does, by the schedule that lies here. What the ledger holds everybody to is who
-/// may decide, that a legal hold stops it, and that nothing follows an erased record.
+/// The ledger knows neither a record's patient nor its age, so the custodian's node checks the
+/// ground against the retention schedule. The ledger enforces who may decide, that a legal hold
+/// blocks erasure, and that an erased record gets no new version.
 package enum Erasure: LedgerContract {
     package static let name = Contracts.Name.erasure
     package static let admitsNodes = true
 
-    /// Records of one request or hold: what a patient has at most members, within one intent.
+    /// The most records per request or hold: enough for most patients, and fits in one intent.
     static let recordsMax = 16_384
-    /// Claims that one report ends.
+    /// The most reservations that one report releases.
     static let claimsMax = 8_192
 
     /// Whoever decides for a member.
@@ -33,9 +33,9 @@ package enum Erasure: LedgerContract {
         {
             return try ErasureRequests.ask(request, transaction.id, authority, context, &state)
         }
-        // About other records than its own a node says what it destroyed, and decides nothing.
+        // Otherwise a node can only report what it destroyed.
         guard authority.author != authority.node else { throw Refusal(.policyNotMet) }
-        // Holds and schedules are looked at by who the author is: no officer hides behind another.
+        // Holds and schedules are attributed to the author, so no officer may hide as a co-signer.
         let isAlone = transaction.stamps.allSatisfy { $0.purpose == .author }
         guard try isAlone || !ContractVersions.isStrict(state) else {
             throw Refusal(.stampNotAllowed)
@@ -54,7 +54,7 @@ package enum Erasure: LedgerContract {
         }
     }
 
-    /// Reads the records that a command names: some, sorted, each once.
+    /// Parses a command's record ids, which must be non-empty, sorted and unique.
     static func records(_ fields: [some Sequence<UInt8>]) throws -> [Identifier] {
         let records = fields.compactMap { Identifier($0) }
         guard (1...recordsMax).contains(fields.count), records.count == fields.count,
@@ -76,14 +76,14 @@ package enum Erasure: LedgerContract {
     }
 }
 
-/// What stands in the way of one record's erasure.
+/// A record's legal holds and pending erasure request.
 enum RecordGuard {
     static func of(_ record: Identifier, _ state: StateOverlay) throws -> WireRecordGuardState {
         try state.value(.recordGuard(record), as: WireRecordGuardState.self)
             ?? WireRecordGuardState()
     }
 
-    /// Writes it, or nothing where nothing is left of it.
+    /// Stores the entry, or removes it if it is empty.
     static func keep(
         _ entry: WireRecordGuardState, of record: Identifier, _ state: inout StateOverlay
     ) {

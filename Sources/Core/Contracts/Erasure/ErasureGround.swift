@@ -1,6 +1,6 @@
-/// Why records are to go. The list is closed, the raw values stand on the ledger.
+/// The grounds for erasure. The list is closed, and the raw values appear on the ledger.
 package enum ErasureGround: String, Sendable, CaseIterable {
-    /// They were kept for as long as they had to be.
+    /// The retention period has ended.
     case retentionEnded = "retention-ended"
     /// The patient wants it (for example GDPR article 17), and nothing obliges the member any more.
     case patientRequest = "patient-request"
@@ -10,7 +10,7 @@ package enum ErasureGround: String, Sendable, CaseIterable {
     case sharedCopy = "shared-copy"
     /// Research is over, or consent to it has ended.
     case researchCopy = "research-copy"
-    /// They should never have been there, for example with the wrong patient.
+    /// The records were stored unlawfully, for example under the wrong patient.
     case unlawful = "unlawful"
     /// A court or an authority demands it.
     case order = "order"

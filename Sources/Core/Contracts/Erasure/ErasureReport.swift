@@ -2,7 +2,7 @@ import LedgerCore
 
 /// What a holder's node says that it destroyed.
 enum ErasureReport {
-    /// Ends claims of the records, and takes the node's word that nothing is left.
+    /// Releases the records' reservations and stores the node's receipt of destruction.
     static func apply(
         _ report: WireReportErasure, _ authority: Authority, _ context: BlockContext,
         _ state: inout StateOverlay
@@ -22,7 +22,7 @@ enum ErasureReport {
                 Identifier($0.member) == authority.member
             })
         else { throw Refusal(.notCustodian) }
-        // Where the last one was struck, somebody says once more what they said.
+        // If the last outstanding holder was removed, repeating a report completes the erasure.
         let known = erasure.holders[place].receipt
         guard known.isEmpty || erasure.holders.count < asked && known == report.receipt else {
             throw Refusal(.erasureClosed)
@@ -36,7 +36,7 @@ enum ErasureReport {
         state.set(.erasure(id), erasure)
     }
 
-    /// Whether a holder reported, or still can: whoever was struck answers for nothing any more.
+    /// Whether a holder has reported or still can; a removed member cannot.
     private static func isAsked(
         _ holder: WireErasureHolder, _ state: StateOverlay
     ) throws -> Bool {
@@ -44,7 +44,7 @@ enum ErasureReport {
         return try state.takesPart(member)
     }
 
-    /// Removes claims that the records hold. Of others than these no node may dispose here.
+    /// Releases reservations, refusing any held by a record outside this erasure.
     private static func end(
         _ claims: [some Sequence<UInt8>], of erasure: WireErasureState, _ authority: Authority,
         _ state: inout StateOverlay

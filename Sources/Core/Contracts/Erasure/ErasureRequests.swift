@@ -1,9 +1,9 @@
 import LedgerCore
 
-/// Asking that records go, deciding about it, and appealing.
+/// Erasure requests, decisions and appeals.
 enum ErasureRequests {
-    /// Anybody of the member asks. A privacy officer who gives a reason decides at once, and
-    /// so does a node about its own records.
+    /// Opens a request, which anyone at the member may do. With a reason it is approved at once,
+    /// which needs a privacy officer, or a node for its own records.
     static func ask(
         _ request: WireRequestErasure, _ id: Digest, _ authority: Authority,
         _ context: BlockContext, _ state: inout StateOverlay
@@ -101,7 +101,8 @@ enum ErasureRequests {
         return erasure
     }
 
-    /// From here on nothing follows the records, and whoever holds them destroys what they have.
+    /// Marks the records as erased, which blocks new versions, and lists the holders that must
+    /// destroy their copies.
     private static func approve(
         _ erasure: inout WireErasureState, _ state: inout StateOverlay
     ) throws {
@@ -115,7 +116,7 @@ enum ErasureRequests {
             state.remove(.recordGuard(record))
         }
         erasure.standing = .approved
-        // The ledger does not know which of them had these records.
+        // The ledger does not know which grantees have these records, so all must report.
         let others = try ShareHolders.of(member, state)
         erasure.holders = ([member] + others).sorted().map {
             var holder = WireErasureHolder()
@@ -124,7 +125,7 @@ enum ErasureRequests {
         }
     }
 
-    /// The records wait no more.
+    /// Clears the pending request from each record.
     private static func close(_ erasure: WireErasureState, _ state: inout StateOverlay) throws {
         for record in try Erasure.records(erasure.records) {
             var entry = try RecordGuard.of(record, state)

@@ -2,7 +2,7 @@ import LedgerCore
 
 /// Legal holds: records that must stay, whatever their schedule says.
 enum LegalHolds {
-    /// Holds on one record: its entry has a bound.
+    /// The most holds on one record, which bounds its entry's size.
     static let perRecordMax = 64
 
     static func place(
@@ -30,7 +30,7 @@ enum LegalHolds {
         state.set(.hold(id), entry)
     }
 
-    /// Lets the records go. The entry stays, with both officers' names.
+    /// Lifts a hold. Its entry remains and names both officers.
     static func lift(
         _ lift: WireLiftHold, _ authority: Authority, _ context: BlockContext,
         _ state: inout StateOverlay

@@ -35,8 +35,7 @@ package enum Retention {
             && Trigger(rawValue: rule.trigger) != nil && rule.years <= yearsMax
     }
 
-    /// The rule for a type at a place: the type's own before the one for all types, and of these
-    /// the place's own before the one for all places.
+    /// The most specific rule: a matching type takes precedence over a matching jurisdiction.
     ///
     /// - Parameter type: a FHIR type in lower case.
     package static func rule(

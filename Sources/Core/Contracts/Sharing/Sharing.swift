@@ -19,11 +19,11 @@ package enum SharePurpose: String, Sendable, CaseIterable {
     case patrqt
 }
 
-/// Which member may read what another keeps, from when, until when (docs/design/access-control.md).
+/// Shares: which member may read another's records, and when (docs/design/access-control.md).
 ///
-/// The ledger shows custodian, grantee, operations, purpose and window. What is shared, and of
-/// whom, lies behind random handles and a commitment to terms that both members' nodes have. Keys
-/// go from node to node and never come here.
+/// The ledger holds the custodian, grantee, operations, purpose and period. The records and patient
+/// are hidden behind random handles and a commitment to terms that both nodes keep. Keys travel
+/// directly between nodes.
 package enum Sharing: LedgerContract {
     package static let name = Contracts.Name.sharing
     package static let admitsNodes = true
@@ -33,7 +33,7 @@ package enum Sharing: LedgerContract {
     /// Members that one custodian shares with: as many as a network has.
     static let holdersMax = 4_096
 
-    /// Whoever gives a member's records away, and takes that back.
+    /// Who may open and end a share.
     static let policy = SignaturePolicy.or([.role(.practitioner), .role(.privacyOfficer)])
 
     package static func apply(
@@ -44,7 +44,7 @@ package enum Sharing: LedgerContract {
         if case .purge(let report) = command.command {
             return try purge(report, authority, context, &state)
         }
-        // A node speaks of what it purged, and shares nothing.
+        // A node may only report purges.
         guard authority.author != authority.node else { throw Refusal(.policyNotMet) }
         switch command.command {
         case .share(let share):
@@ -78,14 +78,14 @@ package enum Sharing: LedgerContract {
         try add(entry, id, &state)
     }
 
-    /// Some handles, sorted, each once.
+    /// Whether the handles are non-empty, within the limit, sorted and unique.
     static func areHandles(_ fields: [some Sequence<UInt8>]) -> Bool {
         let handles = fields.compactMap { Identifier($0) }
         return (1...handlesMax).contains(handles.count) && handles.count == fields.count
             && zip(handles, handles.dropFirst()).allSatisfy { $0 < $1 }
     }
 
-    /// Lets a member have copies, whatever it was that permitted it.
+    /// Stores a share and lists its grantee as a holder. The caller checks authorisation.
     static func add(
         _ share: WireShareState, _ id: Digest, _ state: inout StateOverlay
     ) throws {
@@ -109,7 +109,7 @@ package enum Sharing: LedgerContract {
         }
         guard !share.isOver(atMs: context.timeMs) else { throw Refusal(.shareOver) }
         try authority.require(policy, at: authority.member)
-        // What a patient's word or an emergency opened is not the custodian's to take back here.
+        // The custodian cannot end a share here that a basis or an emergency opened.
         guard
             try Identifier(share.grantee) == authority.member
                 || state.value(.basis(id)) == nil && state.value(.emergency(id)) == nil
@@ -117,7 +117,7 @@ package enum Sharing: LedgerContract {
         try Basis.close(id, because: end.reason, authority, context, &state)
     }
 
-    /// Takes the word of the grantee's node that no copy is left.
+    /// Records the grantee node's report that no copy is left.
     private static func purge(
         _ report: WireReportPurge, _ authority: Authority, _ context: BlockContext,
         _ state: inout StateOverlay
@@ -155,9 +155,9 @@ extension WireShareState {
 }
 
 /// Members that may have copies of a custodian's records. The ledger does not know which records a
-/// share covers, so that an erasure asks each of them, and tells nobody whose records they had.
+/// share covers, so an erasure asks them all, without revealing who had which.
 enum ShareHolders {
-    /// By member.
+    /// The holders, sorted by member id.
     static func of(_ custodian: Identifier, _ state: StateOverlay) throws -> [Identifier] {
         try entry(custodian, state).holders.compactMap { Identifier($0.member) }
     }
