@@ -24,7 +24,7 @@ extension ContractRegistry {
 }
 
 extension StateOverlay {
-    /// Nothing is there yet.
+    /// A state without entries.
     package static var empty: StateOverlay {
         StateOverlay(contracts: .standard, base: { _ in nil }, members: { [] })
     }

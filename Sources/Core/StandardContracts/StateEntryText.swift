@@ -7,12 +7,12 @@ package enum StateEntryText {
     /// The kinds that a proof can be asked for.
     package static let kinds = builtIn + ContractRegistry.standard.stateKinds
 
-    /// The kind that people call so.
+    /// The kind with this user-facing name.
     package static func kind(named word: String) -> StateEntryKind? {
         kinds.first { $0.rawValue == word }
     }
 
-    /// The kind of the entry with this key; `nil` where people have no word for it.
+    /// The kind of the entry with this key; `nil` if it has no user-facing name.
     package static func kind(_ key: [UInt8]) -> StateEntryKind? {
         kinds.first { key.starts(with: $0.prefix) && $0.idBytes == key.count - $0.prefix.count }
     }
@@ -24,9 +24,9 @@ package enum StateEntryText {
             ? kind.rawValue : "\(kind.rawValue) \(Hex.encode(key.suffix(kind.idBytes)))"
     }
 
-    /// What a value says, in a line; how long it is, where this version cannot read it.
+    /// Describes a value in one line, or gives its size if it cannot be decoded.
     ///
-    /// - Parameter timeMs: when it said so, in ms since 1970: a share may have had a last day.
+    /// - Parameter timeMs: the time of the state in ms since 1970, to show whether a share expired.
     package static func value(_ bytes: [UInt8], key: [UInt8], atMs timeMs: UInt64) -> String {
         kind(key)?.describe(bytes, timeMs) ?? "present, \(bytes.count) bytes"
     }
@@ -41,7 +41,7 @@ package enum StateEntryText {
         kind("person", "p", Identifier.size) { (person: WirePersonState) in text(person) },
         .key,
         kind("record", "r", Identifier.size) { (record: WireRecordState) in text(record) },
-        // Its id is its member's and its own.
+        // The id is the member's id followed by the reservation's.
         kind("claim", "c", Identifier.size + Digest.size) { (claim: WireClaimState) in
             "held by record \(Hex.encode(claim.record))"
         },
