@@ -1,6 +1,6 @@
 package import LedgerCore
 
-/// How strongly a request is tied to the person in whose name it is made (DESIGN.md section 7).
+/// How strongly a request is tied to the person in whose name it is made.
 package enum Tier: UInt8, Sendable, Comparable, CaseIterable {
     /// A bearer token: whoever holds it may use it. Reads, and clinical writes by member policy.
     case bearer = 0
@@ -26,12 +26,12 @@ package struct Caller: Hashable, Sendable {
     package let roles: [Role]
     /// How the request was authenticated.
     package let tier: Tier
-    /// The key that signed; of a session or a person's token, the one with which it began.
+    /// The signing key; for a session or a person's token, the key that started it.
     package let key: Digest?
-    /// Digest of what proved it: the token (tier 0 and 1) or the signature base (tier 2). It goes
-    /// into receipts and attachments, so that a later reader can match a proof to an act.
+    /// The digest of the token (tiers 0 and 1) or signature base (tier 2). Audit events and
+    /// attachments store it, so that an action can later be matched to its credential.
     package let evidence: Digest
-    /// What the credential is limited to; `nil`: to nothing.
+    /// The credential's scope; `nil` is unrestricted.
     package var scope: TokenScope?
 
     package init(
@@ -46,8 +46,8 @@ package struct Caller: Hashable, Sendable {
         self.evidence = evidence
     }
 
-    /// Whose room they take up at a node of the member `home`: another member has as many people as
-    /// it likes, and these share one's.
+    /// The id that quotas are charged to at a node of `home`. Another member's people share one
+    /// quota, because it can enrol any number.
     package func tenant(at home: Identifier) -> Identifier { member == home ? person : member }
 
     /// Whether the caller holds `role`.

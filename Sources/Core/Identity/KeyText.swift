@@ -41,7 +41,7 @@ struct KeyText {
         bytes.starts(with: "\(begin)version \(version)\n".utf8)
     }
 
-    /// The same, whatever the version: a kind's versions differ in what stands beside its keys.
+    /// Whether a text is of this kind, in any version.
     func isKind(of bytes: [UInt8]) -> Bool { bytes.starts(with: begin.utf8) }
 
     /// What comes before the digest line; also what an encrypted part is bound to.
@@ -72,7 +72,7 @@ struct KeyText {
         guard digest == "digest \(Digest.sha256(covered))" else { throw damaged(path) }
         var lines = [Line]()
         for row in rows.dropFirst() {
-            // By bytes: as a character, a space may have swallowed a combining mark.
+            // Search bytes, because a space and a combining mark form one `Character`.
             guard let space = row.utf8.firstIndex(of: UInt8(ascii: " ")) else {
                 throw damaged(path)
             }

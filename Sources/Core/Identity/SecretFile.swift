@@ -93,7 +93,7 @@ package enum SecretFile {
         guard descriptor >= 0 else { throw io(path, "cannot be written (folder missing or full?)") }
         defer { unlink(temporary) }
         let written = writeAll(descriptor, bytes)
-        // The mode again: a umask could have taken bits of the owner's.
+        // Set the mode again, because the umask may have cleared the owner's bits.
         let durable = written && fchmod(descriptor, 0o600) == 0 && fsync(descriptor) == 0
         guard close(descriptor) == 0, durable else { throw io(path, "could not be written") }
         if overwrite {
@@ -101,7 +101,7 @@ package enum SecretFile {
         } else {
             guard link(temporary, path) == 0 else {
                 guard errno != EPERM else {
-                    // A stick's file system: every file there is everybody's.
+                    // No hard links, as on a USB drive, whose files anyone can read.
                     throw KeyFileError(
                         .io, path: path, "is on a file system without owner-only permissions",
                         hint: "write it to a local disk, then copy it")
@@ -115,13 +115,13 @@ package enum SecretFile {
         try syncFolder(of: path)
     }
 
-    /// How the name of a file ends that is being written; a crash may leave one.
+    /// The suffix of temporary files, which a crash may leave behind.
     static let draftSuffix = ".tmp"
 
-    /// Writes zeros over what a file held, once it has lost its name; best effort. One that has
-    /// another name, as in a copy made of hard links, stays.
+    /// Zeroes a file's content after it is unlinked, as a best effort. A file with another hard
+    /// link is left intact.
     ///
-    /// - Parameter removing: takes the name away, or gives it to another file.
+    /// - Parameter removing: unlinks or replaces the file.
     static func wipe(_ path: String, removing: () -> Void) {
         let descriptor = open(path, O_WRONLY | O_CLOEXEC | O_NONBLOCK)
         removing()

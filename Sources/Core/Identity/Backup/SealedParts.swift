@@ -34,7 +34,7 @@ package struct SealedParts: Sendable {
         return [UInt8](box.ciphertext) + [UInt8](box.tag)
     }
 
-    /// Opens it; `nil` where passphrase, part, head, number or `isLast` is another.
+    /// Decrypts a part; `nil` if the passphrase, data, head, number or `isLast` is wrong.
     package func open(_ sealed: [UInt8], number: UInt64, isLast: Bool) -> [UInt8]? {
         guard sealed.count >= SealedParts.overheadBytes,
             let nonce = try? SealedParts.nonce(number),
@@ -57,6 +57,6 @@ package struct SealedParts: Sendable {
 }
 
 extension PassphraseCost {
-    /// Takes what a file says; `nil` outside the bounds.
+    /// Creates a cost from a file's stored value; `nil` if it is out of bounds.
     package init?(costLog2: Int) { self.init(costLog2: costLog2, blockSize: 8, parallelism: 1) }
 }

@@ -4,7 +4,7 @@ package import LedgerCore
 import SwiftASN1
 import X509
 
-/// A member's own certificate authority (DESIGN.md section 7): one P-256 key, one self-signed
+/// A member's own certificate authority: one P-256 key, one self-signed
 /// certificate on the ledger, and leaf certificates for the member's nodes, nothing between.
 package struct CertificateAuthority: Sendable {
     /// The self-signed certificate, as the ledger carries it.
@@ -53,7 +53,7 @@ package struct CertificateAuthority: Sendable {
         return try CertificateAuthority(certificate: try MemberCertificate(certificate), key: key)
     }
 
-    /// Takes up an authority that exists.
+    /// Loads an existing authority.
     ///
     /// - Throws: ``MemberCertificateError``: `keyMismatch`, `notAuthority`.
     package init(

@@ -67,8 +67,7 @@ package struct MemberCertificate: Hashable, Sendable {
         P256.Signing.PublicKey(certificate.publicKey)
     }
 
-    /// Of whom it speaks: the id of a node or person, the subject's one common name. `nil` where
-    /// there is no such.
+    /// The node or person id in the subject's single common name, if there is one.
     package var holder: Identifier? {
         let names = certificate.subject.joined().filter {
             $0.type == .RDNAttributeType.commonName
@@ -87,7 +86,7 @@ package struct ValidatedLeaf: Hashable, Sendable {
     package let certificate: MemberCertificate
     /// The key that TLS proves, to be matched with the node key on the ledger.
     package let publicKey: P256.Signing.PublicKey
-    /// What it may be reached by.
+    /// The node's host names and addresses.
     package let hostNames: [HostName]
 
     init(

@@ -3,7 +3,7 @@ package enum MemberCertificateError: Error, Equatable, CustomStringConvertible {
     /// The member's name is empty, over 64 characters (RFC 5280 ub-organization-name) or holds
     /// control characters.
     case memberName
-    /// A host name or address of a node is none; carries it.
+    /// An invalid host name or address.
     case hostName(String)
     /// No host name, or more than the limit.
     case hostNameCount

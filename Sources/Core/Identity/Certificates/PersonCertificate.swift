@@ -3,10 +3,10 @@ package import LedgerCore
 import SwiftASN1
 import X509
 
-/// A member's word in X.509 that a key was a person's at one moment: what a proof carries for those
-/// who stamped. Nobody connects with it, and it says nothing of any other time.
+/// Short-lived X.509 certificates that bind a key to a person at one moment. Proofs carry them for
+/// signers; they are not used for connections.
 extension CertificateAuthority {
-    /// Openssl and others take the last second for over; nobody needs more.
+    /// The validity period. It must not be zero, because OpenSSL treats `notAfter` as expired.
     static let momentSeconds = 60.0
 
     /// Says that `key` was the person's at `moment`, as the ledger has it.
@@ -25,7 +25,7 @@ extension CertificateAuthority {
 }
 
 extension MemberCertificate {
-    /// Whether `authority`, a member's, says here that `key` was the person's at `moment`.
+    /// Whether this certificate, issued by `authority`, binds `key` to the person at `moment`.
     package func certifies(
         _ key: PublicKey, of person: Identifier, at moment: Date, by authority: MemberCertificate
     ) -> Bool {
@@ -41,7 +41,7 @@ extension MemberCertificate {
 }
 
 extension PublicKey {
-    /// As certificates have it; a passkey's is a P-256 key.
+    /// The key in X.509 form; a passkey's is a P-256 key.
     fileprivate var certified: Certificate.PublicKey? {
         switch try? ParsedKey(self) {
         case .ed25519(let key): Certificate.PublicKey(key)

@@ -75,8 +75,7 @@ extension Envelope {
         guard try read(1).isEmpty else { throw EnvelopeFault.overlong }
     }
 
-    /// What a content key is sealed for: this network's person, whoever else shows a card with the
-    /// same key.
+    /// The HPKE info, which binds a content key to one person even if another's card has their key.
     static func info(_ network: Digest, _ person: Identifier) -> [UInt8] {
         Domain.envelope.prefix + network.bytes + person.bytes
     }
@@ -86,8 +85,7 @@ extension Envelope {
 struct EnvelopeKeys {
     private let content: SymmetricKey
 
-    /// Places on either side at which a chunk is looked for that does not open in its own: a tenth
-    /// of a second.
+    /// How many positions on each side to try for a chunk that fails to decrypt: about 0.1 s.
     private static let nearby = 4_096
 
     init(_ contentKey: SymmetricKey, _ head: EnvelopeHead) {
@@ -126,7 +124,7 @@ struct EnvelopeKeys {
         return nil
     }
 
-    /// The code that ends a head.
+    /// The HMAC that ends a head.
     static func code(over bytes: [UInt8], _ contentKey: SymmetricKey) -> [UInt8] {
         [UInt8](
             HMAC<SHA256>.authenticationCode(for: bytes, using: derive(contentKey, "head")))
@@ -145,7 +143,7 @@ struct EnvelopeKeys {
         return [UInt8](box.ciphertext) + [UInt8](box.tag)
     }
 
-    /// `nil` where key, place or any byte is another.
+    /// Decrypts a chunk; `nil` if the key, number or data is wrong.
     func open(_ sealed: [UInt8], _ number: Int) -> [UInt8]? {
         guard let nonce = try? EnvelopeKeys.nonce(number),
             let box = try? AES.GCM.SealedBox(

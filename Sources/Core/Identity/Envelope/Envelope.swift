@@ -30,13 +30,13 @@ package enum Envelope {
         return type.lowercased() == mediaType
     }
 
-    /// How every version begins; the number follows.
+    /// The magic prefix of every format version, before the version number.
     package static let mark = Array("cairn-envelope-".utf8)
     static let magic = mark + Array("1\n".utf8)
 
-    /// One byte counts them, and each costs whoever opens it a tenth of a millisecond a key.
+    /// The count is one byte, and each recipient costs a reader 0.1 ms per key.
     package static let recipientsMax = 64
-    /// 16 times what a node takes.
+    /// 16 times the largest content that a node accepts.
     package static let contentBytesMax = 1 << 40
     static let chunkBytes = 64 * 1024
     static let tagBytes = 16
@@ -99,10 +99,10 @@ package struct EnvelopeHead: Hashable, Sendable {
         self.code = code(EnvelopeHead.covered(contentBytes, recipients))
     }
 
-    /// Its one form.
+    /// The canonical encoding.
     package var bytes: [UInt8] { covered + code }
 
-    /// What the code is over.
+    /// The bytes that the HMAC covers.
     var covered: [UInt8] { EnvelopeHead.covered(contentBytes, recipients) }
 
     private static func covered(_ contentBytes: Int, _ recipients: [Recipient]) -> [UInt8] {
@@ -146,6 +146,6 @@ package enum EnvelopeFault: String, Error, Sendable, CaseIterable {
     case chunkMoved = "envelope-chunk-moved"
     /// Too many recipients, or too large a content.
     case beyondLimits = "envelope-beyond-limits"
-    /// The content had another size than was said while it was sealed.
+    /// The content's size differed from the declared one during encryption.
     case contentChanged = "content-changed"
 }

@@ -5,7 +5,7 @@ import LedgerCore
 /// How something is sealed to a person: HPKE (RFC 9180) in base mode with HKDF-SHA-256 and
 /// AES-256-GCM, by one of these. The raw values are those of envelopes.
 package enum SealingSuite: UInt8, Sendable, CaseIterable {
-    /// X-Wing: stays closed to quantum computers.
+    /// X-Wing, a post-quantum hybrid.
     case xWing = 1
     /// For phones and devices whose libraries have no X-Wing yet.
     case x25519 = 2
@@ -70,13 +70,11 @@ struct PersonSealingPublicKey: Hashable, Sendable {
     }
 }
 
-/// Opens what was sealed to a person. It follows from a key of their wallet, so that whoever keeps
-/// the wallet keeps this, too.
+/// A person's decryption key, derived from a wallet key so that it needs no separate backup.
 ///
-/// Of Ed25519 keys alone. A signature key's public half is on the ledger for good, and a quantum
-/// computer will find the private one from it. Of Ed25519 that is a number derived from the seed
-/// (RFC 8032 section 5.1.5), from which neither the seed follows nor this; of P-256 it would be
-/// all there is.
+/// Only Ed25519 keys qualify. A signing key's public half stays on the ledger, so a quantum
+/// computer could recover the private scalar. For Ed25519 that reveals neither the seed (RFC 8032
+/// section 5.1.5) nor this key; for P-256 the scalar is the whole secret.
 struct PersonSealingKey: Sendable {
     let suite: SealingSuite
     private let key: Key
@@ -114,7 +112,7 @@ struct PersonSealingKey: Sendable {
         return PersonSealingPublicKey(suite: suite, bytes: [UInt8](bytes))
     }
 
-    /// Opens them; `nil` where key, info or any byte is another.
+    /// Decrypts; `nil` if the key, info or data is wrong.
     func open(_ sealed: [UInt8], info: [UInt8]) -> [UInt8]? {
         guard sealed.count > suite.encapsulatedBytes else { return nil }
         let encapsulated = Data(sealed[..<suite.encapsulatedBytes])

@@ -33,9 +33,9 @@ where Pieces.Element == [UInt8] {
         private var pieces: Pieces.AsyncIterator
         private let head: EnvelopeHead
         private let keys: EnvelopeKeys
-        /// Of the next chunk; `nil` before the head.
+        /// The next chunk's number; `nil` before the head.
         private var number: Int?
-        /// Came, and is not sealed yet.
+        /// Received bytes that are not encrypted yet.
         private var rest: ArraySlice<UInt8> = []
 
         fileprivate init(

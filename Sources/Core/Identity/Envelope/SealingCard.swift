@@ -23,9 +23,9 @@ package struct SealingCard: Hashable, Sendable {
     package let person: Identifier
     /// What the person calls the wallet.
     package let label: String
-    /// What is sealed to it, the wallet opens.
+    /// The public encryption key; the wallet derives the private one.
     let key: PersonSealingPublicKey
-    /// Signed it: a key of the person on the ledger.
+    /// The key that signed the card, to be checked against the ledger.
     package let signer: WalletPublicKey
     private let signature: [UInt8]
 
@@ -62,7 +62,7 @@ package struct SealingCard: Hashable, Sendable {
 
     /// Reads a card's text.
     ///
-    /// - Parameter path: for the words of an error.
+    /// - Parameter path: used in error messages.
     package init(bytes: [UInt8], path: String) throws(KeyFileError) {
         let format = SealingCard.format
         let lines = try format.parse(bytes, path: path)

@@ -6,7 +6,7 @@ import LedgerCore
 /// HKDF-SHA-256 and AES-256-GCM. The encapsulated key comes first, then ciphertext and tag.
 package enum EscrowSeal {
     private static let suite = HPKE.Ciphersuite.XWingMLKEM768X25519_SHA256_AES_GCM_256
-    /// Of X-Wing (draft-connolly-cfrg-xwing-kem section 5.3).
+    /// The size of an X-Wing ciphertext (draft-connolly-cfrg-xwing-kem section 5.3).
     private static let encapsulatedBytes = 1_120
 
     /// Seals bytes to a key.
@@ -21,7 +21,7 @@ package enum EscrowSeal {
         return [UInt8](sender.encapsulatedKey) + [UInt8](sealed)
     }
 
-    /// Opens them; `nil` where key, context or any byte is another.
+    /// Decrypts; `nil` if the key, context or data is wrong.
     package static func open(
         _ sealed: [UInt8], with key: XWingMLKEM768X25519.PrivateKey, context: [UInt8]
     ) -> [UInt8]? {

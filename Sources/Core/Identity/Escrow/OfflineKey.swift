@@ -19,10 +19,10 @@ package struct OfflineKey: Sendable {
 
     private init(_ key: XWingMLKEM768X25519.PrivateKey) { self.key = key }
 
-    /// Draws one.
+    /// Generates a random key.
     package static func generate() throws -> OfflineKey { OfflineKey(try .generate()) }
 
-    /// What machines may know.
+    /// The public half, which may be stored online.
     package var publicKey: OfflinePublicKey { OfflinePublicKey(key.publicKey) }
 
     /// Writes the file to be printed or carried away: mode 0600, never over another.
@@ -53,7 +53,7 @@ extension OfflineKey: CustomStringConvertible, CustomReflectable {
 
 /// The public half of an ``OfflineKey``, in a file of the same form: no secret.
 package struct OfflinePublicKey: Sendable {
-    /// What is sealed to it, the other half opens.
+    /// The public encryption key.
     package let key: XWingMLKEM768X25519.PublicKey
 
     private static let format = KeyText(
@@ -72,7 +72,7 @@ package struct OfflinePublicKey: Sendable {
 
     /// Reads the file's text.
     ///
-    /// - Parameter path: for the words of an error.
+    /// - Parameter path: used in error messages.
     package init(bytes: [UInt8], path: String) throws(KeyFileError) {
         guard
             let raw = OfflineKeyLine.value(try OfflinePublicKey.format.parse(bytes, path: path)),

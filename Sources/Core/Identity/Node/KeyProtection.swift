@@ -1,7 +1,7 @@
 import Crypto
 import LedgerCore
 
-/// What stands between a node's keys and whoever reads their file.
+/// How a node's key file is protected.
 package enum KeyProtection: Hashable, Sendable {
     /// The file's mode alone.
     case file
@@ -12,7 +12,7 @@ package enum KeyProtection: Hashable, Sendable {
     case token(module: String, label: String)
 }
 
-/// How the root secret of a file of keys lies in that file.
+/// A key file's root secret, encrypted under a passphrase or a token.
 enum RootGuard: Equatable {
     case passphrase(PassphraseBox)
     case token(KeyToken)
@@ -20,7 +20,7 @@ enum RootGuard: Equatable {
     /// Bytes of a root secret.
     static let rootBytes = 32
 
-    /// Puts a root secret under a protection that is not the file's mode alone.
+    /// Encrypts a root secret; `nil` for `.file` protection.
     static func seal(
         _ root: [UInt8], as protection: KeyProtection, _ secrets: SecretSource, path: String
     ) throws -> RootGuard? {
@@ -31,7 +31,7 @@ enum RootGuard: Equatable {
             return .passphrase(
                 try PassphraseBox.seal(root, passphrase: passphrase, cost: cost, context: context))
         case .token(let module, let label):
-            // A line of the file each.
+            // Each is stored as one line of the file.
             guard (module + label).allSatisfy({ !$0.isNewline }) else {
                 throw KeyFileError(
                     .invalidValue, path: path, "the module path or label contains a line break",

@@ -12,9 +12,9 @@ import LedgerCore
 /// A root secret under a PKCS #11 token's own key, an AES-256 key that was made there for it and
 /// never leaves.
 struct KeyToken: Equatable {
-    /// Path of the shared library that speaks for the token.
+    /// The path of the token's PKCS #11 module.
     let module: String
-    /// Of the token; empty where it is the only one.
+    /// The token's label; empty if there is only one token.
     let label: String
     /// The key's id (16 bytes), initialisation vector (16), the secret under AES-CBC (32).
     let sealed: [UInt8]
@@ -22,9 +22,9 @@ struct KeyToken: Equatable {
     static let sealedBytes = 64
     private static let placeBytes = 32
 
-    /// Has the token make a key, and seals under it.
+    /// Creates a key on the token and encrypts `root` under it.
     ///
-    /// - Parameter path: of the file of keys, for messages and what is noted beside it.
+    /// - Parameter path: the key file, for error messages and the rejected-PIN marker beside it.
     static func seal(
         _ root: [UInt8], module: String, label: String, _ secrets: SecretSource, path: String
     ) throws -> KeyToken {
@@ -35,7 +35,7 @@ struct KeyToken: Equatable {
         return KeyToken(module: module, label: label, sealed: place + sealed)
     }
 
-    /// What was sealed; other bytes where the line was altered.
+    /// Decrypts the root secret. An altered ciphertext gives wrong bytes, not an error.
     func open(_ secrets: SecretSource, path: String) throws -> [UInt8] {
         try apply(Array(sealed[KeyToken.placeBytes...]), seals: false, secrets, path: path)
     }

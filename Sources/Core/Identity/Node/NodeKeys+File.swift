@@ -3,7 +3,7 @@ import LedgerCore
 
 extension NodeKeys {
     static let format = KeyText(kind: "CAIRN NODE KEYS", noun: "file of node keys", version: 1)
-    /// The same with lines for keys that were replaced, and for those that are to be.
+    /// Version 2, which adds lines for replaced and pending keys.
     static let formatWithEarlier = KeyText(kind: format.kind, noun: format.noun, version: 2)
 
     /// Writes the keys: mode 0600, whole or not at all, synced before it returns.
@@ -92,7 +92,7 @@ extension NodeKeys {
             claim = SymmetricKey(data: secrets.claim)
             authority = try .init(rawRepresentation: secrets.authority)
         } catch { throw NodeKeys.format.damaged(path) }
-        // A malformed line is dropped here and missed when the text is compared.
+        // A malformed line is dropped here, and caught by the comparison below.
         certificate =
             lines.first { $0.name == "certificate" }.flatMap { Base64.decodeURL($0.value) }
         next = lines.compactMap(NextKey.init)

@@ -16,12 +16,12 @@ extension NodeKeys {
         }
     }
 
-    /// A key that is drawn and not in use yet.
+    /// A generated key that is not in use yet.
     package struct NextKey: Sendable {
         package let kind: Kind
         /// 32 bytes.
         let secret: SymmetricKey
-        /// Of an authority: its certificate, DER. Else empty.
+        /// The DER certificate of an authority key; otherwise empty.
         package let certificate: [UInt8]
     }
 
@@ -34,7 +34,7 @@ extension NodeKeys {
         package let endedMs: UInt64
     }
 
-    /// Some 80 bytes each in a file of at most 64 KiB, which a node must be able to read.
+    /// The most replaced keys. Each takes about 80 bytes of a file limited to 64 KiB.
     static let earlierMax = 256
 
     /// The replaced keys of a kind, the newest first.
@@ -50,10 +50,10 @@ extension NodeKeys {
         }
     }
 
-    /// The one that waits for the ledger; `nil` where none does.
+    /// The pending key of this kind that waits for the ledger, if any.
     package func next(_ kind: Kind) -> NextKey? { next.first { $0.kind == kind } }
 
-    /// The held key with that public key, whether in use, drawn or replaced.
+    /// The current, pending or replaced key with this public key.
     package func signingKey(_ kind: Kind, _ key: PublicKey) -> SigningKey? {
         signingKeys(kind).first { (try? $0.publicKey()) == key }
     }
@@ -75,8 +75,8 @@ extension NodeKeys {
         }
     }
 
-    /// The keys that open what others sealed to this node, the newest first: they learn of another
-    /// one only with the ledger, and may hand over late what they sealed before.
+    /// The node's decryption keys, newest first. Old ones remain because peers learn of a new key
+    /// only from the ledger, and may deliver late.
     package var sealingKeys: [XWingMLKEM768X25519.PrivateKey] {
         secrets(.sealing).compactMap { secret in
             try? XWingMLKEM768X25519.PrivateKey(
@@ -84,7 +84,7 @@ extension NodeKeys {
         }
     }
 
-    /// Uses a replaced stamp key once more. `false`, and nothing changes, where it is not kept.
+    /// Reinstates a replaced signing key; returns `false` if it is no longer kept.
     package mutating func takeBack(stamp key: PublicKey, nowMs: UInt64) throws -> Bool {
         for before in earlier(.stamp) {
             let bytes = before.secret.withUnsafeBytes { [UInt8]($0) }
@@ -115,18 +115,17 @@ extension NodeKeys {
         }
     }
 
-    /// Draws another key of a kind and keeps the one before. `false`, and nothing changes, where no
-    /// more are kept.
+    /// Rotates a key and keeps the old one; returns `false` if `earlierMax` is reached.
     package mutating func renew(_ kind: Kind, nowMs: UInt64) throws -> Bool {
         guard let drawn = try fresh(kind) else { return false }
         try takeUp(NextKey(kind: kind, secret: drawn, certificate: []), nowMs: nowMs)
         return true
     }
 
-    /// Draws another key of a kind for the ledger to name; the one in use stays so. `false`, and
-    /// nothing changes, where no more are kept.
+    /// Generates a pending key for the ledger to register; the current one stays in use. Returns
+    /// `false` if `earlierMax` is reached.
     ///
-    /// - Parameter certify: of an authority, makes the certificate.
+    /// - Parameter certify: creates the certificate for an authority key.
     package mutating func draw(
         _ kind: Kind, certify: (P256.Signing.PrivateKey) throws -> [UInt8]
     ) throws -> Bool {
@@ -140,7 +139,7 @@ extension NodeKeys {
         return true
     }
 
-    /// Uses a drawn key from now on, and keeps the one before.
+    /// Makes `key` current and keeps the previous one.
     package mutating func takeUp(_ key: NextKey, nowMs: UInt64) throws {
         let before = secret(key.kind)
         let bytes = key.secret.withUnsafeBytes { [UInt8]($0) }
@@ -182,9 +181,9 @@ extension NodeKeys {
 }
 
 extension NodeKeys.NextKey {
-    /// What others are to know of it, as the ledger names it.
+    /// The public form that the ledger registers.
     ///
-    /// - Throws: `CryptoKitError` where the secret is none of its kind; `MalformedBytes`.
+    /// - Throws: `CryptoKitError` if the secret is invalid for its kind; `MalformedBytes`.
     package var known: WireKnownKey {
         get throws {
             let bytes = secret.withUnsafeBytes { [UInt8]($0) }
@@ -213,7 +212,7 @@ extension NodeKeys.NextKey {
 }
 
 extension WireKnownKey {
-    /// Which key it is; `nil` where it is none.
+    /// The key's kind; `nil` if the message is empty.
     package var kind: NodeKeys.Kind? {
         switch key {
         case .stamp: .stamp

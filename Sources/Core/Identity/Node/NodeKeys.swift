@@ -6,7 +6,7 @@ package import struct LedgerCore.Digest
 ///
 /// The record keys are elsewhere (the vault's keystore, sealed under `storageRoot`).
 package struct NodeKeys: Sendable {
-    /// Signs what the node hands in, its blocks, and e-stamps on people's behalf.
+    /// Signs the node's submissions and blocks, and e-stamps on people's behalf.
     package internal(set) var stamp: Curve25519.Signing.PrivateKey
     /// The member's: cosigns checkpoints (C2SP signed notes).
     package internal(set) var checkpoint: Curve25519.Signing.PrivateKey
@@ -18,15 +18,15 @@ package struct NodeKeys: Sendable {
     package internal(set) var sealing: XWingMLKEM768X25519.PrivateKey
     /// 32 bytes from which the vault derives the keys of files at rest.
     package internal(set) var storageRoot: SymmetricKey
-    /// 32 bytes: HMAC key of claims (conditional create, idempotency).
+    /// 32 bytes: HMAC key of reservations (conditional create, idempotency).
     package internal(set) var claim: SymmetricKey
     /// The member's certificate authority.
     package internal(set) var authority: P256.Signing.PrivateKey
     /// That authority's certificate, DER, where it is not the one with which the member began.
     package internal(set) var certificate: [UInt8]?
-    /// Keys that are drawn and that the ledger has yet to name.
+    /// Generated keys that the ledger has not registered yet.
     package internal(set) var next: [NextKey] = []
-    /// What was replaced and is still of use, the newest first.
+    /// Replaced keys that are still needed, newest first.
     package internal(set) var earlier: [EarlierKey] = []
 
     /// Draws all keys afresh.
@@ -41,7 +41,7 @@ package struct NodeKeys: Sendable {
             authority: P256.Signing.PrivateKey())
     }
 
-    /// The same as a sealing key for nodes that are configured for X25519; it follows from that.
+    /// Derives the X25519 key, for nodes configured to use it, from the X-Wing key.
     package static func x25519(
         of sealing: XWingMLKEM768X25519.PrivateKey
     ) throws -> Curve25519.KeyAgreement.PrivateKey {
@@ -53,8 +53,8 @@ package struct NodeKeys: Sendable {
         }
     }
 
-    /// The stamp key with which the node began. It signs the node's own catalogue for good: older
-    /// backups of the keys check that as well.
+    /// The node's first signing key. It always signs the node's catalogue, so that older key
+    /// backups can verify it.
     package var firstStamp: Curve25519.Signing.PrivateKey {
         earlier(.stamp).last.flatMap { key in
             key.secret.withUnsafeBytes { try? .init(rawRepresentation: $0) }

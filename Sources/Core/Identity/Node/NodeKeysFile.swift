@@ -20,7 +20,7 @@ package struct NodeKeysFile: Sendable {
 
     package init(path: String) { self.path = path }
 
-    /// A root secret with what guards it: enough to seal other keys in place of those.
+    /// A root secret and its encrypted form: enough to re-encrypt the file with other keys.
     package struct Root: Sendable {
         let key: SymmetricKey
         let guarding: RootGuard
@@ -38,7 +38,7 @@ package struct NodeKeysFile: Sendable {
         }
     }
 
-    /// What protects the file; nobody is asked for anything.
+    /// The file's protection, read without prompting.
     package func protection() throws(KeyFileError) -> KeyProtection {
         let bytes = try SecretFile.read(path)
         guard SealedKeys.format.isVersion(of: bytes) else { return .file }
@@ -73,7 +73,7 @@ package struct NodeKeysFile: Sendable {
     package func protect(
         as protection: KeyProtection, _ secrets: SecretSource, new: SecretSource, isRunning: Bool
     ) throws {
-        // Whoever is asked is asked before others have to wait.
+        // Prompt before taking the lock, so that others do not wait for the input.
         _ = try open(secrets)
         let root = SymmetricKey(size: .bits256)
         let guarding = try RootGuard.seal(
@@ -87,18 +87,18 @@ package struct NodeKeysFile: Sendable {
         }
     }
 
-    /// Whether a new root secret waits for the node that runs.
+    /// Whether the file holds a new root secret for the running node to pick up.
     package func isHandedOver() throws(KeyFileError) -> Bool {
         let bytes = try SecretFile.read(path)
         guard SealedKeys.format.isVersion(of: bytes) else { return false }
         return try SealedKeys(bytes, path: path).handover != nil
     }
 
-    /// Changes the keys of a node that runs, durably, and under whatever protects the file by now.
+    /// Durably changes a running node's keys, under the file's current protection.
     ///
     /// - Parameters:
-    ///   - known: as the node has them.
-    ///   - change: called with the keys; `false` leaves them as they are.
+    ///   - known: the keys as the node has them.
+    ///   - change: modifies the keys, or returns `false` to leave them unchanged.
     package func change(
         _ known: Opened, _ change: (inout NodeKeys) throws -> Bool
     ) throws -> Opened {
@@ -137,8 +137,8 @@ package struct NodeKeysFile: Sendable {
             hint: "restore the original file, or restart the node to use the new one")
     }
 
-    /// Puts a text in the file's place. What the file held, and what a crash has left of earlier
-    /// drafts, is written over with zeros: it may have lain there in the clear.
+    /// Replaces the file, and zeroes its old content and any drafts left by a crash, which may hold
+    /// plaintext keys.
     private func replace(by bytes: [UInt8]) throws {
         let slash = path.lastIndex(of: "/") ?? path.startIndex
         let (folder, name) = (String(path[..<slash]), path[slash...].dropFirst())
@@ -159,7 +159,7 @@ package struct NodeKeysFile: Sendable {
         if let failure { throw failure }
     }
 
-    /// Runs alone among those who change the file, over all processes.
+    /// Runs `body` under an exclusive cross-process lock on the file's folder.
     private func locked<Result>(_ body: () throws -> Result) throws -> Result {
         let folder = String(path[..<(path.lastIndex(of: "/") ?? path.startIndex)])
         let descriptor = openFolder(folder)

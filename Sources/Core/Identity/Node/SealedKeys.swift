@@ -2,18 +2,18 @@ import Crypto
 import FoundationEssentials
 import LedgerCore
 
-/// The file of a node's keys under a passphrase or a token.
+/// A node's key file, encrypted under a passphrase or a token.
 ///
-/// A root secret of 32 random bytes seals the keys' text (AES-256-GCM, bound to all lines before),
-/// and lies beside it under scrypt's key or the token's. Lines: those of ``RootGuard``, perhaps
-/// `handover`, `sealed`.
+/// A random 32-byte root secret encrypts the keys (AES-256-GCM, bound to all earlier lines) and is
+/// itself encrypted by the scrypt or token key. The lines are those of ``RootGuard``, an optional
+/// `handover`, and `sealed`.
 struct SealedKeys {
     static let format = KeyText(
         kind: NodeKeys.format.kind, noun: NodeKeys.format.noun, version: 3)
 
     let guarding: RootGuard
-    /// The root secret once more, for a node that runs and knows the keys, but not the new
-    /// passphrase: under a key that follows from its storage root key. The node takes it away.
+    /// The root secret for a running node that lacks the new passphrase, encrypted under a key
+    /// derived from its storage root key. The node removes it.
     let handover: [UInt8]?
     private let sealed: [UInt8]
 
@@ -29,9 +29,9 @@ struct SealedKeys {
         guard rendered == bytes else { throw SealedKeys.format.damaged(path) }
     }
 
-    /// Seals keys under a root secret.
+    /// Encrypts keys under a root secret.
     ///
-    /// - Parameter node: the storage root key of a node that runs meanwhile.
+    /// - Parameter node: the running node's storage root key, for `handover`.
     init(
         _ keys: NodeKeys, root: SymmetricKey, _ guarding: RootGuard, handedTo node: SymmetricKey?
     ) throws {
@@ -51,7 +51,7 @@ struct SealedKeys {
                 + [.init(name: "sealed", value: Base64.encodeURL(sealed))])
     }
 
-    /// The keys; `nil` where the root secret is another.
+    /// Decrypts the keys; `nil` if the root secret is wrong.
     func open(_ root: SymmetricKey, path: String) throws(KeyFileError) -> NodeKeys? {
         let lines = SealedKeys.lines(guarding, handover)
         guard let text = SealedKeys.open(sealed, under: root, lines: lines) else { return nil }

@@ -10,8 +10,8 @@ import Synchronization
 /// Where the passphrase of a node's keys, or the PIN of their token, comes from. It is asked for
 /// once, and only where one is needed.
 package final class SecretSource: Sendable {
-    /// A file as it is at a time: what was refused is not tried again while that stays the same.
-    /// `nil` where somebody types.
+    /// Identifies the secret file's current version, so that a rejected PIN is not retried until it
+    /// changes. `nil` if the secret is not from a regular file.
     let state: @Sendable () -> String?
     private let ask: @Sendable (_ prompt: String) throws -> String
     private let answer = Mutex<String?>(nil)
@@ -24,14 +24,14 @@ package final class SecretSource: Sendable {
         self.ask = ask
     }
 
-    /// Nobody can be asked.
+    /// A source that always fails, for when prompting is impossible.
     package static let none = SecretSource(state: { nil }) { _ in
         throw KeyFileError(
             .passphraseNeeded, path: "-", "cannot prompt for a passphrase or PIN",
             hint: "specify a file that contains it")
     }
 
-    /// Somebody who is asked, for example on the terminal.
+    /// A source that prompts, for example on the terminal.
     package static func asking(
         _ ask: @escaping @Sendable (_ prompt: String) throws -> String
     ) -> SecretSource { SecretSource(state: { nil }, ask) }
@@ -67,7 +67,7 @@ package final class SecretSource: Sendable {
     private static func read(_ path: String) throws(KeyFileError) -> [UInt8] {
         var status = stat()
         if stat(path, &status) != 0 || status.st_mode & S_IFMT == S_IFREG {
-            // A service's secrets often are another's, and the service's group may read them.
+            // Allow group read, because a service's secrets are often owned by another user.
             return try SecretFile.read(path, closed: 0o027)
         }
         let descriptor = open(path, O_RDONLY | O_CLOEXEC)

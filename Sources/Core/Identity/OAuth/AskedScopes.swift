@@ -1,16 +1,16 @@
-/// What an application asks for, as far as it exists here: scopes of SMART App Launch 2.2.
+/// The SMART App Launch 2.2 scopes that an application requested and this node supports.
 ///
-/// What is not understood is not granted, and the answer names what was.
+/// Unknown scopes are not granted, and the response lists the granted ones.
 package struct AskedScopes: Hashable, Sendable {
-    /// Most that one token has: each decision about a record looks at all of them.
+    /// The most scopes per token, since each access decision checks all of them.
     package static let grantsMax = 64
 
-    /// In whose name scopes may speak.
+    /// On whose behalf the scopes are requested.
     package enum Context: Hashable, Sendable {
-        /// Somebody who authorizes an application, with a patient or without, and the resource that
-        /// says who they are, where there is one.
+        /// A user who authorizes an application, with an optional launch patient and `fhirUser`
+        /// resource.
         case person(patient: String?, profile: String? = nil)
-        /// An application that acts by itself.
+        /// A backend service without a user.
         case service
     }
 
@@ -19,16 +19,16 @@ package struct AskedScopes: Hashable, Sendable {
     package private(set) var grants: [TokenScope.Grant] = []
     /// Whether the application gets refresh tokens.
     package private(set) var isRefreshable = false
-    /// Whether it may go on when the person is gone.
+    /// Whether `offline_access` was granted.
     package private(set) var isOffline = false
-    /// Whether it is told who the person is.
+    /// Whether `openid` was granted.
     package private(set) var isIdentified = false
-    /// Whether it is told which resource that is, too.
+    /// Whether `fhirUser` was granted.
     package private(set) var isProfiled = false
 
-    /// Reads a list with blanks between scopes.
+    /// Parses a space-separated scope list.
     ///
-    /// - Parameter isSearch: whether the node knows the search of a scope that has one.
+    /// - Parameter isSearch: whether the node supports the search filter of a scope.
     package init(
         _ text: String, for context: Context,
         isSearch: (_ type: String, _ query: String) -> Bool = { _, _ in false }
@@ -94,7 +94,7 @@ extension TokenScope.Grant {
             guard let letters = TokenScope.Interactions(letters: what[1]) else { return nil }
             interactions = letters
         }
-        // What is written would have to match, too, before and after.
+        // Filters are for reads only: a write would have to match both before and after.
         guard query == nil || (interactions.isSubset(of: .reading) && what[0] != "*") else {
             return nil
         }

@@ -7,26 +7,24 @@ package struct ApplicationGrant: Hashable, Sendable {
     package internal(set) var scope: TokenScope
     /// The scopes as the application wrote them, without what it did not get.
     package internal(set) var words: [String]
-    /// What it is told of the person; `nil`: nothing.
+    /// The ID token's contents; `nil` if none is issued.
     package let introduction: Introduction?
-    /// The person's own key by which they let it in, and with which it is out; `nil` where it was
-    /// none.
+    /// The person's key that authorized the grant, if any; revoking it ends the grant.
     package let admittedBy: Digest?
-    /// As what its client was registered: one that was removed and came back is another.
+    /// The client's registration id, which differs if the client is removed and added again.
     package let registration: String?
-    /// Whether it goes on while the person is away, until they end it.
+    /// Whether the grant has offline access, which lasts until the person ends it.
     package let isOffline: Bool
-    /// The thumbprint of the key to which its tokens are bound; `nil`: whoever has them may use
-    /// them.
+    /// The thumbprint of the DPoP key that its tokens are bound to; `nil` for bearer tokens.
     package var key: Digest?
     /// When the access token ends, in ms since 1970.
     package internal(set) var endsMs: UInt64 = 0
 
     /// What an ID token says of a person, beside their id.
     package struct Introduction: Hashable, Sendable {
-        /// The application's own mark of its question.
+        /// The `nonce` of the application's request.
         package let nonce: String?
-        /// `Type/id` of the resource that says who they are.
+        /// `Type/id` of the `fhirUser` resource.
         package let profile: String?
 
         package init(nonce: String?, profile: String?) {
@@ -58,46 +56,43 @@ package struct IssuedTokens: Sendable {
     package let refresh: String?
 }
 
-/// Codes, access tokens and refresh tokens of applications (RFC 6749).
+/// Authorization codes, access tokens and refresh tokens of applications (RFC 6749).
 ///
-/// Kept in memory, under the digest of their secret, as ``Sessions`` are: a restart ends them. What
-/// goes on while its person is away is in a ``GrantStore`` as well, before tokens go out. A grant
-/// has one code, one access token and one refresh token at a time, each good for one use or until
-/// it is replaced. Whoever presents one that is no longer right ends the whole grant: somebody has
-/// a copy, and which of the two is the thief cannot be told.
+/// They are kept in memory by digest, like ``Sessions``, so a restart ends them. Offline grants are
+/// also saved in a ``GrantStore`` before their tokens are issued. A grant has at most one code,
+/// access token and refresh token at a time. Presenting a stale code or refresh token ends the
+/// whole grant, because it was copied and the thief cannot be told from the client.
 package final class AuthorizationServer: Sendable {
-    /// From the person's yes to the application's question for tokens.
+    /// The lifetime of an authorization code.
     package static let codeLifetimeMs: UInt64 = 60_000
-    /// As long as a stolen token is worth something.
+    /// The lifetime of an access token, which limits the use of a stolen one.
     package static let accessLifetimeMs: UInt64 = 900_000
-    /// The same for what asks anew whenever it needs one: the five minutes that SMART recommends.
+    /// The lifetime of a backend service's token: the five minutes that SMART recommends.
     package static let serviceLifetimeMs: UInt64 = 300_000
     /// The hard end of a grant, refreshed or not: a working day.
     package static let grantLifetimeMs: UInt64 = Sessions.sessionLifetimeMs
-    /// What goes on while its person is away ends when it was not used for so long: 90 days.
+    /// An offline grant expires after 90 days without use.
     package static let unusedLifetimeMs: UInt64 = 90 * 86_400_000
     /// Grants at once, at some 500 bytes each.
     package static let grantsMax = 16_384
-    /// The same of those that go on while their people are away.
+    /// The most offline grants.
     package static let lastingMax = 16_384
-    /// Of one person; the one that was not used for longest gives way.
+    /// The most offline grants per person; the least recently used is evicted.
     package static let lastingPerPersonMax = 32
     /// Grants of one person to one application; the oldest gives way.
     package static let grantsPerClientMax = 64
 
     private let state = Mutex(AuthorizationState())
     private let store: (any GrantStore)?
-    /// Held by whoever changes a grant, until the store has it: what is there is then what counts.
-    /// Tokens are looked at meanwhile.
+    /// Serialises grant changes until the store has them, without blocking token lookups.
     private let turn = Mutex(())
 
-    /// None at first.
+    /// Creates a server without grants.
     ///
-    /// - Parameter store: without one, a restart ends all.
+    /// - Parameter store: without one, a restart ends all grants.
     package init(store: (any GrantStore)? = nil) { self.store = store }
 
-    /// Takes up what outlasted a restart, before anybody asks for it. One that is not as it was
-    /// written is left alone.
+    /// Loads the stored offline grants, skipping malformed ones. Call it before serving requests.
     package func open() throws {
         let kept = try store?.all().compactMapValues { KeptGrant(json: $0)?.entry } ?? [:]
         state.withLock { state in
@@ -105,10 +100,10 @@ package final class AuthorizationServer: Sendable {
         }
     }
 
-    /// A code for an application that a person lets in.
+    /// Issues an authorization code for a grant.
     ///
     /// - Parameters:
-    ///   - challenge: of its verifier (RFC 7636).
+    ///   - challenge: the PKCE code challenge (RFC 7636).
     ///   - redirect: where the code is sent.
     /// - Throws: ``OAuthError``: `busy`.
     package func authorize(
@@ -129,10 +124,10 @@ package final class AuthorizationServer: Sendable {
         return secret.text
     }
 
-    /// Tokens for a code.
+    /// Exchanges a code for tokens.
     ///
-    /// - Throws: ``OAuthError``: `invalidGrant`; the code is then of no use to anybody. `busy`:
-    ///   they cannot be written down, and the code is as good as before.
+    /// - Throws: ``OAuthError``: `invalidGrant`, which invalidates the code. `busy` if the grant
+    ///   cannot be stored; the code stays valid.
     package func exchange(
         code: String, verifier: String, redirect: String, client: String, key: Digest?,
         nowMs: UInt64
@@ -146,18 +141,18 @@ package final class AuthorizationServer: Sendable {
         }
     }
 
-    /// New tokens for a refresh token, which is used up by this.
+    /// Exchanges a single-use refresh token for new tokens.
     ///
     /// - Parameters:
-    ///   - key: to which they are bound.
-    ///   - isProven: whether the application proved who it is: then it may come with another key
-    ///     than before (RFC 9449 section 5), as after a restart of its own.
+    ///   - key: the DPoP key that the tokens are bound to.
+    ///   - isProven: whether the client authenticated, which lets it change its key (RFC 9449
+    ///     section 5), as after a restart.
     ///   - scope: limits the new access token; the refresh token keeps the whole grant (RFC 6749
     ///     section 6). `nil`: all that was granted.
     ///   - isSearch: whether the node supports the search filter of a scope.
-    /// - Throws: ``OAuthError``: `invalidGrant`; the whole grant has then ended. `busy`: the new
-    ///   ones cannot be written down. `invalidScope`: `scope` exceeds the grant. After these two,
-    ///   the old tokens are still valid.
+    /// - Throws: ``OAuthError``: `invalidGrant`, which ends the whole grant. `busy`: the grant
+    ///   cannot be stored. `invalidScope`: `scope` exceeds the grant. After these two, the old
+    ///   tokens are still valid.
     package func refresh(
         _ token: String, client: String, key: Digest?, isProven: Bool = false, scope: String? = nil,
         isSearch: (_ type: String, _ query: String) -> Bool = { _, _ in false }, nowMs: UInt64
@@ -201,7 +196,7 @@ package final class AuthorizationServer: Sendable {
                 if before?.code != nil, let issued { makeRoom(beside: issued.grant) }
                 return (issued, true)
             }
-            // A full disk ends nothing.
+            // Roll back, so that a full disk does not end the grant.
             if issued != nil { state.withLock { $0.put(before, as: secret.name) } }
             return (nil, false)
         }
@@ -210,7 +205,7 @@ package final class AuthorizationServer: Sendable {
         return issued
     }
 
-    /// Has the store know what a grant is now; gives whether it does.
+    /// Saves or removes an offline grant in the store; returns `false` on failure.
     private func write(_ name: Identifier, before: AuthorizationState.Entry?) -> Bool {
         let entry = state.withLock { $0.entry(name) }
         guard let store, entry?.isKept ?? false || before?.isKept ?? false else { return true }
@@ -224,17 +219,16 @@ package final class AuthorizationServer: Sendable {
         } catch { return false }
     }
 
-    /// Ends what is too much of one person's.
+    /// Evicts the person's offline grants beyond `lastingPerPersonMax`.
     private func makeRoom(beside grant: ApplicationGrant) {
         guard grant.isOffline else { return }
         for one in lasting(of: grant.person).dropFirst(AuthorizationServer.lastingPerPersonMax) {
-            // One that stays in the store gives way the next time.
+            // If removal fails, the next call tries again.
             _ = forget(one.name)
         }
     }
 
-    /// Ends a grant, in the store first: one that stays there would come back. Gives whether it is
-    /// ended.
+    /// Ends a grant, in the store first so that a restart cannot revive it; `false` on failure.
     private func forget(_ name: Identifier) -> Bool {
         let isKept = state.withLock { $0.entry(name)?.isKept ?? false }
         do {
@@ -244,7 +238,7 @@ package final class AuthorizationServer: Sendable {
         return true
     }
 
-    /// The application that has a refresh token, or had it before the next one.
+    /// The client that a current or earlier refresh token was issued to.
     ///
     /// - Throws: ``OAuthError``: `invalidGrant`.
     package func client(ofRefresh token: String) throws(OAuthError) -> String {
@@ -255,7 +249,7 @@ package final class AuthorizationServer: Sendable {
         return client
     }
 
-    /// A token for an application that acts by itself.
+    /// Issues an access token to a backend service.
     ///
     /// - Throws: ``OAuthError``: `busy`.
     package func issue(
@@ -279,9 +273,9 @@ package final class AuthorizationServer: Sendable {
         return state.withLock { $0.grant(secret, nowMs) }
     }
 
-    /// Ends the grant of an access or refresh token, where it is this client's.
+    /// Revokes the grant of an access or refresh token, if it is this client's.
     ///
-    /// - Throws: ``OAuthError``: `busy` where it cannot be ended for good, and goes on.
+    /// - Throws: ``OAuthError``: `busy` if the store fails; the grant then stays valid.
     package func end(_ token: String, client: String) throws(OAuthError) {
         guard let secret = GrantSecret(token) else { return }
         let isDone = turn.withLock { _ in
@@ -291,16 +285,16 @@ package final class AuthorizationServer: Sendable {
         guard isDone else { throw AuthorizationServer.unwritten }
     }
 
-    /// Ends a grant that went on while its person was away.
+    /// Revokes an offline grant.
     ///
-    /// - Throws: ``OAuthError``: `busy` where it cannot be ended for good, and goes on.
+    /// - Throws: ``OAuthError``: `busy` if the store fails; the grant then stays valid.
     package func end(_ name: Identifier) throws(OAuthError) {
         guard turn.withLock({ _ in forget(name) }) else { throw AuthorizationServer.unwritten }
     }
 
-    /// Grants that go on while their people are away, the one that was used last first.
+    /// The offline grants, most recently used first.
     ///
-    /// - Parameter person: whose; `nil`: everybody's.
+    /// - Parameter person: limits them to one person; `nil` for all.
     package func lasting(of person: Identifier? = nil) -> [LastingGrant] {
         state.withLock { $0.lasting(of: person) }.sorted { $0.endsMs > $1.endsMs }
     }

@@ -9,7 +9,7 @@ struct AuthorizationState {
         let isRefreshable: Bool
         let accessMs: UInt64
         let sinceMs: UInt64
-        /// Moves where the grant may go on while its person is away.
+        /// Extended on each refresh of an offline grant.
         var hardEndMs: UInt64
         var access: Digest?
         var refresh: Digest?
@@ -27,7 +27,7 @@ struct AuthorizationState {
         /// Whether it outlasts a restart.
         var isKept: Bool { grant.isOffline && code == nil }
 
-        /// When nothing of it is of use any more.
+        /// When the whole entry expires.
         var endsMs: UInt64 {
             if let code { return code.endsMs }
             return refresh == nil ? grant.endsMs : hardEndMs
@@ -50,8 +50,8 @@ struct AuthorizationState {
     /// The latest time given: a clock that is set back prolongs nothing.
     private var latestMs: UInt64 = 0
 
-    /// Takes note of the time. A clock that was far ahead, and is right again, ends all that a
-    /// restart ends: no code would be good before it is there once more.
+    /// Advances the time. After a large backward correction it drops what a restart would, or no
+    /// code would be valid until the clock caught up.
     private mutating func pass(_ nowMs: UInt64) {
         if latestMs > nowMs + AuthorizationServer.accessLifetimeMs {
             entries = entries.filter { $0.value.isKept }
@@ -61,7 +61,7 @@ struct AuthorizationState {
         latestMs = max(latestMs, nowMs)
     }
 
-    /// Keeps a new grant; gives whether there is room. What outlasts a restart has room of its own.
+    /// Adds a grant; returns `false` if there is no room. Offline grants have their own limit.
     mutating func add(_ entry: Entry, as name: Identifier, _ nowMs: UInt64) -> Bool {
         pass(nowMs)
         entries = entries.filter { $0.value.isKept || $0.value.endsMs > latestMs }
@@ -82,8 +82,8 @@ struct AuthorizationState {
         return true
     }
 
-    /// New tokens for a code or refresh token that passes `check`, which is given the time. One
-    /// that does not ends what it belongs to.
+    /// Issues new tokens for a code or refresh token that passes `check`, which is given the time.
+    /// A failed check ends the grant.
     mutating func renew(
         _ secret: GrantSecret, _ client: String, _ nowMs: UInt64,
         _ check: (inout Entry, UInt64) -> Bool
@@ -119,12 +119,12 @@ struct AuthorizationState {
         return entry.accessGrant
     }
 
-    /// Whose a grant is; of its secrets nothing is asked.
+    /// The grant's client, without checking the secret.
     func client(_ secret: GrantSecret) -> String? { entries[secret.name]?.grant.scope.client }
 
     func entry(_ name: Identifier) -> Entry? { entries[name] }
 
-    /// Has a grant be as it is given; `nil` ends it.
+    /// Sets a grant; `nil` removes it.
     mutating func put(_ entry: Entry?, as name: Identifier) { entries[name] = entry }
 
     /// Grants that outlast a restart, of one person or of all.
@@ -141,10 +141,10 @@ struct AuthorizationState {
 struct GrantSecret {
     let name: Identifier
     let text: String
-    /// What is kept of it.
+    /// The digest that is stored instead of the secret.
     var digest: Digest { .sha256(Array(text.utf8)) }
 
-    /// A fresh one, of a grant that is there or of a new one.
+    /// Generates a secret for the grant `name`, or for a new grant.
     init(of name: Identifier? = nil) {
         var random = SystemRandomNumberGenerator()
         self.name = name ?? Identifier(using: &random)
@@ -152,7 +152,7 @@ struct GrantSecret {
             self.name.bytes + Identifier(using: &random).bytes + Identifier(using: &random).bytes)
     }
 
-    /// Reads one; `nil` where it is none.
+    /// Parses a secret; `nil` if it is malformed.
     init?(_ text: String) {
         guard text.utf8.count == 64, let bytes = Base64.decodeURL(text),
             let name = Identifier(bytes.prefix(Identifier.size))

@@ -1,14 +1,13 @@
 import FoundationEssentials
 
-/// How an application proves who it is: a statement under its own key (RFC 7523), as SMART's
-/// backend services make it.
+/// A JWT by which a client authenticates (RFC 7523), as in SMART Backend Services.
 package struct ClientAssertion: Sendable {
     /// `client_assertion_type`.
     package static let type = "urn:ietf:params:oauth:client-assertion-type:jwt-bearer"
     /// How long one may be good for.
     private static let lifetimeSecondsMax: Int64 = 300
-    /// How far the application's clock may run ahead: most ask for the full five minutes. Both
-    /// together are less than an assertion is remembered for.
+    /// The allowed clock skew, since most clients use the full five minutes. Skew plus lifetime is
+    /// shorter than the replay guard remembers an assertion.
     private static let skewSeconds: Int64 = 60
 
     private let parts: CompactJWS
@@ -29,7 +28,7 @@ package struct ClientAssertion: Sendable {
         let jti: String
     }
 
-    /// Takes one apart. Nothing in it counts before ``check(_:audience:nowSeconds:)``.
+    /// Parses an assertion, which is untrusted until ``check(_:audience:nowSeconds:)``.
     package init(_ text: String) throws(OAuthError) {
         guard text.utf8.count <= TokenVerifier.sizeBytesMax, let parts = try? CompactJWS(text),
             let header = try? JSONDecoder().decode(Header.self, from: Data(parts.header)),
@@ -44,20 +43,20 @@ package struct ClientAssertion: Sendable {
         self.claims = claims
     }
 
-    /// Whose it claims to be.
+    /// The claimed client id (`iss`).
     package var client: String { claims.iss }
-    /// Its own name: the same one does not count twice.
+    /// The `jti`, for replay detection.
     package var id: String { claims.jti }
-    /// Which key signed it, where it says so.
+    /// The header's `kid`, if any.
     package var keyID: String? { header.kid }
-    /// Where that is published, where it says so.
+    /// The header's `jku`, if any.
     package var keysURL: String? { header.jku }
 
-    /// Checks it, but for whether it was there before.
+    /// Checks the signature, audience and expiry, but not for replay.
     ///
     /// - Parameters:
-    ///   - keys: of the client.
-    ///   - audience: the address of the token endpoint.
+    ///   - keys: the client's keys.
+    ///   - audience: the URL of the token endpoint.
     package func check(
         _ keys: [JWK], audience: String, nowSeconds: Int64
     ) throws(OAuthError) {

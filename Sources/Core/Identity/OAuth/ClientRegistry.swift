@@ -3,19 +3,19 @@ import FoundationEssentials
 /// An application that may ask for tokens.
 package struct OAuthClient: Codable, Hashable, Sendable {
     package let id: String
-    /// As people read it.
+    /// The display name.
     package let name: String
-    /// Where people are sent back to; none for what acts by itself.
+    /// The redirect URIs; empty for a backend service.
     package let redirects: [String]
-    /// Where it is opened from a patient's page.
+    /// The launch URL, opened from a patient's page.
     package let launch: String?
-    /// The person as whom it acts by itself.
+    /// The person that a backend service acts as.
     package let person: String?
-    /// With which it proves who it is.
+    /// The public keys for client authentication.
     package let keys: [JWK]
-    /// Where it publishes these, instead.
+    /// The JWKS URL, as an alternative to `keys`.
     package let keysURL: String?
-    /// Drawn when it was added: what people let an earlier one of this id do is not for it.
+    /// A random id, so that grants to an earlier client with the same `id` do not apply.
     package let registration: String?
 
     package init(
@@ -32,18 +32,18 @@ package struct OAuthClient: Codable, Hashable, Sendable {
         self.registration = registration
     }
 
-    /// Whether it proves who it is; else it is known by its redirects alone.
+    /// Whether the client authenticates; a public client is identified only by its redirect URIs.
     package var isConfidential: Bool { !keys.isEmpty || keysURL != nil }
 
-    /// Whether people are sent back to an address: one that is registered. An application on their
-    /// own machine listens at whatever port is free there (RFC 8252 section 7.3).
+    /// Whether a redirect URI is registered. Loopback URIs match with any port (RFC 8252 section
+    /// 7.3).
     package func takes(redirect: String) -> Bool {
         if redirects.contains(redirect) { return true }
         guard let place = OAuthClient.placeOnThisMachine(redirect) else { return false }
         return redirects.contains { OAuthClient.placeOnThisMachine($0) == place }
     }
 
-    /// An address on the machine of whoever follows it, without its port; `nil` for any other.
+    /// A loopback URI without its port; `nil` for any other URI.
     private static func placeOnThisMachine(_ text: String) -> String? {
         guard let start = near.first(where: { text.hasPrefix($0) }) else { return nil }
         var rest = text.dropFirst(start.count)
@@ -55,11 +55,11 @@ package struct OAuthClient: Codable, Hashable, Sendable {
         return rest.isEmpty || rest.first == "/" ? "\(start)\(rest)" : nil
     }
 
-    /// How addresses on one's own machine begin.
+    /// The prefixes of loopback URIs.
     private static let near = ["http://localhost", "http://127.0.0.1", "http://[::1]"]
 
-    /// Whether people may be sent to an address: over TLS, to this machine, or to an application on
-    /// their device by a scheme of its own (RFC 8252 section 7).
+    /// Whether a URI is safe to redirect to: HTTPS, loopback or a private-use scheme (RFC 8252
+    /// section 7).
     package static func isAddress(_ text: String) -> Bool {
         guard text.utf8.count <= 2_000, text.utf8.allSatisfy({ (0x21...0x7e).contains($0) }),
             !text.contains("#"), !text.contains("@"), let colon = text.firstIndex(of: ":")
@@ -96,7 +96,7 @@ package struct ClientRegistry: Codable, Hashable, Sendable {
 
     /// Reads the file.
     ///
-    /// - Throws: `DecodingError` where it is another one.
+    /// - Throws: `DecodingError` if it is malformed.
     package init(json: [UInt8]) throws {
         self = try JSONDecoder().decode(ClientRegistry.self, from: Data(json))
     }
@@ -111,7 +111,7 @@ package struct ClientRegistry: Codable, Hashable, Sendable {
     /// The application of this id.
     package func client(_ id: String) -> OAuthClient? { clients.first { $0.id == id } }
 
-    /// Whether people are sent back to pages of a site, named as browsers do in `Origin`.
+    /// Whether any client has a redirect URI at this `Origin`.
     package func hasSite(_ origin: String) -> Bool {
         clients.contains { client in
             client.redirects.contains { OAuthClient.site(ofAddress: $0) == origin }

@@ -24,11 +24,11 @@ package struct DPoPProof: Sendable {
         let ath: String?
     }
 
-    /// Checks a proof, but for its age and whether it was there before.
+    /// Checks a proof, except for its age and replay.
     ///
     /// - Parameters:
-    ///   - url: of the request, without query.
-    ///   - token: the access token that comes along; `nil` where one is asked for.
+    ///   - url: the request's URL, without query.
+    ///   - token: the accompanying access token; `nil` in a token request.
     package init(
         _ text: String, method: String, url: String, token: String?
     ) throws(OAuthError) {

@@ -4,11 +4,10 @@ import FoundationEssentials
 import LedgerCore
 import Synchronization
 
-/// Tells applications who let them in (OpenID Connect Core 1.0): RS256, as SMART App Launch asks
-/// for.
+/// Signs ID tokens (OpenID Connect Core 1.0) with RS256, as SMART App Launch requires.
 ///
-/// The key is made when it is first needed and lives as long as the node runs: an application looks
-/// at such a token once, when it gets it.
+/// The key is generated on first use and not stored, because a client verifies an ID token only on
+/// receipt.
 package final class IDTokenSigner: Sendable {
     private struct Key {
         let signing: _RSA.Signing.PrivateKey

@@ -13,11 +13,11 @@ package struct JWK: Codable, Hashable, Sendable {
     package let y: String?
     package let n: String?
     package let e: String?
-    /// The private half, which has no business here.
+    /// The private key parameter; a key that has it is rejected.
     package let d: String?
 
-    /// By which algorithm it signs an application's assertions: the two of SMART App Launch;
-    /// `nil` where it is no key for that.
+    /// The key's algorithm for client assertions, ES384 or RS384 as in SMART App Launch; `nil` if
+    /// it supports neither.
     package var algorithm: String? {
         if p384 != nil { return "ES384" }
         return rsa == nil ? nil : "RS384"

@@ -1,19 +1,19 @@
 import FoundationEssentials
 package import LedgerCore
 
-/// Where grants lie that outlast a restart, each under its name.
+/// Durable storage for offline grants, by name.
 package protocol GrantStore: Sendable {
-    /// All that are there.
+    /// All stored grants.
     func all() throws -> [Identifier: [UInt8]]
-    /// Makes one durable, in the place of what it was before.
+    /// Durably stores a grant, replacing any earlier version.
     func keep(_ grant: [UInt8], as name: Identifier) throws
     /// Forgets one; where there is none, nothing happens.
     func remove(_ name: Identifier) throws
 }
 
-/// A grant that goes on while its person is away, as they see it.
+/// An offline grant, as shown to its person.
 package struct LastingGrant: Sendable {
-    /// What it is called; it opens nothing.
+    /// The grant's id, which is not a secret.
     package let name: Identifier
     package let grant: ApplicationGrant
     /// When the person permitted it, in ms since 1970.
@@ -25,7 +25,7 @@ package struct LastingGrant: Sendable {
     package var usedMs: UInt64 { endsMs - min(endsMs, AuthorizationServer.unusedLifetimeMs) }
 }
 
-/// What ``GrantStore`` has of a grant: of its secrets the digests alone.
+/// The stored form of a grant, with only the digests of its secrets.
 struct KeptGrant: Codable {
     private let person: String
     private let client: String
@@ -60,7 +60,7 @@ struct KeptGrant: Codable {
         refresh = entry.refresh.map { "\($0)" }
     }
 
-    /// Reads one; `nil` where it is none.
+    /// Decodes a grant; `nil` if it is malformed.
     init?(json: [UInt8]) {
         guard let kept = try? JSONDecoder().decode(KeptGrant.self, from: Data(json)) else {
             return nil
@@ -70,8 +70,8 @@ struct KeptGrant: Codable {
 
     func json() throws -> [UInt8] { [UInt8](try JSONEncoder().encode(self)) }
 
-    /// The grant as it goes on. Its access token opens nothing after a restart; who gives it back
-    /// ends the grant all the same.
+    /// The restored entry. Its access token is invalid after a restart, but can still be used to
+    /// revoke the grant.
     var entry: AuthorizationState.Entry? {
         guard let person = Identifier(hex: person) else { return nil }
         return AuthorizationState.Entry(

@@ -11,7 +11,7 @@ package struct OAuthError: Error, Hashable, Sendable {
         case unauthorizedClient = "unauthorized_client"
         case unsupportedGrantType = "unsupported_grant_type"
         case unsupportedResponseType = "unsupported_response_type"
-        /// Too much at once; nothing is forgotten to make room.
+        /// At capacity; nothing is evicted to make room.
         case busy = "temporarily_unavailable"
     }
 

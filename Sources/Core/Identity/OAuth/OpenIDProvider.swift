@@ -1,8 +1,8 @@
 import FoundationEssentials
 package import LedgerCore
 
-/// Where a member's staff have their accounts (OpenID Connect Core 1.0), and whose account is
-/// whose: `DIR/accounts.json`, which an operator writes.
+/// A member's OpenID Connect provider and the mapping of its accounts to people, from the
+/// operator's `DIR/accounts.json`.
 package struct OpenIDProvider: Decodable, Sendable {
     /// Some ten thousand accounts.
     package static let bytesMax = 1 << 20
@@ -83,11 +83,11 @@ package struct OpenIDProvider: Decodable, Sendable {
 
     /// Validates an ID token and returns the value of its ``accountClaim``.
     ///
-    /// Its signature is not looked at: it must come from the provider's own address over TLS
-    /// (section 3.1.3.7, point 6).
+    /// The signature is not checked, so the token must come directly from the provider over TLS
+    /// (OpenID Connect Core section 3.1.3.7, point 6).
     ///
-    /// - Parameter secondsMax: so long before the token was made they signed in at most, by the
-    ///   provider's own clock; `nil`: at any time.
+    /// - Parameter secondsMax: the longest allowed time from `auth_time` to `iat`; `nil` for no
+    ///   limit.
     package func account(
         _ idToken: String, nonce: String, nowMs: UInt64, signedInWithin secondsMax: Double? = nil
     ) throws(Rejection) -> String {
@@ -136,22 +136,22 @@ package struct OpenIDProvider: Decodable, Sendable {
     }
 }
 
-/// One sign-in at a provider. All that it is known by follows from a secret that only the person's
-/// browser has, so that the node keeps nothing meanwhile.
+/// One sign-in at a provider. Its parameters derive from a secret kept in the browser, so the node
+/// stores nothing.
 package struct OpenIDAttempt: Sendable {
     package let secret: String
 
-    /// A fresh one.
+    /// Starts an attempt with a random secret.
     package init() { secret = GrantSecret().text }
 
-    /// The one that a browser brings back.
+    /// Resumes an attempt from the browser's secret.
     package init(secret: String) { self.secret = secret }
 
-    /// Comes back with the code: nobody can make another browser take theirs.
+    /// The `state` parameter, which prevents login CSRF.
     package var state: String { part("state") }
     /// Comes back in the ID token.
     package var nonce: String { part("nonce") }
-    /// Goes with the code (RFC 7636).
+    /// The PKCE code verifier (RFC 7636).
     package var verifier: String { part("verifier") }
 
     private func part(_ name: String) -> String {

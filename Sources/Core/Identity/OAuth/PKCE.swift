@@ -3,7 +3,7 @@ import LedgerCore
 /// Proof Key for Code Exchange (RFC 7636), by SHA-256 alone: whoever intercepts a code cannot use
 /// it.
 package enum PKCE {
-    /// What an application sends ahead of its verifier; `nil` where that is none (section 4.1).
+    /// The code challenge for a verifier; `nil` if the verifier is invalid (section 4.1).
     package static func challenge(_ verifier: String) -> String? {
         guard (43...128).contains(verifier.utf8.count), verifier.utf8.allSatisfy(isUnreserved)
         else { return nil }

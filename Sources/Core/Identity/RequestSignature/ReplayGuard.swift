@@ -3,18 +3,17 @@ import Synchronization
 
 /// Admits each request signature once, while it is fresh.
 ///
-/// A signature is fresh when `created` lies within the window around now. Nonces are remembered for
-/// as long as their signature could be fresh, in memory; what was created before the start is
-/// therefore refused. A signature made by a clock that runs ahead could return after a restart:
-/// these few are handed to `keep` before they are admitted, and back to the next start.
+/// A signature is fresh if `created` is within the window around now. Nonces are remembered in
+/// memory for that long, so signatures created before startup are refused. Future-dated ones could
+/// be replayed after a restart, so they are saved through `keep` and reloaded.
 package final class ReplayGuard: Sendable {
-    /// Each way. Phones keep time within seconds, badly kept workstations within minutes.
+    /// The allowed skew in either direction; badly maintained workstations are off by minutes.
     package static let windowSeconds: Int64 = 300
-    /// At some 200 bytes each 50 MB, and 13 KB for each person beyond; 436 signed requests a second
-    /// on end.
+    /// About 50 MB at 200 bytes a nonce, plus 13 KB per further signer. It sustains 436 signed
+    /// requests a second.
     package static let capacityStandard = 262_144
 
-    /// A signature admitted before its time.
+    /// A signature's replay record, persisted if it is future-dated.
     package struct Remembered: Hashable, Sendable {
         /// Names who signed.
         package let signer: Digest
@@ -56,9 +55,9 @@ package final class ReplayGuard: Sendable {
 
     /// Admits a signature that ``RequestVerifier/check(_:publicKey:)`` has passed.
     ///
-    /// - Parameter person: whose key it is: more keys give nobody more room.
+    /// - Parameter person: the key's owner; quotas are per person, not per key.
     /// - Throws: ``RequestSignatureError``: `stale`, `beforeStart`, `replayed` or `busy` (429 or
-    ///   503: nothing is forgotten to make room, for that would admit a replay).
+    ///   503: evicting a nonce to make room would admit a replay).
     package func admit(
         _ parsed: ParsedRequestSignature, of person: Identifier, nowSeconds: Int64
     ) throws(RequestSignatureError) {
@@ -68,12 +67,12 @@ package final class ReplayGuard: Sendable {
             nowSeconds: nowSeconds)
     }
 
-    /// Admits anything else that is signed for one use, by the name that its signer gave it.
+    /// Admits any other single-use signed object by its id, such as a JWT's `jti`.
     ///
     /// - Parameters:
-    ///   - signer: names who signed.
-    ///   - created: seconds since 1970; with an end in place of a beginning, no later than the
-    ///     window allows.
+    ///   - signer: identifies the signer.
+    ///   - created: seconds since 1970. For an object with only an expiry, pass a time within the
+    ///     window.
     /// - Throws: ``RequestSignatureError``, as for request signatures.
     package func admit(
         signer: Digest, name: String, created: Int64, nowSeconds: Int64
@@ -108,19 +107,19 @@ struct ReplayState: Sendable {
         let nonce: Identifier
     }
 
-    /// Of the capacity, what each signer has in any case: 64 of the standard one.
+    /// Each signer is guaranteed `capacity / littleParts` nonces: 64 by default.
     private static let littleParts = 4_096
 
     private var startSeconds: Int64
     let capacity: Int
     var count: Int { seen.count }
     private var seen = Set<Entry>()
-    /// The same by the second of `created`, to forget by: at most two windows of seconds.
+    /// The entries by `created` second, for expiry; spans at most two windows.
     private var bySecond = [Int64: [Entry]]()
     private var countBySigner = [Digest: Int]()
     /// The latest time given; a clock that is set back must not bring old signatures to life.
     private var latestNow: Int64 = 0
-    /// Of what was forgotten, the newest second of `created`.
+    /// The newest `created` second among the expired entries.
     private var forgottenSeconds: Int64 = 0
 
     init(startSeconds: Int64, capacity: Int) {
@@ -133,8 +132,8 @@ struct ReplayState: Sendable {
         signer: Digest, nonce: Identifier, created: Int64, nowSeconds: Int64
     ) -> RequestSignatureError? {
         let window = ReplayGuard.windowSeconds
-        // The clock was far ahead, here or at the start, and is right again. Until it is there once
-        // more nobody could sign, in an emergency neither: it begins anew, as after a restart.
+        // The clock was corrected backwards by more than the window. Reset as after a restart, or
+        // nobody could sign, even in an emergency, until it caught up.
         if nowSeconds < max(latestNow, startSeconds) - window {
             startSeconds = min(max(nowSeconds, forgottenSeconds) + 1, nowSeconds + window)
             latestNow = nowSeconds
@@ -146,11 +145,11 @@ struct ReplayState: Sendable {
         guard created >= latestNow - window, created <= nowSeconds + window else { return .stale }
         guard created >= startSeconds else { return .beforeStart }
         let entry = ReplayGuard.Remembered(signer: signer, nonce: nonce, created: created)
-        // The same nonce under another `created` is a new signature and no replay, yet nobody
-        // draws 16 random bytes twice.
+        // A repeated nonce counts as a replay even with another `created`, since random 16-byte
+        // values do not collide.
         guard !seen.contains(Entry(signer: signer, nonce: nonce)) else { return .replayed }
         let own = countBySigner[signer, default: 0]
-        // Whoever signs little gets in, however much others sign: it may be an emergency.
+        // Always admit low-volume signers, even when full: it may be an emergency.
         let isLittle = own < capacity / ReplayState.littleParts
         guard isLittle || count < capacity && own < capacity / 4 else { return .busy }
         remember(entry)

@@ -9,14 +9,14 @@ enum RequestProfile {
 
     /// Covered in every request.
     static let derived = ["@method", "@authority", "@path", "@query"]
-    /// Fields that steer what a request does. Covered whenever present, so that nobody between can
-    /// add, change or drop one unseen; a line more of one makes a request ambiguous.
+    /// Headers that affect what a request does. They are signed whenever present, so that no
+    /// intermediary can add, change or drop one, and must not be repeated.
     static let fields = [
         ContentDigest.fieldName, "content-type", "idempotency-key", "cairn-stamp", "if-match",
         "if-none-exist", "upload-complete", "upload-length", "upload-offset", "cairn-purpose",
         "cairn-workstation",
     ]
-    /// Ours are 15; the rest is for fields that a client chooses to cover besides.
+    /// The profile uses 15; the rest is for extra fields that a client signs.
     static let componentsMax = 24
 
     /// The parameters, in the order in which we write them.

@@ -9,7 +9,7 @@ package enum RequestSignatureError: Error, Equatable, CustomStringConvertible {
     case component(String)
     /// A component that the profile demands is not covered.
     case notCovered(String)
-    /// A field that may stand once stands more often.
+    /// A field that may appear only once is repeated.
     case repeated(String)
     /// A parameter is missing, unknown or not of its form.
     case parameter(String)

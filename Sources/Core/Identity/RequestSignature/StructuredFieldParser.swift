@@ -13,7 +13,7 @@ struct StructuredFieldParser {
     /// RFC 8941 section 3.3.1: at most 15 digits.
     static let integerDigitsMax = 15
 
-    /// Any departure from the grammar or a limit; which one is nobody's business.
+    /// Any violation of the grammar or a limit, deliberately without detail.
     struct Malformed: Error {}
 
     private let bytes: [UInt8]

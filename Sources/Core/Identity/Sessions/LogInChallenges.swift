@@ -2,11 +2,10 @@ import Crypto
 package import LedgerCore
 import Synchronization
 
-/// What passkeys sign to log in: drawn by the node, good for two minutes and one log-in.
+/// Single-use challenges for passkey login, valid for two minutes.
 ///
-/// A challenge carries its time and its number under a key of this process, so that strangers who
-/// ask for one take no memory, whatever they answer. Of each person the number of the last one is
-/// remembered by which they logged in: it and those before log them in no more.
+/// A challenge is a time and a counter under this process's HMAC key, so issuing one takes no
+/// memory. Each person's last used counter is kept, which invalidates it and all earlier ones.
 package final class LogInChallenges: Sendable {
     /// Time to find the device and unlock it.
     package static let lifetimeMs: UInt64 = 120_000
@@ -16,7 +15,7 @@ package final class LogInChallenges: Sendable {
     private let key = SymmetricKey(size: .bits256)
     private let state = Mutex((drawn: 0 as UInt64, used: [Identifier: UInt64]()))
 
-    /// None is drawn at first.
+    /// Creates an issuer with a fresh key.
     package init() {}
 
     /// A new challenge.
@@ -29,8 +28,8 @@ package final class LogInChallenges: Sendable {
         return body + Array(HMAC<SHA256>.authenticationCode(for: body, using: key))
     }
 
-    /// Uses a challenge up for a person who has answered it well; `false` where it is no good: not
-    /// of this process, too old, or used.
+    /// Consumes a challenge after the person's signature was verified; `false` if it is from
+    /// another process, expired or used.
     package func use(_ challenge: [UInt8], by person: Identifier, nowMs: UInt64) -> Bool {
         let body = Array(challenge.prefix(2 * Self.numberBytes))
         let code = Array(challenge.dropFirst(body.count))

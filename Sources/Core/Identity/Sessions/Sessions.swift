@@ -11,7 +11,7 @@ package final class Sessions: Sendable {
     package static let linkLifetimeMs: UInt64 = 600_000
     /// The hard end of a session: a working day. It is never prolonged.
     package static let sessionLifetimeMs: UInt64 = 8 * 3_600_000
-    /// After so long without use a session ends before that, where nothing else is said.
+    /// The default idle timeout of a session.
     package static let idleMinutes = 30
     /// Links that wait to be used, at some 100 bytes each.
     package static let linksMax = 1_024
@@ -23,7 +23,7 @@ package final class Sessions: Sendable {
     /// way.
     package static let sessionsPerPersonMax = 16
 
-    /// What passkeys answer.
+    /// The challenges for passkey login.
     package let challenges = LogInChallenges()
 
     /// After so long without use a session ends.
@@ -31,16 +31,16 @@ package final class Sessions: Sendable {
 
     private let state: Mutex<SessionState>
 
-    /// None at first.
+    /// Creates an empty session store.
     package init(idleMinutes: Int = Sessions.idleMinutes) {
         self.idleMinutes = idleMinutes
         state = Mutex(SessionState(idleMs: UInt64(idleMinutes) * 60_000))
     }
 
-    /// A link's secret for a person.
+    /// Creates a login link's secret for a person.
     ///
-    /// - Parameter key: the person's own by which they asked for it; `nil` where it was none.
-    /// - Throws: ``SessionProblem/busy`` where too many links wait.
+    /// - Parameter key: the person's key that requested the link, if any.
+    /// - Throws: ``SessionProblem/busy`` if too many links are pending.
     package func makeLink(
         for person: Identifier, by key: Digest? = nil, nowMs: UInt64
     ) throws(SessionProblem) -> String {
@@ -73,8 +73,7 @@ package final class Sessions: Sendable {
         return state.withLock { $0.session(digest, nowMs) }
     }
 
-    /// Notes that a person uses a session, which lasts longer by this. Whoever only looks whether
-    /// it is there does not use it.
+    /// Resets a session's idle timeout; a mere lookup does not.
     package func use(_ session: Session, nowMs: UInt64) {
         state.withLock { $0.use(session.evidence, nowMs) }
     }
@@ -112,14 +111,13 @@ package final class Sessions: Sendable {
 /// One person's session in one browser.
 package struct Session: Sendable, Hashable {
     package let person: Identifier
-    /// The person's key with which it began, and ends; `nil` where it was none.
+    /// The person's key that started the session, if any; revoking it ends the session.
     package let key: Digest?
-    /// What the browser's own script sends along with whatever changes something; another site's
-    /// script cannot read it.
+    /// The CSRF token, sent with every request that changes something.
     package let guardToken: String
-    /// Digest of the secret: names the session in attachments, and opens nothing.
+    /// The secret's digest, which identifies the session in attachments but grants no access.
     package let evidence: Digest
-    /// Milliseconds since 1970, if nobody uses it until then.
+    /// When the session ends unless it is used again, in ms since 1970.
     package fileprivate(set) var endsMs: UInt64
     /// The hard end.
     fileprivate let lastMs: UInt64
@@ -127,8 +125,7 @@ package struct Session: Sendable, Hashable {
 
 /// Why there is no session.
 package enum SessionProblem: Error, Hashable, Sendable {
-    /// The link is wrong, was used, or is too old: which of these is nobody's business but its
-    /// owner's.
+    /// The link is wrong, used or expired; the cases are deliberately not distinguished.
     case unknownLink
     case busy
 }
@@ -143,7 +140,7 @@ struct SessionState {
 
     let idleMs: UInt64
     private var links: [Digest: Link] = [:]
-    /// Until their hard end, so that people can be told why they were logged out.
+    /// Idle sessions are kept until their hard end, to tell people why they were logged out.
     var sessions: [Digest: Session] = [:]
     /// The latest time given: a clock that is set back prolongs nothing.
     private var latestMs: UInt64 = 0
@@ -152,8 +149,8 @@ struct SessionState {
 
     func isOver(_ session: Session) -> Bool { session.endsMs <= latestMs }
 
-    /// Takes note of the time. A clock that was far ahead, and is right again, ends all, as a
-    /// restart does: nothing would end before it is there once more.
+    /// Advances the time. After a large backward correction it ends all sessions and links, or none
+    /// would expire until the clock caught up.
     private mutating func pass(_ nowMs: UInt64) {
         if latestMs > nowMs + Sessions.linkLifetimeMs {
             (links, sessions, latestMs) = ([:], [:], 0)

@@ -2,7 +2,7 @@ import Crypto
 import SwiftASN1
 import X509
 
-/// What a signer's names of algorithms and certificates mean.
+/// Resolves the algorithm and certificate identifiers in a CMS SignerInfo.
 enum SignatureNames {
     /// The library's signature algorithm; `nil` for one that is too weak or not known.
     static func algorithm(_ signer: TimestampParts.Signer) -> Certificate.SignatureAlgorithm? {

@@ -6,8 +6,8 @@ import SwiftASN1
 // The time is always given, never read from a clock: the library offers that as SPI.
 @_spi(FixedExpiryValidationTime) import X509
 
-/// A timestamp that was checked: that a digest existed at a time, as an authority from outside says
-/// (RFC 3161). Only ``TimestampAuthority/check(_:of:nonce:)`` makes one.
+/// A verified RFC 3161 timestamp: an outside authority's statement that a digest existed at a time.
+/// Only ``TimestampAuthority/check(_:of:nonce:)`` makes one.
 package struct Timestamp: Sendable {
     /// Milliseconds since 1970, rounded down.
     package let timeMs: UInt64
@@ -92,7 +92,7 @@ package struct TimestampAuthority: Sendable {
     private func checkTrust(
         _ certificate: Certificate, _ others: [Certificate], at time: Date
     ) async throws(TimestampError) {
-        // One that the operator named needs nobody to vouch for it.
+        // A directly configured certificate needs no chain.
         if roots.contains(certificate) {
             guard certificate.notValidBefore <= time, time <= certificate.notValidAfter,
                 TimestampingPolicy.isMet(by: certificate)

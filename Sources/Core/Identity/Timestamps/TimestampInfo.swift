@@ -14,7 +14,7 @@ struct TimestampInfo {
         guard parts.count >= 5, try Int(derEncoded: parts.removeFirst()) == 1 else {
             throw TimestampError.malformed
         }
-        // The policy under which it was given is the authority's own matter.
+        // The authority's policy id is not checked.
         _ = try ASN1ObjectIdentifier(derEncoded: parts.removeFirst())
         let imprint = try TimestampParts.children(parts.removeFirst(), .sequence)
         try TimestampParts.require(imprint.count == 2)

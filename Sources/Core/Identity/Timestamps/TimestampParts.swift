@@ -36,7 +36,7 @@ struct TimestampParts {
         do {
             parts = try TimestampParts.children(try DER.parse(der), .sequence)
             try TimestampParts.require((1...2).contains(parts.count))
-            // After it: words for people, and flags that repeat the status.
+            // Only the status is read; statusString and failInfo follow it.
             let told = try TimestampParts.children(parts[0], .sequence)
             try TimestampParts.require(!told.isEmpty)
             status = try Int(derEncoded: told[0])

@@ -7,11 +7,11 @@ package struct TimestampRequest: Sendable {
     /// 16 bytes, a positive number.
     let nonce: [UInt8]
 
-    /// - Parameter random: draws the nonce, so that an old answer is none to this request.
+    /// - Parameter random: generates the nonce, which prevents replay of an old response.
     package init(digest: Digest, using random: inout some RandomNumberGenerator) {
         self.digest = digest
         var nonce = Identifier(using: &random).bytes
-        // DER has one form of it then: no sign, no leading zeros.
+        // Keep the integer positive and without leading zeros, so its DER is these bytes.
         nonce[0] = nonce[0] & 0x7f | 0x40
         self.nonce = nonce
     }

@@ -35,7 +35,7 @@ struct TokenCache: Sendable {
             return
         }
         claims[order[oldest]] = nil
-        // Kept if the slot's old digest was this one, forgotten as expired and now back.
+        // Set again, in case the evicted digest is this same one, expired and reinserted.
         claims[evidence] = new
         order[oldest] = evidence
         oldest = (oldest + 1) % capacity

@@ -18,7 +18,7 @@ package struct TokenClaims: Hashable, Sendable {
     package let expiresSeconds: Int64
     /// `jti`.
     package let id: Identifier
-    /// The person's key that asked for it, and ends it; `nil` where it does not say.
+    /// The person's key that requested the token, if any; revoking it ends the token.
     package var key: Digest?
 }
 

@@ -11,7 +11,7 @@ package enum TokenError: Error, Equatable, CustomStringConvertible {
     case badSignature
     /// `iss` is another network.
     case wrongIssuer
-    /// `aud` is not who was asked.
+    /// `aud` is not the expected audience.
     case wrongAudience
     case expired
     /// `iat` lies ahead by more than the skew allowed.

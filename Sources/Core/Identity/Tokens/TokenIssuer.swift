@@ -9,7 +9,7 @@ package struct TokenIssuer: Sendable {
     private let network: LedgerCore.Digest
     private let node: Identifier
 
-    /// 15 minutes: as long as a stolen token is worth something, and one refresh per visit.
+    /// 15 minutes, which limits the use of a stolen token and takes one refresh per visit.
     package static let lifetimeSecondsStandard: Int64 = 900
     /// No token outlives a working hour, whatever a member configures.
     package static let lifetimeSecondsMax: Int64 = 3_600
@@ -27,10 +27,10 @@ package struct TokenIssuer: Sendable {
     /// The `kid` of its tokens: the key's id.
     package var keyId: LedgerCore.Digest { key.id }
 
-    /// A compact JWT.
+    /// Issues a compact JWT.
     ///
     /// - Parameters:
-    ///   - asking: the person's key that asks for it: once that is removed, it is over.
+    ///   - asking: the person's requesting key; revoking it ends the token.
     ///   - nowMs: milliseconds since 1970.
     ///   - lifetimeSeconds: from 1 to ``lifetimeSecondsMax``.
     /// - Throws: ``TokenError``: `lifetime`, `wrongAudience` (empty or too long), `signing`.

@@ -1,16 +1,16 @@
-/// What a token is limited to: scopes of SMART App Launch, version 1 (`read`, `write`) and 2
-/// (`cruds`). Roles and the decision count beside them.
+/// A token's scopes, from SMART App Launch version 1 (`read`, `write`) or 2 (`cruds`). Roles and
+/// access rules still apply.
 package struct TokenScope: Hashable, Sendable {
-    /// What version 2 tells apart, letter by letter.
+    /// The `cruds` permissions of SMART version 2.
     package struct Interactions: OptionSet, Codable, Hashable, Sendable {
         package let rawValue: UInt8
 
         package init(rawValue: UInt8) { self.rawValue = rawValue }
 
         package static let create = Interactions(rawValue: 1)
-        /// By id: the newest version, another one, and the history.
+        /// Read, vread and instance history.
         package static let read = Interactions(rawValue: 2)
-        /// Also where that creates a resource under the client's id.
+        /// Includes update-as-create.
         package static let update = Interactions(rawValue: 4)
         package static let delete = Interactions(rawValue: 8)
         package static let search = Interactions(rawValue: 16)
@@ -25,7 +25,7 @@ package struct TokenScope: Hashable, Sendable {
         package let context: String
         package let type: String
         package let interactions: Interactions
-        /// A FHIR search that what it reaches must match, as `category=laboratory`; `nil`: all.
+        /// A FHIR search that resources must match, such as `category=laboratory`; `nil` for all.
         package let query: String?
 
         /// One grant, as a scope says it.

@@ -7,7 +7,7 @@ import Synchronization
 /// A token that was verified; only ``TokenVerifier`` makes one.
 package struct VerifiedToken: Hashable, Sendable {
     package let claims: TokenClaims
-    /// SHA-256 of the token's text: the evidence that attachments and receipts carry.
+    /// SHA-256 of the token's text, recorded in attachments and audit events.
     package let evidence: LedgerCore.Digest
 
     init(claims: TokenClaims, evidence: LedgerCore.Digest) {
@@ -78,7 +78,7 @@ package final class TokenVerifier: Sendable {
         return VerifiedToken(claims: claims, evidence: evidence)
     }
 
-    /// What does not depend on the time or on who was asked.
+    /// The checks that depend on neither the time nor the audience.
     private func check(_ token: String) throws(TokenError) -> TokenClaims {
         let parts = try CompactJWS(token)
         let decoder = DefaultJWTParser().jsonDecoder

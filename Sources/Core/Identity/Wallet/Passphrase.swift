@@ -13,7 +13,7 @@ package struct PassphraseCost: Hashable, Sendable {
 
     /// N = 2^17, r = 8, p = 1: 128 MiB, 0.2 to 0.4 s on a laptop of 2024 (OWASP's choice).
     package static let standard = PassphraseCost(uncheckedCostLog2: 17)
-    /// N = 2^10: for tests, where the strength is nobody's protection.
+    /// N = 2^10: too weak for anything but tests.
     package static let minimum = PassphraseCost(uncheckedCostLog2: costLog2Range.lowerBound)
 
     /// Below, guessing is cheap. Above, a file from elsewhere could take 1 GiB and seconds.
@@ -62,7 +62,7 @@ struct PassphraseBox: Equatable {
         return PassphraseBox(cost: cost, salt: salt, sealed: [UInt8](combined))
     }
 
-    /// Opens the box; throws when the passphrase, the box or the context is another one.
+    /// Decrypts the box; throws if the passphrase, data or context is wrong.
     func open(passphrase: String, context: [UInt8]) throws -> [UInt8] {
         let key = try PassphraseBox.derive(passphrase, salt: salt, cost: cost)
         let box = try AES.GCM.SealedBox(combined: sealed)

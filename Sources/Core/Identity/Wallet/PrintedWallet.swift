@@ -22,10 +22,10 @@ package struct PrintedWallet: Sendable {
     private static let checkBytes = 4
     private static let headBytes = 2 + PassphraseBox.saltSize
 
-    /// Draws a PIN of 12 digits in groups. Who has the paper can try PINs without asking anybody:
-    /// fewer digits fall to a graphics card in days, and a chosen PIN is a birthday.
+    /// Generates a 12-digit PIN in groups. Guessing is offline: a GPU finds shorter PINs in days,
+    /// and people choose birthdays.
     package static func newPIN() -> String {
-        // With a digit in front that keeps the zeros, and falls away.
+        // The extra first digit preserves leading zeros and is then dropped.
         let digits = String(Int.random(in: 1_000_000_000_000..<2_000_000_000_000)).dropFirst()
         return "\(digits.prefix(4)) \(digits.dropFirst(4).prefix(4)) \(digits.suffix(4))"
     }
@@ -49,9 +49,9 @@ package struct PrintedWallet: Sendable {
         path = "-"
     }
 
-    /// Takes the digits from paper; spaces, lines and capitals are as whoever typed them likes.
+    /// Parses the typed digits, ignoring whitespace and case.
     ///
-    /// - Parameter path: for the words of an error.
+    /// - Parameter path: used in error messages.
     /// - Throws: ``KeyFileError``: `damaged`, `newerVersion`.
     package init(digits: String, path: String) throws(KeyFileError) {
         guard let bytes = Hex.decode(Self.plain(digits).lowercased()),
@@ -76,7 +76,7 @@ package struct PrintedWallet: Sendable {
         return Hex.encode(bytes + Self.check(bytes)).uppercased()
     }
 
-    /// The wallet, with a name and a server that the paper does not tell.
+    /// Decrypts the wallet. The caller supplies the label and server, which are not printed.
     ///
     /// - Throws: ``KeyFileError``: `wrongPIN`, `invalidValue`.
     package func open(

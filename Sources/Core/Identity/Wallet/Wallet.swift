@@ -2,8 +2,8 @@ package import LedgerCore
 
 /// A person's keys and where they are used.
 ///
-/// What is in it besides the keys is no secret towards the network, and stays readable when the
-/// keys are locked with a passphrase, so that a list of wallets needs no unlocking.
+/// Only the keys are secret. The rest stays readable under a passphrase, so that wallets can be
+/// listed without unlocking them.
 package struct Wallet: Sendable {
     /// Digest of the network's genesis: a wallet belongs to one network.
     package let network: Digest
@@ -17,7 +17,7 @@ package struct Wallet: Sendable {
     /// From 1 to ``keysMax`` keys, the first is the one used by default.
     package let keys: [WalletKey]
 
-    /// A line of a terminal holds it, with room.
+    /// Fits on about one terminal line.
     package static let labelBytesMax = 200
     /// Longer than any host name (253) with a port and a path prefix.
     package static let serverBytesMax = 400

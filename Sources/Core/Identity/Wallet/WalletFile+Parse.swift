@@ -25,7 +25,7 @@ extension WalletFile {
         guard let network = take("network").flatMap({ Digest(hex: $0) }),
             let person = take("person").flatMap({ Identifier(hex: $0) })
         else { throw format.damaged(path) }
-        // A malformed optional line is dropped here and missed when the text is compared.
+        // A malformed optional line is dropped here, and caught by the comparison below.
         let member = take("member").flatMap { Identifier(hex: $0) }
         let server = take("server")
         guard let label = take("label"), Wallet.fault(label: label, server: server) == nil else {
@@ -75,7 +75,7 @@ extension WalletPublicKey {
     /// The key as key files have it: scheme and base64url.
     var line: String { "\(scheme.name) \(Base64.encodeURL(bytes))" }
 
-    /// Reads that; `nil` where it is none.
+    /// Parses `line`; `nil` if it is malformed.
     init?(line: String) {
         let parts = line.split(separator: " ", omittingEmptySubsequences: false)
         guard parts.count == 2, let scheme = KeyScheme(name: parts[0]),

@@ -4,7 +4,7 @@ package import struct LedgerCore.Digest
 
 /// A private key of a person. It never prints itself: descriptions and mirrors show the id only.
 package struct WalletKey: Sendable {
-    /// The library's key, for the one who turns it into a stamp's signing key.
+    /// The swift-crypto key, from which `signingKey` is made.
     package let material: Material
 
     /// The public half.
