@@ -5,7 +5,7 @@ struct BatchQueue: Sendable {
     private struct Entry {
         let bytes: [UInt8]
         let source: [UInt8]
-        /// Where it stands: how many bytes of its source come before it.
+        /// The entry's position for fair queueing, in bytes that its source sent before it.
         let turn: Int
     }
 
@@ -18,10 +18,10 @@ struct BatchQueue: Sendable {
     }
 
     private let limits: OrderingLimits
-    /// By their turns.
+    /// Sorted by `turn`.
     private var entries: [Entry] = []
     private var lines: [[UInt8]: Line] = [:]
-    /// The turn of the entry that was taken last: whoever comes anew begins there.
+    /// The `turn` of the last entry taken; a new source starts there.
     private var turn = 0
     /// Entries before this index were taken; they are dropped once they are half of the array.
     private var taken = 0
@@ -56,14 +56,14 @@ struct BatchQueue: Sendable {
     func admits(bytes: Int, from source: [UInt8]) throws(OrderingError) {
         guard !isClosed else { throw .closed }
         guard bytes <= limits.batchBytesMax else { throw .tooLong(bytesMax: limits.batchBytesMax) }
-        // What others have counts twice: each leaves as much room as it takes.
+        // Another node's queued entries count twice, so each leaves as much room as it takes.
         let line = source.isEmpty ? Line() : lines[source] ?? Line()
         guard queuedEntries + line.entries < limits.queueEntriesMax,
             queuedBytes + line.bytes + bytes <= limits.queueBytesMax
         else { throw .full(retryAfterMs: BatchQueue.retryAfterMs) }
     }
 
-    /// - Parameter source: whose it is; empty for this node's own.
+    /// - Parameter source: identifies the submitting node; empty for this node.
     mutating func submit(_ bytes: [UInt8], from source: [UInt8] = []) throws(OrderingError) {
         try admits(bytes: bytes.count, from: source)
         var line = lines[source] ?? Line(next: turn)

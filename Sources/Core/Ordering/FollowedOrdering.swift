@@ -2,15 +2,14 @@
 /// are delivered here as they come.
 ///
 /// Contract:
-/// - `submit` hands an entry to `forward`. What surely did not leave is refused and not kept; what
-///   left, or may have left, is kept until a delivered batch holds it, and handed in again when the
-///   other node is reached anew, for it may have lost it. What only may have left is handed in
-///   again also while the other node stays reached. Whoever applies batches tells entries that come
-///   twice by their content.
+/// - `submit` passes an entry to `forward`. An entry that certainly was not sent is refused. Any
+///   other is kept until a delivered batch includes it, and resent after a reconnect. One whose
+///   delivery is uncertain is also resent while connected. The consumer detects duplicates by their
+///   content.
 /// - `deliver` is for one producer, takes batches of consecutive heights, and waits while
 ///   `batchesMax` of them are not yet consumed.
 package final class FollowedOrdering: OrderingService {
-    /// What became of an entry that was sent on.
+    /// The outcome of forwarding an entry.
     package enum Forwarded: Sendable, Equatable {
         /// The other node has queued it.
         case taken
@@ -26,7 +25,7 @@ package final class FollowedOrdering: OrderingService {
 
     /// Batches that wait for the consumer.
     package static let batchesMax = 8
-    /// What may not have arrived is sent again after so long, at the next sign of life.
+    /// The delay before an unconfirmed entry is resent, at the next heartbeat.
     package static let againMs: UInt64 = 1_000
 
     private let limits: OrderingLimits
@@ -40,7 +39,7 @@ package final class FollowedOrdering: OrderingService {
         let sinceMs: UInt64
         /// When it was sent last, while it is not known to have arrived.
         var uncertainMs: UInt64?
-        /// Then the first answer no longer says whether it arrived.
+        /// Once the entry is resent, the first attempt's result no longer says whether it arrived.
         var isSentAgain = false
     }
 
@@ -52,11 +51,10 @@ package final class FollowedOrdering: OrderingService {
         var outstanding: [[UInt8]: Outstanding] = [:]
         var outstandingBytes = 0
         var nextNumber: UInt64 = 0
-        /// Let go without a batch, and not told yet.
+        /// Entries dropped without a batch and not yet reported by `takeForgotten`.
         var forgotten: [[UInt8]] = []
 
-        /// What was sent some time ago and may not have arrived, in order; what was tried since
-        /// comes last.
+        /// The unconfirmed entries that are due for resending, least recently tried first.
         func uncertain(before now: UInt64) -> [[UInt8]] {
             outstanding.filter { _, entry in
                 entry.uncertainMs.map { now > $0 + FollowedOrdering.againMs } ?? false
@@ -67,7 +65,7 @@ package final class FollowedOrdering: OrderingService {
         }
 
         mutating func forget(_ bytes: [UInt8]) {
-            // Or a node that catches up would hash all that it is sent, byte by byte, for nothing.
+            // Avoids hashing every entry of every batch while catching up.
             guard !outstanding.isEmpty else { return }
             if outstanding.removeValue(forKey: bytes) != nil { outstandingBytes -= bytes.count }
         }
@@ -88,7 +86,7 @@ package final class FollowedOrdering: OrderingService {
             nextNumber += 1
         }
 
-        /// No batch is expected to hold it any more.
+        /// Drops an entry that no batch is expected to include.
         mutating func giveUp(_ bytes: [UInt8]) {
             forget(bytes)
             forgotten.append(bytes)
@@ -141,7 +139,7 @@ package final class FollowedOrdering: OrderingService {
         case .unreachable: problem = .unreachable
         }
         let isKept = state.withLock { state in
-            // Or a batch has held it meanwhile.
+            // The entry was resent or included in a batch meanwhile.
             guard state.outstanding[bytes]?.isSentAgain == false else { return true }
             state.forget(bytes)
             return false
@@ -149,7 +147,7 @@ package final class FollowedOrdering: OrderingService {
         if !isKept { throw problem }
     }
 
-    /// Keeps an entry before it leaves; why it may not leave, else.
+    /// Records an entry before it is sent, or returns why it cannot be sent.
     private func keep(_ bytes: [UInt8]) -> OrderingError? {
         let now = clock()
         return state.withLock { state in
@@ -185,11 +183,11 @@ package final class FollowedOrdering: OrderingService {
         }
     }
 
-    /// The other node is reached and has sent all its batches: what it may have lost is handed in
-    /// again, in order. Called at every sign of life.
+    /// Resends, in order, the entries that the ordering node may have lost. Called at each
+    /// heartbeat, once all its batches have arrived.
     ///
-    /// No batch is taken meanwhile. So where one entry does not get through, the others wait for
-    /// the next sign.
+    /// No batch is received meanwhile, so after one uncertain send the rest wait for the next
+    /// heartbeat.
     package func caughtUp() async {
         let now = clock()
         let entries: [[UInt8]] = state.withLock { state in
@@ -206,7 +204,7 @@ package final class FollowedOrdering: OrderingService {
                 state.outstanding[entry]?.isSentAgain = true
                 return state.outstanding[entry] != nil
             }
-            // Its submitter may have been told meanwhile that it did not leave.
+            // `submit` may have failed and dropped the entry meanwhile.
             guard isKept else { continue }
             let forwarded = await forward(entry)
             state.withLock { state in
@@ -244,7 +242,7 @@ package final class FollowedOrdering: OrderingService {
         }
     }
 
-    /// The other node is not reached any more: nothing leaves until `caughtUp`.
+    /// Marks the ordering node as unreachable; nothing is sent until `caughtUp`.
     package func disconnected() { state.withLock { $0.isConnected = false } }
 
     package func next() async -> OrderedBatch? {

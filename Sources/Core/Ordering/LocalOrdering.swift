@@ -69,7 +69,7 @@ package final class LocalOrdering: OrderingService {
         return nil
     }
 
-    /// Nothing: what is taken is delivered.
+    /// Always empty, because every queued entry is delivered.
     package func takeForgotten() -> [[UInt8]] { [] }
 
     /// Takes nothing in from now on. A second call does nothing.

@@ -6,21 +6,20 @@
 /// - `next` is for one consumer and delivers batches of consecutive heights.
 /// - After `close` nothing is taken in; `next` delivers what is there, and then `nil`.
 package protocol OrderingService: Sendable {
-    /// Whether another node decides: what is handed in may wait for it without end.
+    /// Whether ordering happens elsewhere, so that a submission may wait indefinitely.
     var decidesElsewhere: Bool { get }
-    /// Whether whoever orders is reached: else nothing that is handed in leaves this node.
+    /// Whether the orderer is reachable; if not, no submission leaves this node.
     var isConnected: Bool { get }
     /// What an operator sees.
     var status: OrderingStatus { get }
-    /// Hands an entry in, or throws without keeping it.
+    /// Submits an entry, or throws without keeping it.
     ///
-    /// - Parameter source: whose it is, where others' are ordered here: each has a share of the
-    ///   queue. Empty for this node's own.
+    /// - Parameter source: identifies the submitting node, for fair queueing; empty for this node.
     func submit(_ bytes: [UInt8], from source: [UInt8]) async throws(OrderingError)
     /// The next batch; `nil` after `close()`, or if the task is cancelled.
     func next() async -> OrderedBatch?
-    /// Entries that were taken and let go without a batch that held them, each told once: what is
-    /// kept for them elsewhere can go.
+    /// The entries dropped without a batch, each reported once, so that callers can release what
+    /// they keep for them.
     func takeForgotten() -> [[UInt8]]
     /// Takes nothing in from now on. A second call does nothing.
     func close()

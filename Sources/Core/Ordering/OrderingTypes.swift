@@ -1,9 +1,9 @@
-/// What a batch asks for beside its entries.
+/// Which state root a batch asks for.
 package enum SealMark: Int, Sendable {
     case none = 0
     /// A root of the state as it is after this batch.
     case now = 1
-    /// The root of the seal that was begun last, if it is not out yet; one of this batch begins.
+    /// Starts computing this batch's root, and publishes any root that was started earlier.
     case begin = 2
 }
 
@@ -15,10 +15,10 @@ package struct OrderedBatch: Sendable, Equatable {
     /// of it (never earlier than the previous block's).
     package let timeMs: UInt64
     package let seal: SealMark
-    /// In the order of submission. Empty only in a batch that was cut to seal.
+    /// In the order of submission. Empty only in a batch cut to publish a state root.
     package let entries: [[UInt8]]
-    /// The header that another node made of this batch: the consumer must come to the same one.
-    /// `nil` where the consumer is the first to make it.
+    /// The header that another node built from this batch, which the consumer must reproduce; `nil`
+    /// if there is none yet.
     package let header: [UInt8]?
     /// Whether it was decided elsewhere: then the consumer MUST make a block of it, whatever its
     /// time, and wait if the disk is full.
@@ -92,15 +92,14 @@ package struct OrderingLimits: Sendable, Equatable {
     }
 }
 
-/// When a batch seals the state.
+/// When a batch asks for a state root.
 package enum SealRule {
-    /// A seal at least this often while blocks come, and once after them: a state root costs a pass
-    /// over the state tree's changed paths, which pays for itself when many blocks share it.
+    /// The longest gap between roots while blocks arrive, and before a last one. A root costs a
+    /// pass over the changed paths, so it is cheaper when many blocks share it.
     package static let intervalMs: UInt64 = 1_000
-    /// A batch this small seals at once: the pass is cheap, and its submitters wait for the proof.
+    /// A batch this small gets its root at once: it is cheap, and submitters wait for the proof.
     package static let smallBatchEntriesMax = 64
-    /// Where more than this was ordered since the last seal, the pass takes a while: the seal is
-    /// only begun, and a later batch carries its root.
+    /// With more bytes ordered since the last root, the root is deferred to a later batch.
     package static let smallBytesMax = 24 << 10
 }
 

@@ -1,31 +1,32 @@
-/// Decides which batches seal the state, by `SealRule`, from the batches before.
+/// Decides which batches ask for a state root, following `SealRule`.
 package struct SealSchedule: Sendable {
     private var lastSealedMs: UInt64
     private var lastBatchMs: UInt64
-    /// Whether everything delivered is under a root that is out.
+    /// Whether a published root covers everything delivered.
     private var lastBatchSealed: Bool
-    /// Bytes delivered since a seal was last made or begun.
+    /// Bytes delivered since a root was last computed or started.
     private var unsealedBytes = 0
-    /// A seal was begun and its root is not out yet.
+    /// Whether a deferred root is not published yet.
     private var hasBegun: Bool
 
     package init(lastSealedMs: UInt64, lastBatchSealed: Bool) {
         self.lastSealedMs = lastSealedMs
         lastBatchMs = lastSealedMs
         self.lastBatchSealed = lastBatchSealed
-        // How much there is, nobody knows any more.
+        // The size of the backlog is unknown, so assume a deferred root.
         hasBegun = !lastBatchSealed
     }
 
-    /// In how many milliseconds an empty batch is due, to seal; `nil` if none is needed.
+    /// Milliseconds until an empty batch is due to publish a root; `nil` if none is needed.
     package func emptyBatchDueMs(nowMs: UInt64) -> UInt64? {
         guard !lastBatchSealed else { return nil }
         return SealRule.intervalMs - min(SealRule.intervalMs, elapsed(since: lastBatchMs, nowMs))
     }
 
-    /// What the next batch asks for, if it holds these entries.
+    /// Which state root the next batch asks for, given its entries.
     ///
-    /// - Parameter atOnceBytesMax: with more unsealed than this, a seal waits until it is due.
+    /// - Parameter atOnceBytesMax: with more bytes since the last root, the root waits until it is
+    ///   due.
     package func mark(
         for entries: [[UInt8]], nowMs: UInt64, atOnceBytesMax: Int = SealRule.smallBytesMax
     ) -> SealMark {
@@ -49,8 +50,8 @@ package struct SealSchedule: Sendable {
         hasBegun = batch.seal == .begin
     }
 
-    /// A clock that was set back counts as a whole interval: a seal too many does no harm, an hour
-    /// without one would.
+    /// A clock that was set back counts as a whole interval: an extra root is harmless, an hour
+    /// without one is not.
     private func elapsed(since past: UInt64, _ nowMs: UInt64) -> UInt64 {
         nowMs >= past ? nowMs - past : SealRule.intervalMs
     }

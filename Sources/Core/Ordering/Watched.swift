@@ -13,7 +13,7 @@ package final class Watched<State: Sendable>: Sendable {
 
     package init(_ state: State) { guarded = Mutex(Guarded(state: state)) }
 
-    /// Looks at the state, or changes what nobody waits for.
+    /// Accesses the state without waking waiters.
     package func withLock<Result: Sendable>(_ body: (inout State) -> Result) -> Result {
         guarded.withLock { body(&$0.state) }
     }
@@ -29,8 +29,8 @@ package final class Watched<State: Sendable>: Sendable {
         return result
     }
 
-    /// Returns at once where the condition does not hold, and else after the next change, or when
-    /// the task is cancelled. Whoever waits for more looks again.
+    /// Returns at once if the condition is false, otherwise after the next change or on
+    /// cancellation. Callers must recheck the condition.
     package func wait(while condition: @Sendable (borrowing State) -> Bool) async {
         let ticket = guarded.withLock { guarded in
             defer { guarded.nextTicket += 1 }
@@ -38,7 +38,7 @@ package final class Watched<State: Sendable>: Sendable {
         }
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                // Looked at and stored in one step, lest a change slips in between.
+                // Check and register under one lock, so that no change is missed.
                 let isDue = guarded.withLock { guarded in
                     if Task.isCancelled || !condition(guarded.state) { return true }
                     guarded.waiters[ticket] = continuation
