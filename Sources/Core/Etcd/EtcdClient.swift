@@ -21,7 +21,7 @@ package final class EtcdClient: Sendable {
         var dated: (text: String, seconds: UInt64, at: ContinuousClock.Instant)?
     }
 
-    /// Longer than an election with etcd's defaults, and short enough to fail over within five.
+    /// Longer than an etcd election by default, and short enough to fail over in five seconds.
     private static let patienceMs = 2_000
     /// Large requests get more time: a connection must carry 500 kB a second.
     private static let bytesPerMs = 500
@@ -110,7 +110,7 @@ package final class EtcdClient: Sendable {
         do {
             _ = try await call("kv/compaction", ["revision": revision], as: Gateway.Answer.self)
         } catch EtcdError.compacted {
-            // Somebody else has.
+            // Another client has already compacted.
         }
     }
 
