@@ -2,9 +2,9 @@ import Etcd
 import LedgerCore
 import Ordering
 
-/// The jobs that run side by side while a node is connected. The first failure ends them all.
+/// The tasks that run concurrently while a node is connected. The first failure ends them all.
 extension EtcdOrdering {
-    /// How long others wait for the cutter; each adds a random part, so that one is first.
+    /// How long others wait for the last appender; randomised so that one goes first.
     private static let takeoverMs = 500...750
     /// How much longer a node waits whose clock disagrees with etcd's and most members'.
     private static let skewedMs = 1_500
@@ -75,7 +75,7 @@ extension EtcdOrdering {
     func cut() async throws {
         let takeoverMs = Int.random(in: EtcdOrdering.takeoverMs)
         while true {
-            // Submissions gather meanwhile, and a node that cannot keep up leaves it to others.
+            // Submissions accumulate meanwhile, and a slow node leaves appending to others.
             try await ledger.waitUntilApplied(try mirror().position.height)
             let (mirror, status, nowMs) = (try mirror(), status, clock())
             let isSkewed =
@@ -140,7 +140,7 @@ extension EtcdOrdering {
         }
     }
 
-    /// Deletes the batches that a quorum had a while ago. Whoever lacks them asks a peer.
+    /// Deletes batches that have been final for a while; lagging nodes get them from a peer.
     func compact() async throws {
         var done: (height: UInt64, revision: Int64) = (0, 0)
         while true {

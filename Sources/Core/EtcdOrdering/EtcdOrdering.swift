@@ -30,7 +30,7 @@ package final class EtcdOrdering: Sendable {
         /// Why a submission did not get through on this connection.
         var failure: EtcdError?
 
-        /// Whether that was only a moment ago. Not so after this process was paused, either.
+        /// Whether the connection worked within `grace`; also false after the process was paused.
         var isRecent: Bool { workedAt + EtcdOrdering.grace > .now }
     }
 
@@ -73,7 +73,7 @@ package final class EtcdOrdering: Sendable {
         guard bytes.count <= WireLimit.transactionBytes + (64 << 10) else {
             return .refused(reason: "the submission is too large for etcd")
         }
-        // It is kept, and sent when the next connection stands.
+        // Without a connection, the queue keeps the submission and resends it later.
         let connection = shared.withLock {
             $0.mirror != nil && $0.failure == nil ? $0.connections : nil
         }
@@ -93,8 +93,8 @@ package final class EtcdOrdering: Sendable {
         }
     }
 
-    /// The batch that spares a submission the queue, and etcd half its work; `nil` if the
-    /// submission might overtake another, or this node is behind or has a doubtful clock.
+    /// A batch to append directly, which halves etcd's work; `nil` if the submission might overtake
+    /// another, or this node is behind or its clock is skewed.
     private func batchAtOnce(_ bytes: [UInt8]) -> LoggedBatch? {
         guard !status.isClockSkewed else { return nil }
         let (height, nowMs) = (ledger.height, clock())

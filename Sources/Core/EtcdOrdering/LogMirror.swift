@@ -2,10 +2,10 @@ import Etcd
 import LedgerCore
 import Ordering
 
-/// What a node has seen of etcd's log and queue, and the batch that it would cut next.
+/// A node's view of etcd's log and queue, and the batch that it would cut next.
 ///
-/// Whoever appended the newest batch cuts the next at once; the others do only after a silence.
-/// That spares etcd competing requests. Safety rests on the compare-and-swap alone.
+/// The last appender cuts the next batch at once, and other nodes only after a delay. That avoids
+/// competing requests; safety rests on the compare-and-swap alone.
 struct LogMirror: Sendable {
     private(set) var position: LogPosition
     /// The revision up to which changes were seen.
@@ -13,11 +13,11 @@ struct LogMirror: Sendable {
     /// Submissions without a batch, the oldest first.
     private var queue: [EtcdEntry] = []
     private var seals: SealSchedule
-    /// Since when there is work, and no batch has come.
+    /// When the current wait for a batch began.
     private var waitingSince = ContinuousClock.now
 
-    /// A few transactions. Every member computes each state root before it cosigns, so more of them
-    /// share one.
+    /// A few transactions. Every member computes each root before cosigning, so roots are batched
+    /// sooner than with local ordering.
     private static let sealAtOnceBytesMax = 4 << 10
 
     init(position: LogPosition, revision: Int64, isSealed: Bool, nowMs: UInt64) {
@@ -43,7 +43,7 @@ struct LogMirror: Sendable {
         waitingSince = .now
     }
 
-    /// How long until a node with so much patience cuts a batch; `nil` if there is nothing to cut.
+    /// How long until a node that waits for `patience` cuts a batch; `nil` if none is needed.
     func delay(patience: Duration, nowMs: UInt64) -> Duration? {
         guard queue.isEmpty else { return waitingSince + patience - .now }
         guard seals.emptyBatchDueMs(nowMs: nowMs) != nil else { return nil }
@@ -71,7 +71,7 @@ struct LogMirror: Sendable {
 }
 
 extension LoggedBatch {
-    /// As the ledger takes it.
+    /// The batch in the form that the ledger consumes.
     var ordered: OrderedBatch {
         OrderedBatch(
             height: position.height, timeMs: batch.timeMs,
